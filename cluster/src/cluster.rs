@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
@@ -15,31 +14,18 @@ use zajil_model::id::{Epoch, SHARDS, Shard};
 use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::Clock;
 
+use crate::drain::{self, DrainReport, RELEASE_TIME};
 use crate::incarnation;
 use crate::incarnation_store::IncarnationStore;
 use crate::lease::ClusterError;
 use crate::lease_monitor::MAX_CONCURRENT_READS;
-use crate::membership::{Membership, PeerUpdate};
+use crate::membership::Membership;
 use crate::ownership::Ownership;
 use crate::ownership_store::{Member, OwnershipStore, OwnershipStoreError};
 use crate::reconcile::{AcquireError, MAX_PENDING_OFFERS, ShardOffer};
 use crate::shard_host::{Handover, ShardHost};
 use crate::state::ClusterState;
 use crate::status::ClusterStatus;
-
-/// Time reserved at the end of a drain to release the lease. Before that, the node drops all shards
-/// that it could not hand over.
-const DRAIN_REST: Duration = Duration::from_secs(2);
-
-/// How long a draining node continues to hand over shards after its lease expired. After this time,
-/// its peers may have declared it dead. They then take over the shards without its help.
-const LEASE_EXPIRED_GRACE: Duration = Duration::from_secs(2);
-
-enum DrainOutcome {
-    All,
-    /// The lease expired while the store did not respond.
-    LeaseExpired,
-}
 
 /// Interfaces to the store and to the rest of the node. Simulations replace them.
 #[derive(Clone, Debug)]
@@ -86,14 +72,6 @@ pub enum RenewalMode {
     OwnThread,
     /// On the runtime of the caller, for simulations that control the time of a single runtime.
     CallerRuntime,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct DrainReport {
-    /// Shards that were handed over.
-    pub handed_over: usize,
-    /// Shards that were dropped at the deadline.
-    pub dropped: usize,
 }
 
 /// This node as a member of the cluster. Clones share one state.
@@ -169,43 +147,12 @@ impl Cluster {
     /// Hands over all shards and releases the lease. Drops the shards that this node still has at
     /// the deadline.
     pub async fn drain(&self, deadline: Duration) -> DrainReport {
-        let shared = &self.shared;
-        let before = shared.ports.ownership.held_shards().len();
-        shared.leaving.store(true, Ordering::Release);
-        shared.ports.membership.publish(PeerUpdate::Draining(true));
-        shared.renew.notify_one();
-        shared.scan_now.notify_one();
-        let drained = timeout(deadline.saturating_sub(DRAIN_REST), self.wait_drained());
-        let dropped = match drained.await {
-            Ok(DrainOutcome::All) => 0,
-            Ok(DrainOutcome::LeaseExpired) | Err(_) => shared.ports.ownership.held_shards().len(),
-        };
-        shared.stop.cancel();
-        if timeout(DRAIN_REST, self.wait_ended()).await.is_err() {
+        let report = drain::hand_over_all(&self.shared, deadline).await;
+        self.shared.stop.cancel();
+        if timeout(RELEASE_TIME, self.wait_ended()).await.is_err() {
             tracing::warn!("the lease was not released before the drain deadline");
         }
-        DrainReport {
-            handed_over: before.saturating_sub(dropped),
-            dropped,
-        }
-    }
-
-    async fn wait_drained(&self) -> DrainOutcome {
-        let ports = &self.shared.ports;
-        let mut changed = ports.ownership.changed();
-        let remaining = || ports.ownership.held_shards().len() + self.shared.busy();
-        let mut valid_at = ports.clock.mono();
-        while remaining() > 0 {
-            let now = ports.clock.mono();
-            if ports.ownership.may_send(now) {
-                valid_at = now;
-            } else if now.since(valid_at) >= LEASE_EXPIRED_GRACE {
-                return DrainOutcome::LeaseExpired;
-            }
-            // `changed` reports new owners, but not the end of a handover, so poll as well.
-            drop(timeout(Duration::from_millis(100), changed.changed()).await);
-        }
-        DrainOutcome::All
+        report
     }
 
     /// Acquires a shard that another node released to this one.

@@ -18,6 +18,7 @@
 
 mod cluster;
 pub mod config;
+mod drain;
 mod incarnation;
 mod incarnation_store;
 mod lease;
@@ -34,7 +35,8 @@ mod status;
 #[cfg(test)]
 mod testing;
 
-pub use cluster::{Cluster, ClusterPorts, Config, DrainReport, RenewalMode};
+pub use cluster::{Cluster, ClusterPorts, Config, RenewalMode};
+pub use drain::DrainReport;
 pub use incarnation_store::{
     FileIncarnationStore, IncarnationStore, MemoryIncarnationStore, NoIncarnationStore,
 };

@@ -327,6 +327,7 @@ impl Ownership {
     }
 
     /// Marks the shard as leaving. It is still served, but no more of its messages are submitted.
+    /// A shard that is already closing stays so.
     pub(crate) fn leaving(&self, shard: Shard, epoch: Epoch) -> bool {
         self.set_state(shard, epoch, LocalShardState::Leaving)
     }
@@ -378,7 +379,9 @@ impl Ownership {
         let mut changed = false;
         self.change(shard, |entry| {
             changed = entry.held_epoch() == Some(epoch);
-            if changed {
+            let reopens =
+                (entry.state, state) == (LocalShardState::Closing, LocalShardState::Leaving);
+            if changed && !reopens {
                 entry.state = state;
             }
         });

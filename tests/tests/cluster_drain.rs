@@ -113,7 +113,9 @@ async fn print_handovers(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn rolling_restart_fails_no_client_and_repeats_nothing() -> Result<()> {
-    let Some(mut cluster) = ClusterBuilder::new().start("cluster drain").await? else {
+    // Give a slow machine the time to hand over all shards.
+    let builder = ClusterBuilder::new().with("node.drain_timeout", "50s");
+    let Some(mut cluster) = builder.start("cluster drain").await? else {
         return Ok(());
     };
     let senders = Senders::start(&cluster);

@@ -60,6 +60,18 @@ fn leaving_shard_is_served_but_submits_no_messages() {
 }
 
 #[test]
+fn closing_shard_is_not_served_again_when_its_handover_begins() {
+    let ownership = Ownership::shared(ME);
+    ownership.opening(shard(), Epoch(4));
+    ownership.opened(shard(), Epoch(4));
+    ownership.closing(shard(), Epoch(4));
+
+    assert!(ownership.leaving(shard(), Epoch(4)));
+
+    assert!(!ownership.owns(shard()));
+}
+
+#[test]
 fn shard_lost_while_opening_is_not_served() {
     let ownership = Ownership::shared(ME);
     ownership.opening(shard(), Epoch(4));

@@ -89,6 +89,30 @@ async fn drained_node_hands_over_all_shards_and_releases_its_lease() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn shards_stop_sending_and_accepting_before_a_drain_drops_them() {
+    let mut cluster = Nemesis::quiet(3).await;
+    let process = cluster.world.nodes[&FIRST].clone();
+    let (held, ownership) = (process.worker.serves(), process.cluster.ownership().clone());
+    cluster.world.store.set_connection(FIRST, Connection::Cut);
+
+    let drain = async move { process.cluster.drain(Duration::from_secs(4)).await };
+    let drained = cluster.world.tasks.spawn(drain);
+    let mut sending_accepting_open = Vec::new();
+    for millis in [750, 500, 500] {
+        cluster.pass(Duration::from_millis(millis)).await;
+        let open = cluster.world.nodes[&FIRST].worker.serves();
+        let accepting = usize::from(ownership.owned());
+        sending_accepting_open.push([serves(&cluster.world, FIRST), accepting, open]);
+    }
+
+    assert_eq!(drained.await.unwrap().dropped, held);
+    assert_eq!(
+        sending_accepting_open,
+        [[held; 3], [0, held, held], [0, 0, held]]
+    );
+}
+
+#[tokio::test(start_paused = true)]
 async fn shard_without_pending_acks_does_not_wait_for_sending_shards() {
     let mut cluster = Nemesis::quiet(1).await;
     let process = cluster.world.nodes[&FIRST].clone();

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! append ─► writer of the shard ─► log (one mutation) ─► projection (memory) ─► callback
-//!                                                        └► flush every second ─► table
+//!                                                        └► flush every 5 s ─► table
 //! ```
 
 use std::fmt;

@@ -31,6 +31,8 @@ const CHANGE_BYTES: usize = 64;
 pub(crate) struct Applier<'a, K: Kv, C: ChunkSource> {
     pub(super) state: RwLockWriteGuard<'a, ProjectionState>,
     pub(super) projection: &'a Projection<K, C>,
+    /// The block that was located last. The outcomes of an append are mostly in one block.
+    pub(super) recent_block: Option<BlockKey>,
     /// LSN of the current record.
     record: u64,
     /// Number of change feed entries that the current record has created.
@@ -42,6 +44,7 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
         Self {
             state: projection.state.write(),
             projection,
+            recent_block: None,
             record: 0,
             within: 0,
         }

@@ -3,7 +3,7 @@
 //! A block contains the states of messages that are stored together. A head is the summary of a
 //! queue.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -71,7 +71,10 @@ pub(crate) struct ProjectionState {
     /// Log position from which a restart would replay: the end of the last group of log records
     /// that is applied completely.
     pub(crate) position: u64,
-    pub(crate) blocks: BTreeMap<BlockKey, CachedBlock>,
+    /// Not ordered, because every outcome looks up its block several times.
+    pub(crate) blocks: FxHashMap<BlockKey, CachedBlock>,
+    /// The keys of `blocks` in order, for searches.
+    pub(crate) block_keys: BTreeSet<BlockKey>,
     /// Index of the cached chunks by shard and first id.
     pub(crate) chunks: FxHashMap<Shard, BTreeMap<MessageId, BlockKey>>,
     /// Approximate size of `blocks` in bytes.
@@ -139,6 +142,7 @@ impl ProjectionState {
         if block.is_dirty() {
             self.dirty_blocks.push(block.key);
         }
+        self.block_keys.insert(block.key);
         self.blocks.insert(
             block.key,
             CachedBlock {
@@ -171,6 +175,7 @@ impl ProjectionState {
     /// Removes a block from the cache.
     pub(crate) fn evict_block(&mut self, key: BlockKey) {
         if let Some(cached) = self.blocks.remove(&key) {
+            self.block_keys.remove(&key);
             self.hot_bytes = self.hot_bytes.saturating_sub(cached.block.bytes());
             for slot in &cached.block.slots {
                 if let Some(chunks) = self.chunks.get_mut(&slot.first.issuing_shard()) {

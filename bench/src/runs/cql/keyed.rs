@@ -24,8 +24,9 @@ const INSTANCES: usize = 60;
 /// Number of concurrent requests.
 const MAX_CONCURRENT_REQUESTS: usize = 48;
 
-/// Seconds of a turn that is not recorded.
-const WARM_UP_S: u64 = 60;
+/// Seconds of a turn that is not recorded. After two turns of a minute on two cores, the Java
+/// runtimes of the servers still spend a seventh of the machine's time on compiling their code.
+const WARM_UP_S: u64 = 150;
 
 /// Messages per second while database requests are counted, with and without keys. The rate must be
 /// equal, because messages that arrive together share database requests: a higher rate needs fewer

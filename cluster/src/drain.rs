@@ -74,8 +74,8 @@ async fn wait_drained(shared: &ClusterState) {
     }
 }
 
-/// Returns after `time`. Before that, stops the work of the shards that are left. Their handovers
-/// continue.
+/// Makes the remaining shards stop sending and then stop accepting, and returns after `time`.
+/// Meanwhile, the reconciler still hands over as many of these shards as it can.
 async fn wind_down(shared: &ClusterState, time: Duration) {
     let ownership = &shared.ports.ownership;
     // With a short time limit, the shards still work for half of it.

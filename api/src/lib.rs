@@ -39,7 +39,7 @@ mod webhooks;
 pub use config::{ApiConfig, OperatorToken, ServerLimits};
 pub use event_format::ApiEventFormat;
 pub use middleware::Middleware;
-pub use operations::OpsState;
+pub use operations::{MetricsRecorder, OpsState};
 pub use server::{ServerReport, serve};
 pub use state::{ApiState, Peer};
 

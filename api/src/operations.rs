@@ -9,7 +9,6 @@ use axum::response::Response;
 use axum::routing::{MethodRouter, get, post};
 use http::request::Parts;
 use http::{HeaderValue, StatusCode, header};
-use metrics_exporter_prometheus::PrometheusHandle;
 use serde_json::json;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
@@ -31,12 +30,15 @@ mod batch_metrics;
 mod cluster;
 mod cpu_time;
 mod exposition;
+mod histogram;
 mod instance_metrics;
 mod key_metrics;
 mod readiness;
+mod recorder;
 
 use accounts::{change_account, create_account, create_user, list_accounts, list_users};
 use readiness::Readiness;
+pub use recorder::MetricsRecorder;
 
 /// Maximum number of instances in a response of `/metrics/instances`.
 const MAX_INSTANCES: i64 = 1_000;
@@ -53,7 +55,7 @@ const MAX_FILE_NAME: usize = 4_096;
 #[derive(Clone)]
 pub struct OpsState {
     api: ApiState,
-    metrics: PrometheusHandle,
+    metrics: Arc<MetricsRecorder>,
     /// Locked while metrics are rendered, so that concurrent requests do not render the same
     /// metrics at the same time.
     rendering: Arc<Mutex<()>>,
@@ -68,7 +70,7 @@ impl std::fmt::Debug for OpsState {
 
 impl OpsState {
     /// `drain` is cancelled when an operator drains the node. The caller must then stop the node.
-    pub fn new(api: ApiState, metrics: PrometheusHandle, drain: CancellationToken) -> Self {
+    pub fn new(api: ApiState, metrics: Arc<MetricsRecorder>, drain: CancellationToken) -> Self {
         Self {
             api,
             metrics,
@@ -184,9 +186,9 @@ async fn render_metrics(State(ops): State<OpsState>) -> Result<Response, ApiErro
     let _alone = ops.rendering.lock().await;
     ops.api.engine.observe_gauges().await;
     ops.api.metrics.set_in_flight(ops.api.in_flight.count());
-    let handle = ops.metrics.clone();
+    let recorder = ops.metrics.clone();
     let rendered = tokio::task::spawn_blocking(move || {
-        let mut page = handle.render();
+        let mut page = recorder.render();
         cpu_time::replace(&mut page, cpu_time::seconds());
         page
     })

@@ -110,13 +110,7 @@ struct HttpListener {
 
 /// Creates the runtime and starts the metrics, as in `zajil serve`.
 pub(crate) fn runtime() -> Result<Runtime> {
-    let metrics = telemetry::start_metrics(SystemClock::new().now())?;
-    std::thread::spawn(move || {
-        loop {
-            std::thread::sleep(telemetry::HISTOGRAM_INTERVAL);
-            metrics.run_upkeep();
-        }
-    });
+    telemetry::start_metrics(SystemClock::new().now())?;
     zajil_node::command::build_runtime()
 }
 

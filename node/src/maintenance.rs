@@ -11,8 +11,10 @@ use zajil_model::time::Clock;
 use zajil_storage::Store;
 
 use crate::config::Config;
-use crate::node::ProcessHooks;
 use crate::telemetry;
+
+/// Interval between updates of the metrics of the process. Shorter than usual scrape intervals.
+const PROCESS_METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Interval between checks for data past its retention. An hour is exact enough, because data is
 /// deleted in periods of one week.
@@ -30,17 +32,14 @@ pub fn start(
     engine: &Engine,
     store: &Arc<dyn Store>,
     clock: &Arc<dyn Clock>,
-    process: &ProcessHooks,
     tasks: &TaskTracker,
     stopping: &CancellationToken,
 ) {
-    let metrics = process.metrics.clone();
-    let folding = run_every(telemetry::HISTOGRAM_INTERVAL, move || {
-        metrics.run_upkeep();
+    let collecting = run_every(PROCESS_METRICS_INTERVAL, || {
         telemetry::collect_process();
         std::future::ready(())
     });
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(folding));
+    tasks.spawn(stopping.clone().run_until_cancelled_owned(collecting));
 
     let upgrading = upgrade_stored_format(engine.clone());
     tasks.spawn(stopping.clone().run_until_cancelled_owned(upgrading));

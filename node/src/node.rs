@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use metrics_exporter_prometheus::PrometheusHandle;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
@@ -15,7 +14,7 @@ use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::media::MediaSettings;
 use zajil_actors::requests::DrainReport;
 use zajil_actors::shard_router::ClusterAccess;
-use zajil_api::OperatorToken;
+use zajil_api::{MetricsRecorder, OperatorToken};
 use zajil_cloud::CloudFactory;
 use zajil_egress::Egress;
 use zajil_model::time::{Clock, Mono};
@@ -29,7 +28,7 @@ use crate::cluster_node::{ClusterNode, ClusterSetup};
 use crate::config::{Config, FirstRun};
 use crate::data_dir::{self, NodeEndpoints};
 use crate::first_run::{FirstRunReport, log_missing_account};
-use crate::{egress, endpoints, maintenance, secret, secret_keys, telemetry};
+use crate::{egress, endpoints, maintenance, secret, secret_keys};
 
 /// Exit code after a permanent store failure, such as a failed sync. The last writes may be lost,
 /// and only a restart can read what the disk holds.
@@ -48,7 +47,7 @@ const MIN_STEP_TIME: Duration = Duration::from_secs(1);
 /// Metrics and callbacks that a node gets from the process in which it runs.
 #[derive(Clone)]
 pub struct ProcessHooks {
-    pub metrics: PrometheusHandle,
+    pub metrics: Arc<MetricsRecorder>,
     /// Called with the reason after a permanent store failure.
     pub on_store_failed: Arc<dyn Fn(&str) + Send + Sync>,
     /// Changes the configuration of the embedded store. Crash tests set small segments and
@@ -68,7 +67,7 @@ impl fmt::Debug for ProcessHooks {
 
 impl ProcessHooks {
     /// For a process with one node: the process exits when the store fails.
-    pub fn of_this_program(metrics: PrometheusHandle, sending: Handle) -> Self {
+    pub fn of_this_program(metrics: Arc<MetricsRecorder>, sending: Handle) -> Self {
         let on_store_failed = |reason: &str| {
             tracing::error!(
                 reason,
@@ -88,7 +87,7 @@ impl ProcessHooks {
     pub fn shared() -> Self {
         let on_store_failed = |reason: &str| tracing::error!(reason, "the store failed");
         Self {
-            metrics: telemetry::uninstalled_metrics(),
+            metrics: Arc::default(),
             on_store_failed: Arc::new(on_store_failed),
             adjust_store: Arc::new(std::convert::identity),
             sending: None,
@@ -180,9 +179,7 @@ impl Node {
         endpoints
             .write(&config.data_dir)
             .context("cannot write to the data folder")?;
-        maintenance::start(
-            &config, &engine, &store, &clock, &process, &tasks, &stopping,
-        );
+        maintenance::start(&config, &engine, &store, &clock, &tasks, &stopping);
         tracing::info!(api = %addresses.api, operations = %addresses.operations, "node started");
         Ok(Self {
             engine,

@@ -190,9 +190,8 @@ impl TestServer {
             ..config
         };
         let state = ApiState::new(engine.clone(), config);
-        let recorder = metrics_exporter_prometheus::PrometheusBuilder::new().build_recorder();
         let drain = CancellationToken::new();
-        let operations = OpsState::new(state.clone(), recorder.handle(), drain.clone());
+        let operations = OpsState::new(state.clone(), Arc::default(), drain.clone());
         Self {
             router: zajil_api::integration_router(state),
             operations: zajil_api::operations_router(operations),

@@ -5,53 +5,84 @@
 //! wall clock does not affect it.
 
 use std::fmt;
+use std::num::NonZeroU64;
 use std::ops::{Add, Sub};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 /// Wall-clock time in microseconds since 1970-01-01T00:00:00Z.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-#[serde(transparent)]
-pub struct Timestamp(i64);
+///
+/// The field counts from `i64::MIN`, so it is never zero, and an `Option<Timestamp>` needs 8 bytes
+/// instead of 16. The state of each message has six of them.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(from = "i64", into = "i64")]
+pub struct Timestamp(NonZeroU64);
 
 impl Timestamp {
+    /// The earliest time is `i64::MIN + 1`. It also stands for `i64::MIN`.
     pub const fn from_micros(micros: i64) -> Self {
-        Self(micros)
+        match NonZeroU64::new(micros.wrapping_sub(i64::MIN).cast_unsigned()) {
+            Some(since_min) => Self(since_min),
+            None => Self(NonZeroU64::MIN),
+        }
     }
 
     pub const fn from_millis(millis: i64) -> Self {
-        Self(millis.saturating_mul(1_000))
+        Self::from_micros(millis.saturating_mul(1_000))
     }
 
     pub const fn from_seconds(seconds: i64) -> Self {
-        Self(seconds.saturating_mul(1_000_000))
+        Self::from_micros(seconds.saturating_mul(1_000_000))
     }
 
     pub const fn as_micros(self) -> i64 {
-        self.0
+        i64::MIN.wrapping_add_unsigned(self.0.get())
     }
 
     /// Rounds down.
     pub const fn as_millis(self) -> i64 {
-        self.0.div_euclid(1_000)
+        self.as_micros().div_euclid(1_000)
     }
 
     /// Rounds down.
     pub const fn as_seconds(self) -> i64 {
-        self.0.div_euclid(1_000_000)
+        self.as_micros().div_euclid(1_000_000)
     }
 
     /// Returns the time since `earlier`, or zero if `earlier` is later.
     pub fn since(self, earlier: Self) -> Duration {
-        Duration::from_micros(u64::try_from(self.0.saturating_sub(earlier.0)).unwrap_or(0))
+        let micros = self.as_micros().saturating_sub(earlier.as_micros());
+        Duration::from_micros(u64::try_from(micros).unwrap_or(0))
     }
 
     /// Returns the UTC day of this time.
     pub const fn day(self) -> Day {
-        Day(self.0.div_euclid(86_400_000_000) as i32)
+        Day(self.as_micros().div_euclid(86_400_000_000) as i32)
+    }
+}
+
+impl Default for Timestamp {
+    fn default() -> Self {
+        Self::from_micros(0)
+    }
+}
+
+impl fmt::Debug for Timestamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_tuple("Timestamp").field(&self.as_micros()).finish()
+    }
+}
+
+impl From<i64> for Timestamp {
+    fn from(micros: i64) -> Self {
+        Self::from_micros(micros)
+    }
+}
+
+impl From<Timestamp> for i64 {
+    fn from(time: Timestamp) -> Self {
+        time.as_micros()
     }
 }
 
@@ -59,7 +90,7 @@ impl Add<Duration> for Timestamp {
     type Output = Self;
 
     fn add(self, wait: Duration) -> Self {
-        Self(self.0.saturating_add(micros(wait)))
+        Self::from_micros(self.as_micros().saturating_add(micros(wait)))
     }
 }
 
@@ -67,7 +98,7 @@ impl Sub<Duration> for Timestamp {
     type Output = Self;
 
     fn sub(self, wait: Duration) -> Self {
-        Self(self.0.saturating_sub(micros(wait)))
+        Self::from_micros(self.as_micros().saturating_sub(micros(wait)))
     }
 }
 
@@ -80,7 +111,7 @@ pub struct Day(pub i32);
 
 impl Day {
     pub const fn start(self) -> Timestamp {
-        Timestamp(self.0 as i64 * 86_400_000_000)
+        Timestamp::from_micros(self.0 as i64 * 86_400_000_000)
     }
 }
 
@@ -142,4 +173,29 @@ pub trait Clock: Send + Sync + fmt::Debug {
     /// Monotonic clock. It must also run while the machine is suspended, because leases expire
     /// meanwhile.
     fn mono(&self) -> Mono;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn timestamps_keep_their_value_and_order() {
+        let all = [i64::MIN + 1, -1, 0, 1, 1_800_000_000_000_000, i64::MAX];
+        let times = all.map(Timestamp::from_micros);
+
+        assert_eq!(times.map(Timestamp::as_micros), all);
+        assert!(times.is_sorted_by(|earlier, later| earlier < later));
+        assert_eq!(Timestamp::from_micros(i64::MIN), times[0]);
+        assert_eq!(times[0] - Duration::from_secs(1), times[0]);
+        assert_eq!(size_of::<Option<Timestamp>>(), size_of::<i64>());
+    }
+
+    #[test]
+    fn timestamp_is_stored_as_microseconds() {
+        let time = Timestamp::from_micros(-7);
+
+        assert_eq!(serde_json::to_string(&time).unwrap(), "-7");
+        assert_eq!(serde_json::from_str::<Timestamp>("-7").unwrap(), time);
+    }
 }

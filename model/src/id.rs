@@ -257,6 +257,15 @@ ids! {
     EndpointId,
 }
 
+impl MessageId {
+    /// Returns `n` if this id is `first.plus(n)`.
+    pub fn index_from(self, first: Self) -> Option<u32> {
+        let is_same_shard = self.issuing_shard() == first.issuing_shard();
+        let distance = self.0.checked_sub(first.0).filter(|_| is_same_shard)?;
+        u32::try_from(distance >> SHARD_BITS).ok()
+    }
+}
+
 /// Identifies a request between nodes, so that it can be repeated after a lost response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]

@@ -230,10 +230,7 @@ impl Chunk {
     }
 
     pub fn index_of(&self, id: MessageId) -> Option<usize> {
-        if id.issuing_shard() != self.first.issuing_shard() || id < self.first {
-            return None;
-        }
-        let index = usize::try_from(id.tick().0 - self.first.tick().0).ok()?;
+        let index = id.index_from(self.first)? as usize;
         (index < self.messages.len()).then_some(index)
     }
 

@@ -20,6 +20,7 @@ mod accept;
 mod apply;
 mod block;
 mod cancel;
+mod change_states;
 pub(crate) mod chunk_cache;
 mod count;
 mod export;
@@ -28,12 +29,14 @@ mod fetch;
 mod flush;
 mod id_index;
 mod import;
+mod indexed_map;
 pub(crate) mod key;
 mod list;
 pub(crate) mod load;
 mod memory;
 mod overlay;
 mod pending_cancel;
+mod pending_feed;
 mod queue;
 mod queue_head;
 mod read;
@@ -65,7 +68,7 @@ pub struct Budgets {
 }
 
 impl Default for Budgets {
-    /// For a node with 512 MiB: flushes of 32 MiB, 48 MiB of states (300,000 messages with
+    /// For a node with 512 MiB: flushes of 32 MiB, 48 MiB of states (700,000 messages with
     /// outcomes), 64 MiB of chunks and about 4 MiB of queue heads.
     fn default() -> Self {
         Self {

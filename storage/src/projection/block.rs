@@ -53,11 +53,8 @@ impl Slot {
 
     /// Returns the index of an id in the chunk; `None` if the id belongs to another chunk.
     pub(crate) fn index_of(&self, id: MessageId) -> Option<u32> {
-        if id.issuing_shard() != self.first.issuing_shard() || id < self.first {
-            return None;
-        }
-        let index = u32::try_from(id.tick().0 - self.first.tick().0).ok()?;
-        (index < self.count).then_some(index)
+        id.index_from(self.first)
+            .filter(|index| *index < self.count)
     }
 
     pub(crate) fn state(&self, index: u32) -> MessageState {

@@ -19,6 +19,7 @@ use super::pending_cancel::{PendingCancel, effective};
 use crate::StoreError;
 use crate::codec::MassCancel;
 use crate::kv::Kv;
+use crate::query::StatusChange;
 
 /// Maximum number of blocks per sweep: about a millisecond of work.
 const SWEEP_BLOCKS: usize = 16;
@@ -165,7 +166,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         self.state.hot_bytes += grown * size_of::<MessageState>();
         self.state.dirty_bytes += grown * size_of::<MessageState>();
         for (id, before, status, at) in cancelled {
-            self.record_change(account, id, status, at);
+            self.record_changes(account, &[StatusChange { id, status, at }]);
             if status != Status::Cancelled {
                 // An earlier attempt may have been delivered, so this message became `unknown`
                 // instead of `cancelled`. `cancel_all` has counted it as cancelled, so correct the

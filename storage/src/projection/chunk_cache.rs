@@ -1,11 +1,10 @@
 //! Bounded cache of accepted messages, which saves reading them from the log.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use rustc_hash::FxHashMap;
 use zajil_model::message::{Chunk, Payload};
 
 use crate::StoreError;
@@ -54,8 +53,11 @@ pub(crate) struct ChunkCache<C> {
 
 #[derive(Debug, Default)]
 struct CacheEntries {
-    chunks: FxHashMap<u64, Arc<Chunk>>,
-    order: VecDeque<u64>,
+    /// Chunks mostly join at one end of this tree and leave at the other. A hash map would rehash
+    /// all its entries now and then, and responses would wait for that.
+    chunks: BTreeMap<u64, Arc<Chunk>>,
+    /// Log position and size of each chunk, in the order of eviction.
+    order: VecDeque<(u64, usize)>,
     bytes: usize,
 }
 
@@ -78,16 +80,14 @@ impl<C: ChunkSource> ChunkCache<C> {
         let mut entries = self.entries.lock();
         if entries.chunks.insert(lsn, chunk).is_none() {
             entries.bytes += bytes;
-            entries.order.push_back(lsn);
+            entries.order.push_back((lsn, bytes));
         }
         while entries.bytes > self.budget {
-            let Some(oldest) = entries.order.pop_front() else {
+            let Some((oldest, bytes)) = entries.order.pop_front() else {
                 break;
             };
-            if let Some(chunk) = entries.chunks.remove(&oldest) {
-                entries.bytes -= bytes_of(&chunk);
-                evicted.push(chunk);
-            }
+            entries.bytes -= bytes;
+            evicted.extend(entries.chunks.remove(&oldest));
         }
         // Free the evicted chunks only after the lock is released, because freeing them takes
         // longer than removing them from the cache.

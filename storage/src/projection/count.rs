@@ -19,7 +19,10 @@ use crate::{QueueBacklog, StoreError};
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     pub(crate) fn backlogs(&self) -> Vec<QueueBacklog> {
         let state = self.state.read();
-        let live = state.heads.iter().filter(|(_, head)| head.unsettled() > 0);
+        let live = state
+            .heads
+            .range(..)
+            .filter(|(_, head)| head.unsettled() > 0);
         live.map(|(key, head)| QueueBacklog {
             instance: key.instance,
             queue: key.queue,
@@ -127,7 +130,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         from: Option<Cursor>,
         limit: usize,
     ) -> Result<ChangePage, StoreError> {
-        let tail = self.feed_tail(account, from, limit);
+        let tail = self.feed_tail(account, from, limit)?;
         let stored = match tail.stored {
             Some((start, below)) => feed::read(&self.kv, account, start, below, limit)?,
             None => Vec::new(),
@@ -144,7 +147,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         from: Option<Cursor>,
         limit: usize,
     ) -> Result<Option<ChangePage>, StoreError> {
-        let tail = self.feed_tail(account, from, limit);
+        let tail = self.feed_tail(account, from, limit)?;
         let stored = match tail.stored {
             Some((start, below)) => feed::read_newest(&self.kv, account, start, below)?,
             None => Some(Vec::new()),
@@ -152,7 +155,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(stored.map(|stored| tail.into_page(stored, from, limit)))
     }
 
-    fn feed_tail(&self, account: AccountId, from: Option<Cursor>, limit: usize) -> FeedTail {
+    fn feed_tail(
+        &self,
+        account: AccountId,
+        from: Option<Cursor>,
+        limit: usize,
+    ) -> Result<FeedTail, StoreError> {
         let state = self.state.read();
         let feed_range = state.feed_ranges.get(&account);
         let begins = Cursor {
@@ -162,24 +170,22 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let start = from.unwrap_or_default().max(begins);
         let mut changes: Vec<FeedEntry> = Vec::new();
         let mut is_stored = feed_range.is_some_and(|feed_range| start.record <= feed_range.last);
-        for source in [state.frozen_feed.get(&account), state.feed.get(&account)] {
-            let unflushed = source.map_or(&[][..], Vec::as_slice);
+        let sources = [state.frozen_feed.get(&account), state.feed.get(&account)];
+        for unflushed in sources.into_iter().flatten() {
             // The feed is in order. So if an unflushed change is at `start` or before, the page
             // needs no changes from the key-value store.
-            is_stored &= unflushed.first().is_none_or(|(first, _)| *first > start);
-            let begin = unflushed.partition_point(|(cursor, _)| *cursor < start);
-            let room = limit - changes.len().min(limit);
-            changes.extend(unflushed[begin..].iter().take(room));
+            is_stored &= unflushed.first().is_none_or(|first| first > start);
+            unflushed.read(start, limit, &mut changes)?;
         }
         let below = changes.first().map(|(cursor, _)| *cursor);
-        FeedTail {
+        Ok(FeedTail {
             stored: is_stored.then_some((start, below)),
             changes,
             upto: Cursor {
                 record: state.applied + 1,
                 within: 0,
             },
-        }
+        })
     }
 }
 

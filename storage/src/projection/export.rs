@@ -62,7 +62,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             if key::period_of(head.first) >= kept {
                 return Ok(Some(head.first));
             }
-            let mut cached = state.block_keys.range(from..=to).map(|key| key.first);
+            let mut cached = state.blocks.range(from..=to).map(|(key, _)| key.first);
             (kept, cached.find(|first| key::period_of(*first) >= kept))
         };
         let range = KeyRange {

@@ -9,13 +9,13 @@ use zajil_model::time::Timestamp;
 use super::{key, load};
 use crate::StoreError;
 use crate::codec::varint::{self, Reader};
-use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite};
+use crate::kv::{Direction, KeyRange, Kv, KvSpace};
 use crate::query::{Cursor, StatusChange};
 
 const VERSION: u8 = 1;
 
 /// Maximum number of changes in a row, so that a page reads little more than it returns.
-const ROW_CHANGES: usize = 512;
+pub(super) const ROW_CHANGES: usize = 512;
 
 /// Maximum number of unread rows for a reader that counts as near the end of the feed. A flush
 /// writes one row every one or two seconds, and such readers poll at least every two seconds.
@@ -66,18 +66,6 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<FeedEntry>, StoreError> {
         ));
     }
     Ok(changes)
-}
-
-/// Splits new changes of an account into rows.
-pub(crate) fn writes(account: AccountId, changes: &[FeedEntry]) -> impl Iterator<Item = KvWrite> {
-    changes.chunks(ROW_CHANGES).map(move |row| {
-        let cursor = row[0].0;
-        KvWrite {
-            space: KvSpace::Main,
-            key: key::feed(account, cursor.record, cursor.within),
-            value: Some(encode(row)),
-        }
-    })
 }
 
 /// Reads at most `limit` changes of an account, from `from` (inclusive) to `below` (exclusive).

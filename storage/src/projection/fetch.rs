@@ -21,13 +21,7 @@ use crate::kv::Kv;
 impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// Returns the block that contains an id.
     pub(super) fn locate(&mut self, id: MessageId) -> Result<Option<BlockKey>, StoreError> {
-        let has_id = |key: &BlockKey| {
-            let cached = self.state.blocks.get(key);
-            cached.is_some_and(|cached| cached.block.find(id).is_some())
-        };
-        let recent = self.recent_block.filter(has_id);
-        if let Some(key) = recent.or_else(|| self.state.locate(id)) {
-            self.recent_block = Some(key);
+        if let Some(key) = self.state.locate(id) {
             return Ok(Some(key));
         }
         let key = self.without_lock(|kv| id_index::locate(kv, id))?;
@@ -45,7 +39,8 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
             first: key::lowest(),
         };
         let to = BlockKey { queue, first: id };
-        let cached = self.state.block_keys.range(from..=to).next_back().copied();
+        let cached = self.state.blocks.range(from..=to).next_back();
+        let cached = cached.map(|(key, _)| *key);
         let cold = self.without_lock(|kv| load::seek(kv, queue, id))?;
         Ok(cached.max(cold))
     }
@@ -88,7 +83,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
             let cell = stored.unwrap_or_default();
             self.state.cells.insert((queue, day), cell);
         }
-        Ok(self.state.cells.entry((queue, day)).or_default())
+        Ok(self.state.cells.get_or_default((queue, day)))
     }
 
     /// Whether a key of the main key space was deleted since the last flush.

@@ -20,7 +20,7 @@ use super::load::ProjectionPosition;
 use super::memory::{PendingFeeds, ProjectionState};
 use super::overlay::KeyChanges;
 use super::queue_head::{DayCounts, QueueHead};
-use super::{PARTIAL_APPEND, Projection, feed, id_index};
+use super::{PARTIAL_APPEND, Projection, id_index};
 use crate::StoreError;
 use crate::kv::{Kv, KvSpace, KvWrite};
 
@@ -68,7 +68,7 @@ impl FlushBatch {
         }
         let heads = state
             .heads
-            .iter_mut()
+            .unordered_mut()
             .filter(|(_, head)| head.dirty)
             .map(|(key, head)| {
                 head.dirty = false;
@@ -76,7 +76,7 @@ impl FlushBatch {
             });
         let cells = state
             .cells
-            .iter_mut()
+            .unordered_mut()
             .filter(|(_, cell)| cell.dirty)
             .map(|(key, cell)| {
                 cell.dirty = false;
@@ -157,7 +157,7 @@ impl FlushBatch {
             writes.push(main(key::totals(*queue, *day), Some(cell.encode())));
         }
         for (account, changes) in self.feed.iter() {
-            writes.extend(feed::writes(*account, changes));
+            writes.extend(changes.writes(*account));
         }
         writes.push(main(key::PROJECTED.to_vec(), Some(self.projected.encode())));
         Ok(writes)

@@ -187,7 +187,9 @@ pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
             Some(head) => Some(head),
             None => head(kv, queue)?,
         };
-        state.heads.extend(head.map(|head| (queue, head)));
+        if let Some(head) = head {
+            state.heads.insert(queue, head);
+        }
     }
     let cancels = collect(kv, &key::pending_cancels(), |key, value| {
         let (instance, lsn) =

@@ -3,7 +3,7 @@
 //! A block contains the states of messages that are stored together. A head is the summary of a
 //! queue.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,11 +14,13 @@ use zajil_model::time::{Day, Timestamp};
 
 use super::Budgets;
 use super::block::{Block, Slot};
-use super::feed::{ExpiredEntries, FeedEntry};
+use super::feed::ExpiredEntries;
 use super::id_index::IdIndexEntry;
+use super::indexed_map::IndexedMap;
 use super::key::{self, BlockKey, QueueKey};
 use super::overlay::Overlay;
 use super::pending_cancel::PendingCancel;
+use super::pending_feed::PendingFeed;
 use super::queue_head::{DayCounts, QueueHead};
 
 /// Blocks may exceed their budget by an eighth before eviction starts.
@@ -43,7 +45,7 @@ pub(crate) struct CachedBlock {
     pub(crate) flush: u64,
 }
 
-pub(crate) type PendingFeeds = FxHashMap<AccountId, Vec<FeedEntry>>;
+pub(crate) type PendingFeeds = FxHashMap<AccountId, PendingFeed>;
 
 /// Range of log records with changes of an account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,10 +73,7 @@ pub(crate) struct ProjectionState {
     /// Log position from which a restart would replay: the end of the last group of log records
     /// that is applied completely.
     pub(crate) position: u64,
-    /// Not ordered, because every outcome looks up its block several times.
-    pub(crate) blocks: FxHashMap<BlockKey, CachedBlock>,
-    /// The keys of `blocks` in order, for searches.
-    pub(crate) block_keys: BTreeSet<BlockKey>,
+    pub(crate) blocks: IndexedMap<BlockKey, CachedBlock>,
     /// Index of the cached chunks by shard and first id.
     pub(crate) chunks: FxHashMap<Shard, BTreeMap<MessageId, BlockKey>>,
     /// Approximate size of `blocks` in bytes.
@@ -85,8 +84,8 @@ pub(crate) struct ProjectionState {
     outdated: Vec<(u64, BlockKey)>,
     pub(crate) dirty_blocks: Vec<BlockKey>,
     /// All heads with unsettled messages, and some idle ones.
-    pub(crate) heads: BTreeMap<QueueKey, QueueHead>,
-    pub(crate) cells: BTreeMap<(QueueKey, Day), DayCounts>,
+    pub(crate) heads: IndexedMap<QueueKey, QueueHead>,
+    pub(crate) cells: IndexedMap<(QueueKey, Day), DayCounts>,
     /// Pending mass cancels, oldest first.
     pub(crate) pending_cancels: FxHashMap<InstanceId, Vec<PendingCancel>>,
     /// Chunks that are missing in the stored id index.
@@ -142,7 +141,6 @@ impl ProjectionState {
         if block.is_dirty() {
             self.dirty_blocks.push(block.key);
         }
-        self.block_keys.insert(block.key);
         self.blocks.insert(
             block.key,
             CachedBlock {
@@ -175,7 +173,6 @@ impl ProjectionState {
     /// Removes a block from the cache.
     pub(crate) fn evict_block(&mut self, key: BlockKey) {
         if let Some(cached) = self.blocks.remove(&key) {
-            self.block_keys.remove(&key);
             self.hot_bytes = self.hot_bytes.saturating_sub(cached.block.bytes());
             for slot in &cached.block.slots {
                 if let Some(chunks) = self.chunks.get_mut(&slot.first.issuing_shard()) {
@@ -201,11 +198,10 @@ impl ProjectionState {
             return;
         }
         if self.heads.len() > budgets.idle_heads {
-            self.heads
-                .retain(|_, head| head.dirty || head.unsettled() > 0);
+            self.heads.retain(|head| head.dirty || head.unsettled() > 0);
         }
         if self.cells.len() > budgets.idle_heads {
-            self.cells.retain(|_, cell| cell.dirty);
+            self.cells.retain(|cell| cell.dirty);
         }
     }
 
@@ -253,7 +249,7 @@ impl ProjectionState {
     fn clean_blocks(&self) -> Vec<(u64, BlockKey)> {
         let clean = self
             .blocks
-            .iter()
+            .unordered()
             .filter(|(_, cached)| self.is_stored(cached));
         let mut clean: Vec<_> = clean.map(|(key, cached)| (cached.touched, *key)).collect();
         clean.sort_unstable_by(|one, next| next.cmp(one));
@@ -323,8 +319,11 @@ impl ProjectionState {
 
     /// Returns the oldest period with an unsettled message or a pending mass cancel.
     pub(crate) fn oldest_live_period(&self) -> Option<u32> {
-        let live = self.heads.values().filter(|head| head.unsettled() > 0);
-        let live = live.map(|head| key::period_of(head.low));
+        let live = self
+            .heads
+            .unordered()
+            .filter(|(_, head)| head.unsettled() > 0);
+        let live = live.map(|(_, head)| key::period_of(head.low));
         let todo = self
             .pending_cancels
             .values()

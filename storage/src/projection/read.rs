@@ -228,8 +228,8 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let to = BlockKey { queue, first: id };
         let cached = {
             let state = self.state.read();
-            let cached = state.block_keys.range(from..=to).next_back();
-            cached.map(|key| (key.first, state.blocks[key].block.next))
+            let cached = state.blocks.range(from..=to).next_back();
+            cached.map(|(key, cached)| (key.first, cached.block.next))
         };
         // If the next block begins above `id`, no other block can be in between.
         if let Some((first, next)) = cached

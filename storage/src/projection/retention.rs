@@ -142,7 +142,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         let mut queues: Vec<QueueKey> = self
             .state
             .heads
-            .iter()
+            .unordered()
             .filter(|(_, head)| is_expired(head))
             .map(|(key, _)| *key)
             .collect();

@@ -46,7 +46,7 @@ pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<u32>, StoreError> {
 }
 
 /// Returns the due time of a scheduled message.
-fn due_of(state: &MessageState) -> Option<Timestamp> {
+pub(super) fn due_of(state: &MessageState) -> Option<Timestamp> {
     state.next_at.filter(|_| state.status == Status::Scheduled)
 }
 
@@ -79,19 +79,15 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(())
     }
 
-    /// Adds, moves or removes the entry of a message after its state has changed.
+    /// Adds, moves or removes the entry of a message after its due time has changed.
     pub(super) fn reschedule(
         &mut self,
         instance: InstanceId,
         chunk_first: MessageId,
         id: MessageId,
-        before: MessageState,
-        after: MessageState,
+        old: Option<Timestamp>,
+        new: Option<Timestamp>,
     ) -> Result<(), StoreError> {
-        let (old, new) = (due_of(&before), due_of(&after));
-        if old == new {
-            return Ok(());
-        }
         if let Some(due) = old {
             self.unschedule(instance, due, chunk_first, id)?;
         }

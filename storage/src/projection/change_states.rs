@@ -1,0 +1,186 @@
+//! Changes the states of messages, and the counts, schedule entries and feed that depend on them.
+//!
+//! Consecutive changes mostly concern one chunk (messages that were accepted together). Such a
+//! *run* needs only one lookup of its block, its queue head and its counts.
+
+use zajil_model::id::MessageId;
+use zajil_model::lifecycle::{MessageState, Outcome, Status};
+use zajil_model::time::{Day, Timestamp};
+
+use super::apply::Applier;
+use super::block::Block;
+use super::chunk_cache::ChunkSource;
+use super::key::{BlockKey, QueueKey};
+use super::schedule::due_of;
+use crate::kv::Kv;
+use crate::query::StatusChange;
+use crate::{StatusCounts, StoreError};
+
+pub(super) trait StateChange {
+    fn id(&self) -> MessageId;
+    fn apply_to(&self, state: &mut MessageState);
+    /// Time of the feed entry if the status changes. `None` if the change makes no entry.
+    fn feed_time(&self) -> Option<Timestamp>;
+}
+
+impl StateChange for Outcome {
+    fn id(&self) -> MessageId {
+        self.id
+    }
+
+    fn apply_to(&self, state: &mut MessageState) {
+        state.apply(self.event, self.at);
+    }
+
+    fn feed_time(&self) -> Option<Timestamp> {
+        Some(self.at)
+    }
+}
+
+/// What a run changes outside its block.
+#[derive(Default)]
+struct RunEffects {
+    /// Number of changes in the run.
+    len: usize,
+    /// Number of messages that entered each status.
+    entered: StatusCounts,
+    /// Number of messages that left each status.
+    left: StatusCounts,
+    feed: Vec<StatusChange>,
+    /// Messages whose place in the schedule has changed, with the old and the new due time.
+    rescheduled: Vec<(MessageId, Option<Timestamp>, Option<Timestamp>)>,
+    /// Whether the last unsettled message of the block was settled.
+    settles_block: bool,
+}
+
+/// Applies changes to a chunk of a block, up to the first change of another chunk.
+fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange]) -> RunEffects {
+    let mut effects = RunEffects::default();
+    let slot = &mut block.slots[slot_index];
+    let (first, count) = (slot.first, slot.count);
+    let states = slot.states_mut();
+    let mut settled = 0;
+    for change in changes {
+        let id = change.id();
+        let Some(index) = id.index_from(first).filter(|index| *index < count) else {
+            break;
+        };
+        effects.len += 1;
+        let state = &mut states[index as usize];
+        let (before, was_due) = (state.status, due_of(state));
+        change.apply_to(state);
+        let (status, due) = (state.status, due_of(state));
+        if due != was_due {
+            effects.rescheduled.push((id, was_due, due));
+        }
+        if status != before {
+            effects.left[before as usize] += 1;
+            effects.entered[status as usize] += 1;
+            settled += u32::from(!before.is_settled() && status.is_settled());
+            let entry = change.feed_time().map(|at| StatusChange { id, status, at });
+            effects.feed.extend(entry);
+        }
+    }
+    block.states_dirty = true;
+    block.unsettled = block.unsettled.saturating_sub(settled);
+    effects.settles_block = settled > 0 && block.unsettled == 0;
+    effects
+}
+
+impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
+    /// Applies changes in order. Ignores those of unknown messages.
+    pub(super) fn change_states(
+        &mut self,
+        mut changes: &[impl StateChange],
+    ) -> Result<(), StoreError> {
+        while let Some(first) = changes.first() {
+            let done = match self.find_changed(first)? {
+                Some((key, slot_index)) => self.change_run(key, slot_index, changes)?,
+                None => 1,
+            };
+            changes = &changes[done..];
+        }
+        Ok(())
+    }
+
+    /// Loads the block of a message, and applies pending mass cancels to its chunk. Returns the
+    /// block and the index of the chunk, or `None` if the change has no effect. So repeated
+    /// outcomes do not make a flush write the block again.
+    fn find_changed(
+        &mut self,
+        change: &impl StateChange,
+    ) -> Result<Option<(BlockKey, usize)>, StoreError> {
+        let Some(key) = self.locate(change.id())? else {
+            return Ok(None);
+        };
+        let Some(mut block) = self.block(key)? else {
+            return Ok(None);
+        };
+        let Some((slot_index, index)) = block.find(change.id()) else {
+            return Ok(None);
+        };
+        if self.state.pending_cancels.contains_key(&key.queue.instance) {
+            // Drop this reference first. Changing a block that is still referenced would copy it.
+            drop(block);
+            self.apply_to_states(key, slot_index)?;
+            let Some(changed) = self.block(key)? else {
+                return Ok(None);
+            };
+            block = changed;
+        }
+        let before = block.slots[slot_index].state(index);
+        let mut after = before;
+        change.apply_to(&mut after);
+        Ok((after != before).then_some((key, slot_index)))
+    }
+
+    /// Applies the first run of `changes`, and returns its length.
+    fn change_run(
+        &mut self,
+        key: BlockKey,
+        slot_index: usize,
+        changes: &[impl StateChange],
+    ) -> Result<usize, StoreError> {
+        let Some(block) = self.state.block_mut(key) else {
+            return Ok(1);
+        };
+        let slot = &block.slots[slot_index];
+        let (account, chunk, day) = (block.account, slot.first, slot.created_at.day());
+        let bytes = slot.bytes();
+        let effects = apply_run(block, slot_index, changes);
+        let grown = block.slots[slot_index].bytes() - bytes;
+        self.state.hot_bytes += grown;
+        self.state.dirty_bytes += grown;
+        if effects.entered != effects.left {
+            self.move_counts(key.queue, day, &effects)?;
+        }
+        for (id, old, new) in effects.rescheduled {
+            self.reschedule(key.queue.instance, chunk, id, old, new)?;
+        }
+        if effects.settles_block {
+            self.settle_block(key)?;
+        }
+        self.record_changes(account, &effects.feed);
+        Ok(effects.len)
+    }
+
+    fn move_counts(
+        &mut self,
+        queue: QueueKey,
+        day: Day,
+        effects: &RunEffects,
+    ) -> Result<(), StoreError> {
+        if let Some(head) = self.head(queue)? {
+            for status in Status::ALL {
+                head.add(status, effects.entered[status as usize]);
+                head.sub(status, effects.left[status as usize]);
+            }
+        }
+        let cell = self.cell(queue, day)?;
+        for (index, count) in cell.counts.iter_mut().enumerate() {
+            *count = (*count + effects.entered[index]).saturating_sub(effects.left[index]);
+        }
+        cell.dirty = true;
+        Ok(())
+    }
+}

@@ -37,7 +37,8 @@ impl InstanceState {
     fn on_event(&mut self, generation: u32, event: TransportEvent, now: Timestamp) {
         match event {
             TransportEvent::Acked { wa_id, at } => {
-                if let Some(id) = self.me.message_of(wa_id) {
+                let oldest = self.outbox.oldest_with(wa_id);
+                if let Some(id) = oldest.or_else(|| self.me.message_of(wa_id)) {
                     self.on_acked(id, at);
                 }
             }

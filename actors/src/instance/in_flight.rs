@@ -6,18 +6,27 @@ use std::time::Duration;
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::id::MessageId;
 use zajil_model::time::Mono;
+use zajil_model::wa_id::WaId;
 
 use crate::instance::outbox::PreparedMessage;
 
 /// Divisor of the moving average of the latency: each answer counts for a sixteenth.
 const LATENCY_DIVISOR: u32 = 16;
 
+#[derive(Debug)]
+struct Submission {
+    id: MessageId,
+    wa_id: WaId,
+    attempt: u8,
+    timeout: Mono,
+}
+
 #[derive(Debug, Default)]
 pub(super) struct InFlightMessages {
-    by_id: FxHashMap<MessageId, PreparedMessage>,
-    /// Time limit of each attempt, in the order of submission. The first entry is always in flight;
-    /// later ones may have been answered.
-    order: VecDeque<(Mono, MessageId, u8)>,
+    /// Messages with the time of their submission.
+    by_id: FxHashMap<MessageId, (PreparedMessage, Mono)>,
+    /// The first entry is always in flight; later ones may have been answered.
+    order: VecDeque<Submission>,
     /// Moving average of the time until the channel answers.
     latency: Duration,
 }
@@ -35,25 +44,43 @@ impl InFlightMessages {
         self.latency
     }
 
-    /// Adds a message that was submitted. If there is no answer by `timeout`, the outcome of the
-    /// message is unknown.
-    pub(super) fn insert(&mut self, prepared: PreparedMessage, timeout: Mono) {
-        let id = prepared.ready.id;
-        self.order.push_back((timeout, id, prepared.attempt));
-        self.by_id.insert(id, prepared);
+    /// Adds a message that is submitted at `mono`. If there is no answer by `timeout`, the outcome
+    /// of the message is unknown.
+    pub(super) fn insert(
+        &mut self,
+        prepared: PreparedMessage,
+        wa_id: WaId,
+        mono: Mono,
+        timeout: Mono,
+    ) {
+        let (id, attempt) = (prepared.ready.id, prepared.attempt);
+        self.order.push_back(Submission {
+            id,
+            wa_id,
+            attempt,
+            timeout,
+        });
+        self.by_id.insert(id, (prepared, mono));
+    }
+
+    /// Returns the oldest message in flight, if it has this WhatsApp id. Most answers arrive in the
+    /// order of submission, and this check is much faster than decoding the id.
+    pub(super) fn oldest_with(&self, wa_id: WaId) -> Option<MessageId> {
+        let oldest = self.order.front()?;
+        (oldest.wa_id == wa_id).then_some(oldest.id)
     }
 
     /// Updates the latency, and returns how long the answer took. `None` if the message is not in
     /// flight.
     pub(super) fn on_answer(&mut self, id: MessageId, mono: Mono) -> Option<Duration> {
-        let submitted_at = self.by_id.get(&id)?.submitted_at?;
-        let took = mono.since(submitted_at);
+        let (_, submitted_at) = self.by_id.get(&id)?;
+        let took = mono.since(*submitted_at);
         self.latency = self.latency - self.latency / LATENCY_DIVISOR + took / LATENCY_DIVISOR;
         Some(took)
     }
 
     pub(super) fn remove(&mut self, id: MessageId) -> Option<PreparedMessage> {
-        let removed = self.by_id.remove(&id)?;
+        let (removed, _) = self.by_id.remove(&id)?;
         self.skip_answered();
         Some(removed)
     }
@@ -66,30 +93,26 @@ impl InFlightMessages {
 
     /// Removes the time limits of messages that the transport did not accept.
     pub(super) fn forget_timeouts(&mut self, refused: &FxHashSet<MessageId>) {
-        self.order.retain(|(_, id, _)| !refused.contains(id));
+        self.order.retain(|one| !refused.contains(&one.id));
         self.skip_answered();
     }
 
     pub(super) fn times_out_at(&self) -> Option<Mono> {
-        self.order.front().map(|(at, _, _)| *at)
+        self.order.front().map(|oldest| oldest.timeout)
     }
 
     /// Returns the next message that was not answered in time. Returns each message only once, and
     /// keeps it in flight.
     pub(super) fn next_timed_out(&mut self, mono: Mono) -> Option<MessageId> {
-        let (at, id, _) = self.order.front().copied()?;
-        if at > mono {
-            return None;
-        }
-        self.order.pop_front();
+        let id = self.order.pop_front_if(|oldest| oldest.timeout <= mono)?.id;
         self.skip_answered();
         Some(id)
     }
 
     /// Removes the time limits of answered attempts from the front.
     fn skip_answered(&mut self) {
-        while let Some((_, id, attempt)) = self.order.front() {
-            let is_same = |prepared: &PreparedMessage| prepared.attempt == *attempt;
+        while let Some(Submission { id, attempt, .. }) = self.order.front() {
+            let is_same = |(prepared, _): &(PreparedMessage, Mono)| prepared.attempt == *attempt;
             if self.by_id.get(id).is_some_and(is_same) {
                 return;
             }

@@ -15,6 +15,7 @@ use zajil_model::pace::{
 };
 use zajil_model::send_window::{WindowEntry, max_in_flight};
 use zajil_model::time::{Mono, Timestamp};
+use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
 
 use crate::instance::claims::OpenClaims;
@@ -38,8 +39,6 @@ pub(super) struct PreparedMessage {
     pub(super) attempt: u8,
     /// When it was counted towards the daily cap.
     pub(super) counted_at: Timestamp,
-    /// When it was submitted.
-    pub(super) submitted_at: Option<Mono>,
 }
 
 impl PreparedMessage {
@@ -249,15 +248,20 @@ impl Outbox {
     /// is no answer by `timeout`, the outcome of the message is unknown. `random` is in 0..1.
     pub(super) fn launch(
         &mut self,
-        mut prepared: PreparedMessage,
+        prepared: PreparedMessage,
+        wa_id: WaId,
         mono: Mono,
         timeout: Mono,
         random: f64,
     ) {
         let allowed = self.pace.try_acquire(mono, random);
         debug_assert!(allowed, "the message was not due");
-        prepared.submitted_at = Some(mono);
-        self.flights.insert(prepared, timeout);
+        self.flights.insert(prepared, wa_id, mono, timeout);
+    }
+
+    /// Returns the oldest message in flight, if it has this WhatsApp id.
+    pub(super) fn oldest_with(&self, wa_id: WaId) -> Option<MessageId> {
+        self.flights.oldest_with(wa_id)
     }
 
     /// Returns for how long the pacing has allowed a submission.

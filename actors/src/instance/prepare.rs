@@ -93,7 +93,6 @@ impl InstanceState {
             ready,
             attempt,
             counted_at: now,
-            submitted_at: None,
         })
     }
 

@@ -21,7 +21,8 @@ impl InstanceState {
             self.measure_waits(&prepared, now, mono);
             let timeout = mono + self.session.answer_timeout();
             let random = self.me.random.random();
-            self.outbox.launch(prepared, mono, timeout, random);
+            self.outbox
+                .launch(prepared, frame.wa_id, mono, timeout, random);
             frames.push(frame);
             // After a crash, submit one message at a time. If the actor crashes again, the message
             // that caused it is then known.

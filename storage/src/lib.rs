@@ -235,7 +235,8 @@ pub trait Store: Send + Sync + fmt::Debug {
     fn append(&self, append: Append, done: AppendCallback);
 
     /// Like [`append`](Self::append), for a caller that does not wait for the result. The store may
-    /// delay the append by some milliseconds, so that more appends share a write.
+    /// delay the append by [`GATHER_TIME`](zajil_model::pace::GATHER_TIME), so that more appends
+    /// share a write.
     fn append_soon(&self, append: Append, done: AppendCallback) {
         self.append(append, done);
     }

@@ -42,8 +42,8 @@ pub(super) struct AppendContent {
     /// When the append has to start. If `None`, the time is set after the actor has processed the
     /// current mailbox message.
     pub(super) due: Option<Mono>,
-    /// Whether the append starts before it is due. If so, the store may delay it, so that several
-    /// appends share one write.
+    /// Whether the append starts so long before it is due that the store may delay it. Several
+    /// appends then share one write.
     pub(super) is_early: bool,
 }
 

@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use zajil_model::id::Epoch;
 use zajil_model::lease::shard::Claim;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
-use zajil_model::pace::align_append;
+use zajil_model::pace::{GATHER_TIME, align_append};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StoreError};
 
@@ -91,7 +91,8 @@ impl OutcomeBuffer {
         let is_complete = quiet_until.is_some_and(|until| until >= due)
             && !open.prepared.is_empty()
             && !open.claimed;
-        open.is_early = is_complete && !is_due && !self.failed;
+        let is_ahead = is_complete && !is_due && !self.failed;
+        open.is_early = is_ahead && mono + GATHER_TIME <= due;
         if is_due || open.is_early {
             self.append_now();
         } else if let Some(open) = self.open.take() {

@@ -31,6 +31,11 @@ pub const MIN_PREPARE_LEAD: Duration = Duration::from_millis(60);
 /// (WhatsApp numbers) of a node share. So the appends of many instances need only one commit.
 pub const APPEND_ALIGNMENT: Duration = Duration::from_millis(10);
 
+/// How long a store may collect appends for which no caller waits, before it writes them. If a
+/// thousand instances send ten messages a second each, 250 messages share a write. Only appends
+/// that are due at least this much later are treated so.
+pub const GATHER_TIME: Duration = Duration::from_millis(25);
+
 /// Upper bound for calculated delays, in seconds. Without it, very low rates would cause an
 /// overflow.
 const MAX_DELAY_SECONDS: f64 = 86_400.0;

@@ -29,8 +29,8 @@ mod segment_pool;
 mod writer;
 
 pub use committer::{
-    AppendClass, CommitItem, CommitStage, Committer, GATHER_TIME, GROUP_BYTES, OTHER_QUEUE_FACTOR,
-    PushError, QUEUE_BYTES, QUEUE_ITEMS,
+    AppendClass, CommitItem, CommitStage, Committer, GROUP_BYTES, OTHER_QUEUE_FACTOR, PushError,
+    QUEUE_BYTES, QUEUE_ITEMS,
 };
 pub use config::{Failpoints, GroupWritten, LogConfig, OnFatal, OnGroup};
 pub use error::LogError;

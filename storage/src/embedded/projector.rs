@@ -17,10 +17,10 @@ use crate::codec::{Record, encode_single};
 use crate::projection::Projection;
 use crate::{StoreError, metrics};
 
-/// How often the projection is flushed at low load. A restart then replays about two seconds of
+/// How often the projection is flushed at low load. A restart then replays about five seconds of
 /// work. Shorter intervals cost more: a flush rewrites every block of message states that has
 /// changed, and a busy instance changes the same block for many seconds.
-const FLUSH_INTERVAL: Duration = Duration::from_secs(2);
+const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Pause after each step of a periodic flush, as a multiple of the step's duration. So the flush
 /// uses at most a fifth of the time of a processor and of the disk.

@@ -18,7 +18,7 @@ const VERSION: u8 = 1;
 pub(super) const ROW_CHANGES: usize = 512;
 
 /// Maximum number of unread rows for a reader that counts as near the end of the feed. A flush
-/// writes one row every one or two seconds, and such readers poll at least every two seconds.
+/// writes a row every few seconds, and such readers poll at least every two seconds.
 const NEWEST_ROWS: usize = 3;
 
 pub(crate) type FeedEntry = (Cursor, StatusChange);

@@ -83,6 +83,9 @@ impl FlushBatch {
                 (*key, *cell)
             });
         let (heads, cells) = (heads.collect(), cells.collect());
+        // Start with room for as many chunks, so that the list is not copied under the lock.
+        let room = Vec::with_capacity(state.fresh_chunks.len().next_power_of_two());
+        let chunks = std::mem::replace(&mut state.fresh_chunks, room);
         state.frozen_feed = Arc::new(std::mem::take(&mut state.feed));
         Self {
             projected: ProjectionPosition {
@@ -93,7 +96,7 @@ impl FlushBatch {
             blocks,
             heads,
             cells,
-            chunks: std::mem::take(&mut state.fresh_chunks),
+            chunks,
             feed: Arc::clone(&state.frozen_feed),
             changes: state.overlay.freeze(),
             drops: std::mem::take(&mut state.drops),

@@ -6,9 +6,10 @@ use std::sync::{Arc, Barrier};
 use std::time::Instant;
 
 use super::support::{SEGMENT, SmallDisk, config, dir, open};
+use zajil_model::pace::GATHER_TIME;
 use zajil_storage::embedded::log::{
-    AppendClass, CommitItem, CommitStage, Committer, FileLog, GATHER_TIME, Group, LogConfig,
-    LogError, LogState, Lsn, PushError, QUEUE_BYTES, RECORD_OVERHEAD,
+    AppendClass, CommitItem, CommitStage, Committer, FileLog, Group, LogConfig, LogError, LogState,
+    Lsn, PushError, QUEUE_BYTES, RECORD_OVERHEAD,
 };
 
 #[derive(Debug)]

@@ -16,6 +16,7 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
+use zajil_model::pace::GATHER_TIME;
 
 use super::{Failpoints, FileLog, Group, LogError, Lsn, RECORD_OVERHEAD};
 
@@ -46,11 +47,6 @@ const REST_BYTES: usize = 64 << 10;
 /// Maximum duration of a rest. Even on a slow disk, a longer rest would not help, because enough
 /// items arrive while the disk is busy.
 const MAX_REST: Duration = Duration::from_micros(500);
-
-/// How long items without a waiting caller are collected before they are written. If a thousand
-/// instances send ten messages a second each, a hundred messages share a group. Attempts are
-/// recorded 100 ms before the message is sent, so this delays no message.
-pub const GATHER_TIME: Duration = Duration::from_millis(10);
 
 /// What happens to an item when the disk is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

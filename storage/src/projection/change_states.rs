@@ -184,3 +184,93 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::time::Duration;
+
+    use proptest::prelude::*;
+    use zajil_model::lifecycle::MessageEvent;
+    use zajil_model::message::Chunk;
+
+    use super::super::testing::{NoChunks, START, chunk};
+    use super::super::{Budgets, Positioned, Projection};
+    use super::*;
+    use crate::codec::Record;
+    use crate::kv::map::MapKv;
+    use crate::query::TotalsFilter;
+
+    /// Messages in each of the two chunks.
+    const MESSAGES: usize = 3;
+
+    fn chunks() -> [Arc<Chunk>; 2] {
+        [0, 1].map(|number| {
+            let mut short = Chunk::clone(&chunk(START, number));
+            short.messages.truncate(MESSAGES);
+            Arc::new(short)
+        })
+    }
+
+    /// The index `MESSAGES` gives an id that no message has.
+    fn outcome() -> impl Strategy<Value = Outcome> {
+        let events = vec![
+            MessageEvent::Attempt(1),
+            MessageEvent::Attempt(2),
+            MessageEvent::Scheduled(START + Duration::from_secs(5)),
+            MessageEvent::Scheduled(START + Duration::from_secs(9)),
+            MessageEvent::Due,
+            MessageEvent::Acked,
+            MessageEvent::Read,
+            MessageEvent::Expired,
+        ];
+        let chunks = chunks();
+        let parts = (0..chunks.len(), 0..=MESSAGES, prop::sample::select(events));
+        parts.prop_map(move |(chunk, index, event)| Outcome {
+            id: chunks[chunk].id(index),
+            at: START,
+            event,
+        })
+    }
+
+    proptest! {
+        #[test]
+        fn runs_have_the_effect_of_single_outcomes(
+            outcomes in prop::collection::vec(outcome(), 1..40),
+        ) {
+            let chunks = chunks();
+            let accepts = chunks.clone().map(Record::Accept);
+            let records = accepts.into_iter().chain([Record::Outcomes(outcomes.clone())]);
+            let records = (1..).zip(records).map(|(lsn, record)| Positioned { lsn, len: 0, record });
+            let kv = MapKv::default();
+            let projection = Projection::open(kv, NoChunks, Budgets::default()).unwrap();
+            projection.apply(records.collect()).unwrap();
+
+            let ids = chunks.iter().flat_map(|chunk| (0..MESSAGES).map(|index| chunk.id(index)));
+            let mut states: Vec<_> = ids.map(|id| (id, MessageState::default())).collect();
+            let mut feed = Vec::new();
+            for Outcome { id, at, event } in outcomes {
+                let state = states.iter_mut().find(|(other, _)| *other == id);
+                let status = state.and_then(|(_, state)| state.apply(event, at));
+                feed.extend(status.map(|status| StatusChange { id, status, at }));
+            }
+            let mut counts = StatusCounts::default();
+            for (id, state) in &states {
+                prop_assert_eq!(projection.message(*id).unwrap().unwrap().state, *state);
+                counts[state.status as usize] += 1;
+            }
+
+            let (account, instance) = (chunks[0].account, chunks[0].instance);
+            let page = projection.changes(account, None, 100).unwrap();
+            prop_assert!(page.changes.is_sorted_by(|one, next| one.0 < next.0));
+            prop_assert!(page.changes.iter().map(|(_, change)| change).eq(&feed));
+            let filter = TotalsFilter { instances: vec![instance], ..TotalsFilter::default() };
+            prop_assert_eq!(projection.totals(&filter).unwrap().all, counts);
+            let unsettled = projection.backlogs().first().map_or([0; 3], |queue| queue.counts);
+            prop_assert_eq!(&unsettled, &counts[..3]);
+            let later = START + Duration::from_secs(60);
+            let (scheduled, _) = projection.scheduled(instance, later, 100).unwrap();
+            prop_assert_eq!(scheduled.len() as u64, counts[Status::Scheduled as usize]);
+        }
+    }
+}

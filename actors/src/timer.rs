@@ -1,10 +1,9 @@
-//! Timer that wakes the actors of a node: one heap of deadlines and one task.
+//! Timer that wakes the actors of a node: one ordered map of deadlines and one task.
 //!
 //! A wake-up cannot be cancelled. That is not necessary, because an unneeded wake-up does no harm,
 //! and `WakeRequests` limits their number.
 
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::pin::pin;
 use std::sync::Arc;
@@ -44,41 +43,23 @@ impl WakeRequests {
     }
 }
 
-struct Deadline {
-    at: Mono,
-    order: u64,
-    target: Arc<dyn Wake>,
-}
-
-impl PartialEq for Deadline {
-    fn eq(&self, other: &Self) -> bool {
-        (self.at, self.order) == (other.at, other.order)
-    }
-}
-
-impl Eq for Deadline {}
-
-impl PartialOrd for Deadline {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for Deadline {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        (self.at, self.order).cmp(&(other.at, other.order))
-    }
-}
-
 #[derive(Default)]
-struct DeadlineHeap {
-    deadlines: BinaryHeap<Reverse<Deadline>>,
+struct Deadlines {
+    /// By time and order of the request. Targets leave at the front and mostly join near the same
+    /// place, so few nodes of the tree are in use at a time. A heap would visit all its levels.
+    targets: BTreeMap<(Mono, u64), Arc<dyn Wake>>,
     next_order: u64,
+}
+
+impl Deadlines {
+    fn first(&self) -> Option<Mono> {
+        self.targets.first_key_value().map(|((at, _), _)| *at)
+    }
 }
 
 #[derive(Clone)]
 pub struct Timer {
-    heap: Arc<Mutex<DeadlineHeap>>,
+    deadlines: Arc<Mutex<Deadlines>>,
     /// Notified when a new deadline is earlier than all others.
     earlier: Arc<Notify>,
 }
@@ -86,7 +67,7 @@ pub struct Timer {
 impl fmt::Debug for Timer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Timer")
-            .field("waiting", &self.heap.lock().deadlines.len())
+            .field("waiting", &self.waiting())
             .finish()
     }
 }
@@ -100,7 +81,7 @@ const TICK: Duration = Duration::from_millis(1);
 impl Timer {
     pub fn start(clock: Arc<dyn Clock>, tasks: &TaskTracker, stop: CancellationToken) -> Self {
         let timer = Self {
-            heap: Arc::default(),
+            deadlines: Arc::default(),
             earlier: Arc::new(Notify::new()),
         };
         tasks.spawn(timer.clone().run(clock, stop));
@@ -109,41 +90,32 @@ impl Timer {
 
     /// Wakes `target` at this time or shortly after.
     pub fn at(&self, at: Mono, target: Arc<dyn Wake>) {
-        let mut heap = self.heap.lock();
-        let order = heap.next_order;
-        heap.next_order += 1;
-        let first = heap
-            .deadlines
-            .peek()
-            .is_none_or(|Reverse(next)| at < next.at);
-        heap.deadlines.push(Reverse(Deadline { at, order, target }));
-        drop(heap);
+        let mut deadlines = self.deadlines.lock();
+        let order = deadlines.next_order;
+        deadlines.next_order += 1;
+        let first = deadlines.first().is_none_or(|next| at < next);
+        deadlines.targets.insert((at, order), target);
+        drop(deadlines);
         if first {
             self.earlier.notify_one();
         }
     }
 
     pub fn waiting(&self) -> usize {
-        self.heap.lock().deadlines.len()
+        self.deadlines.lock().targets.len()
     }
 
     /// Wakes all targets that are due, and returns the next deadline. `due` is empty before and
     /// afterwards. The caller passes the same vector each time, so that its memory is reused.
     fn fire(&self, now: Mono, due: &mut Vec<Arc<dyn Wake>>) -> Option<Mono> {
         let next = {
-            let mut heap = self.heap.lock();
-            while heap
-                .deadlines
-                .peek()
-                .is_some_and(|Reverse(next)| next.at <= now)
+            let mut deadlines = self.deadlines.lock();
+            while let Some(first) = deadlines.targets.first_entry()
+                && first.key().0 <= now
             {
-                due.extend(
-                    heap.deadlines
-                        .pop()
-                        .map(|Reverse(deadline)| deadline.target),
-                );
+                due.push(first.remove());
             }
-            heap.deadlines.peek().map(|Reverse(next)| next.at)
+            deadlines.first()
         };
         for target in due.drain(..) {
             target.wake();

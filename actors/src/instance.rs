@@ -361,6 +361,8 @@ impl InstanceState {
         if !self.housekeeping.is_draining() {
             self.check_queues(now, mono);
         }
+        self.window.free_unused();
+        self.outbox.free_unused();
         let bytes = self.window.bytes();
         self.housekeeping
             .count_bytes(bytes, &self.me.context.window_bytes);

@@ -37,8 +37,8 @@ mod transitions;
 
 pub use lane_priority::MAX_SKIPS;
 pub use size::{
-    BULK_CAP, MAX_IN_FLIGHT, MAX_WINDOW, MIN_WINDOW, QUEUE_CAP, WINDOW_SECONDS, max_in_flight,
-    spread_window_size, window_size,
+    BULK_CAP, KEPT_CAPACITY, MAX_IN_FLIGHT, MAX_WINDOW, MIN_WINDOW, QUEUE_CAP, WINDOW_SECONDS,
+    max_in_flight, spread_window_size, window_size,
 };
 
 use queues::Queues;
@@ -139,6 +139,23 @@ impl<T> SendWindow<T> {
         self.orders.0 += 1;
         self.add(entry, order, false);
         true
+    }
+
+    /// Makes room for more messages of a queue, so that the window grows only once for them.
+    pub fn reserve(&mut self, queue: Queue, messages: usize) {
+        self.entries.reserve(messages);
+        self.recipients.reserve(queue.lane(), messages);
+        self.expiries.reserve(messages);
+    }
+
+    /// Frees the memory of a window that has no messages any more. See [`KEPT_CAPACITY`].
+    pub fn free_unused(&mut self) {
+        if self.entries.is_empty() && self.recipients.capacity() > KEPT_CAPACITY {
+            self.entries = FxHashMap::default();
+            self.recipients = RecipientQueues::default();
+            self.expiries = SortedSlots::default();
+            self.queues.free_unused();
+        }
     }
 
     /// Returns the next message to send or an expired one, if there is any.
@@ -341,5 +358,23 @@ impl<T> SendWindow<T> {
                 SlotState::Paused => BlockedBy::Paused,
             },
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_large_window_gives_up_its_memory() {
+        let capacity_after = |messages| {
+            let mut window = SendWindow::<()>::new();
+            window.reserve(Queue::Normal, messages);
+            window.free_unused();
+            window.recipients.capacity()
+        };
+
+        assert_eq!(capacity_after(KEPT_CAPACITY), KEPT_CAPACITY);
+        assert_eq!(capacity_after(KEPT_CAPACITY + 1), 0);
     }
 }

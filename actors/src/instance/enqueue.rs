@@ -22,6 +22,7 @@ impl InstanceState {
         states: &[MessageState],
         now: Timestamp,
     ) {
+        self.window.reserve(chunk.queue, chunk.messages.len());
         for index in 0..chunk.len() {
             let Some(message) = MessageRef::new(chunk.clone(), index) else {
                 continue;

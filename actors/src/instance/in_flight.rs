@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::id::MessageId;
+use zajil_model::send_window::KEPT_CAPACITY;
 use zajil_model::time::Mono;
 use zajil_model::wa_id::WaId;
 
@@ -42,6 +43,18 @@ impl InFlightMessages {
 
     pub(super) const fn latency(&self) -> Duration {
         self.latency
+    }
+
+    pub(super) fn reserve(&mut self, messages: usize) {
+        self.by_id.reserve(messages);
+        self.order.reserve(messages);
+    }
+
+    pub(super) fn free_unused(&mut self) {
+        if self.by_id.is_empty() && self.order.capacity() > KEPT_CAPACITY {
+            self.by_id = FxHashMap::default();
+            self.order = VecDeque::new();
+        }
     }
 
     /// Adds a message that is submitted at `mono`. If there is no answer by `timeout`, the outcome

@@ -79,6 +79,14 @@ impl MessageWindow {
         self.window.push(entry, now)
     }
 
+    pub(super) fn reserve(&mut self, queue: Queue, messages: usize) {
+        self.window.reserve(queue, messages);
+    }
+
+    pub(super) fn free_unused(&mut self) {
+        self.window.free_unused();
+    }
+
     /// Marks a message of the window that came from the schedule.
     pub(super) fn mark_scheduled(&mut self, id: MessageId) {
         self.scheduled.insert(id);

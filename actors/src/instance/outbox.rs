@@ -13,7 +13,7 @@ use zajil_model::instance::Instance;
 use zajil_model::pace::{
     PaceSpec, Pacer, PacerHandover, SavedPace, messages_to_prepare, next_unprepared_in, prepare_at,
 };
-use zajil_model::send_window::{WindowEntry, max_in_flight};
+use zajil_model::send_window::{KEPT_CAPACITY, WindowEntry, max_in_flight};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
@@ -212,9 +212,22 @@ impl Outbox {
         self.paced_at(mono) > mono + MAX_RESULT_DELAY
     }
 
-    /// Subtracts messages whose attempts were recorded or could not be recorded.
+    /// Subtracts messages whose attempts were recorded or could not be recorded, and makes room for
+    /// them.
     pub(super) fn on_recorded(&mut self, messages: usize) {
         self.recording -= messages;
+        self.prepared.reserve(messages);
+        self.flights.reserve(messages);
+    }
+
+    /// Frees large buffers that are empty. See [`KEPT_CAPACITY`].
+    pub(super) fn free_unused(&mut self) {
+        if self.prepared.is_empty() {
+            if self.prepared.capacity() > KEPT_CAPACITY {
+                self.prepared = VecDeque::new();
+            }
+            self.flights.free_unused();
+        }
     }
 
     /// Adds a message whose attempt is durable.

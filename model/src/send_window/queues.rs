@@ -64,6 +64,12 @@ impl Queues {
         }
     }
 
+    /// Frees unused memory. Batch parts need no such step: they are removed when they are empty.
+    pub(super) fn free_unused(&mut self) {
+        self.high.ready.shrink_to_fit();
+        self.normal.ready.shrink_to_fit();
+    }
+
     /// Returns the number of waiting messages of a queue.
     pub(super) fn len_of(&self, queue: Queue) -> usize {
         self.state(queue).map_or(0, |state| state.len)

@@ -68,6 +68,15 @@ impl<T> RecipientQueues<T> {
         self.slots.len() - self.free.len()
     }
 
+    pub(super) fn capacity(&self) -> usize {
+        self.slots.capacity()
+    }
+
+    pub(super) fn reserve(&mut self, lane: Lane, messages: usize) {
+        self.slots.reserve(messages.saturating_sub(self.free.len()));
+        self.queues[lane as usize].reserve(messages);
+    }
+
     pub(super) fn slot(&self, at: SlotIndex) -> &Slot<T> {
         self.slots[at as usize]
             .as_ref()

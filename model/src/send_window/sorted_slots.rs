@@ -21,6 +21,14 @@ impl<K: Copy + Ord> SortedSlots<K> {
         self.0.is_empty()
     }
 
+    pub(super) fn reserve(&mut self, messages: usize) {
+        self.0.reserve(messages);
+    }
+
+    pub(super) fn shrink_to_fit(&mut self) {
+        self.0.shrink_to_fit();
+    }
+
     pub(super) fn first(&self) -> Option<(K, SlotIndex)> {
         self.0.front().copied()
     }

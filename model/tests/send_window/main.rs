@@ -8,7 +8,7 @@ use proptest::prelude::*;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
-use zajil_model::send_window::{BlockedBy, Dequeued, SendWindow, WindowEntry};
+use zajil_model::send_window::{BlockedBy, Dequeued, KEPT_CAPACITY, SendWindow, WindowEntry};
 use zajil_model::time::Timestamp;
 
 mod reference;
@@ -270,7 +270,9 @@ proptest! {
     ) {
         let mut comparison = Comparison::default();
         for step in steps {
+            comparison.window.reserve(Queue::Normal, KEPT_CAPACITY + 1);
             comparison.step(&step);
+            comparison.window.free_unused();
             comparison.check();
         }
         comparison.drain();

@@ -38,7 +38,8 @@ impl SeenIds {
 
     pub(crate) fn insert(&mut self, fingerprint: u64) {
         if self.young.len() >= self.limit {
-            self.old = mem::take(&mut self.young);
+            mem::swap(&mut self.old, &mut self.young);
+            self.young.clear();
         }
         self.young.insert(fingerprint);
     }

@@ -82,7 +82,13 @@ pub(crate) fn parse(body: &[u8]) -> Result<JsonValue<'_>, String> {
 
 pub(crate) fn read<'b, T: Deserialize<'b>>(body: &'b [u8]) -> serde_json::Result<T> {
     // Some Windows programs write a byte order mark before the text.
-    serde_json::from_slice(body.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(body))
+    let body = body.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(body);
+    // One check of the whole body is faster than a check of each name and text.
+    match std::str::from_utf8(body) {
+        Ok(text) => serde_json::from_str(text),
+        // This error names the line and the column.
+        Err(_) => serde_json::from_slice(body),
+    }
 }
 
 impl<'de> Deserialize<'de> for JsonValue<'de> {

@@ -199,10 +199,10 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         let is_other = |(member, value): &Member<'_>| {
             member != name && *value != JsonValue::Null && is_time_of_sending(member)
         };
-        let (times, others): (Vec<_>, _) = std::mem::take(&mut self.members)
-            .into_iter()
-            .partition(is_other);
-        self.members = others;
+        if self.members.is_empty() {
+            return;
+        }
+        let times: Vec<_> = self.members.extract_if(.., |one| is_other(one)).collect();
         for (other, _) in times {
             self.error(
                 &other,

@@ -34,7 +34,7 @@ use crate::validate::{FieldPath, ObjectReader, ValidationReport, field};
 mod answer;
 mod shared_content;
 
-use answer::{answer, split};
+use answer::{ItemResult, answer};
 use shared_content::{DefaultText, find_file};
 
 /// Treatment of valid messages if the same bulk also has invalid ones.
@@ -61,10 +61,12 @@ struct BulkDraft {
     items: Vec<BulkItem>,
 }
 
+/// A message of a bulk. It is validated in place, because moving it would take a large share of the
+/// time of a request.
 #[derive(Debug)]
 struct BulkItem {
-    /// Recipient as the client wrote it, if it is invalid.
-    invalid_recipient: Option<String>,
+    /// Refused until the validation has succeeded.
+    result: ItemResult,
     target: Option<RecipientRef>,
     text: ItemText,
     delivery: DeliveryOptions,
@@ -102,7 +104,7 @@ pub(crate) async fn send_bulk(
         IdempotencyCheck::New(ticket) => ticket,
     };
     let context = SendContext::of(&api, &caller).await?;
-    let (bulk, mut report) = request.read(|form| read(form, context))?;
+    let (mut bulk, mut report) = request.read(|form| read(form, context))?;
     let mut delivery = bulk.delivery;
     let instance =
         send_common::find_instance(&api, &caller, bulk.instance.as_deref(), &mut report).await?;
@@ -131,27 +133,29 @@ pub(crate) async fn send_bulk(
     let optouts = api.engine.directory().suppressions(caller.account).await?;
     let rules = instance.as_deref();
     let rules = rules.map(|it| ChannelRules::of(&api, it)).transpose()?;
-    let mut validated = Vec::with_capacity(bulk.items.len());
-    for item in bulk.items {
-        validated.push(
-            validate_item(
-                &api,
-                &caller,
-                item,
-                (&shared, file.as_ref()),
-                &delivery,
-                (&optouts, rules.as_ref()),
-            )
-            .await?,
+    let mut messages = Vec::with_capacity(bulk.items.len());
+    for item in &mut bulk.items {
+        let message = validate_item(
+            &api,
+            &caller,
+            item,
+            (&shared, file.as_ref()),
+            &delivery,
+            (&optouts, rules.as_ref()),
         );
+        if let Some(message) = message.await? {
+            item.result = ItemResult::Queued {
+                recipient: message.recipient.clone(),
+                send_at: message.send_at,
+            };
+            messages.push(message);
+        }
     }
-    let none_good = validated.iter().all(|one| one.message.is_none());
-    let some_bad = validated.iter().any(|one| one.message.is_none());
+    let (none_good, some_bad) = (messages.is_empty(), messages.len() < bulk.items.len());
     let refuse = none_good || (some_bad && bulk.on_invalid == OnInvalid::Reject);
-    merge_reports(&mut report, &mut validated, refuse);
+    merge_reports(&mut report, &mut bulk.items, refuse);
     let warnings = report.into_warnings()?;
     let instance = instance.ok_or(ApiError::Internal)?;
-    let (messages, results) = split(validated);
     let bytes = request.body.len();
     let plan = SendPlan {
         instance,
@@ -161,7 +165,7 @@ pub(crate) async fn send_bulk(
         bytes,
     };
     send_common::accept(&api, ticket, plan, StatusCode::OK, |reserved| {
-        answer(reserved, &results, warnings.clone())
+        answer(reserved, &bulk.items, warnings.clone())
     })
     .await
 }
@@ -251,7 +255,7 @@ fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
         let text = ItemText::Own(None);
         let (target, delivery, client_ref) = (None, DeliveryOptions::default(), None);
         return BulkItem {
-            invalid_recipient: None,
+            result: ItemResult::Refused { recipient: None },
             target,
             text,
             delivery,
@@ -284,7 +288,9 @@ fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
     form.refuse_other_times("send_at");
     form.finish();
     BulkItem {
-        invalid_recipient,
+        result: ItemResult::Refused {
+            recipient: invalid_recipient,
+        },
         target,
         text,
         delivery,
@@ -293,77 +299,55 @@ fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
     }
 }
 
-#[derive(Debug)]
-struct ValidatedItem {
-    invalid_recipient: Option<String>,
-    recipient: Option<Address>,
-    message: Option<Message>,
-    report: ValidationReport,
-}
-
+/// Takes the content out of an item, and returns its message. If the message is invalid, returns
+/// `None`, and the item has the errors.
 async fn validate_item(
     api: &ApiState,
     caller: &Caller,
-    item: BulkItem,
+    item: &mut BulkItem,
     (shared, file): (&DefaultText, Option<&MediaMessage>),
     delivery: &DeliveryOptions,
     (optouts, rules): (&SuppressionSet, Option<&ChannelRules<'_>>),
-) -> Result<ValidatedItem, ApiError> {
-    let BulkItem {
-        invalid_recipient,
-        target,
-        text,
-        delivery: own_delivery,
-        client_ref,
-        mut report,
-    } = item;
-    let recipient = send_common::find_address(api, caller, target, &mut report).await?;
-    let mut payload = match text {
+) -> Result<Option<Message>, ApiError> {
+    let (own_delivery, report) = (&mut item.delivery, &mut item.report);
+    let recipient = send_common::find_address(api, caller, item.target.take(), report).await?;
+    let mut payload = match &mut item.text {
         ItemText::Own(text) => {
-            let content = send_common::find_content(api, caller, text, &mut report).await?;
+            let content = send_common::find_content(api, caller, text.take(), report).await?;
             content.map(|content| Payload::Text(content.into()))
         }
-        ItemText::Default(variables) => shared.payload(variables, &mut report),
+        ItemText::Default(variables) => shared.payload(std::mem::take(variables), report),
     };
     if let (Some(file), Some(payload)) = (file, &mut payload) {
         report.add_model_errors(attach(file, payload));
     }
+    let Some(recipient) = recipient else {
+        return Ok(None);
+    };
     let delivery = DeliveryOptions {
         send_at: own_delivery.send_at.or(delivery.send_at),
         ttl: own_delivery.ttl.or(delivery.ttl),
         on_ambiguous: own_delivery.on_ambiguous,
         purpose: own_delivery.purpose.or(delivery.purpose),
-        reply_to: own_delivery.reply_to,
+        reply_to: own_delivery.reply_to.take(),
     };
-    let purpose = delivery.purpose.unwrap_or(Purpose::Service);
-    if recipient
-        .as_ref()
-        .is_some_and(|recipient| optouts.suppresses(recipient, purpose))
-    {
+    if optouts.suppresses(&recipient, delivery.purpose.unwrap_or(Purpose::Service)) {
         report.add_error("recipient", "has opted out.");
     }
-    let message = match (&recipient, payload) {
-        (Some(recipient), Some(payload)) if report.is_clean() => Some(send_common::message(
-            recipient.clone(),
-            payload,
-            delivery,
-            client_ref,
-        )),
-        _ => None,
-    };
-    let message = match (message, rules) {
-        (Some(mut message), Some(rules)) => {
-            check_channel(rules, &mut message, &mut report).await?;
-            report.is_clean().then_some(message)
+    if let Some(payload) = payload.filter(|_| report.is_clean()) {
+        let client_ref = item.client_ref.take();
+        let mut message = send_common::message(recipient.clone(), payload, delivery, client_ref);
+        if let Some(rules) = rules {
+            check_channel(rules, &mut message, report).await?;
         }
-        (message, _) => message,
-    };
-    Ok(ValidatedItem {
-        invalid_recipient,
-        recipient,
-        message,
-        report,
-    })
+        if report.is_clean() {
+            return Ok(Some(message));
+        }
+    }
+    if let ItemResult::Refused { recipient: written } = &mut item.result {
+        written.get_or_insert_with(|| recipient.to_string());
+    }
+    Ok(None)
 }
 
 /// Adds the reasons to `report` if the channel does not accept the message.
@@ -393,9 +377,9 @@ async fn check_channel(
 
 /// Adds the ignored fields of all messages to the report of the bulk. If the bulk is refused, adds
 /// the errors of the messages as well.
-fn merge_reports(report: &mut ValidationReport, validated: &mut [ValidatedItem], refuse: bool) {
+fn merge_reports(report: &mut ValidationReport, items: &mut [BulkItem], refuse: bool) {
     let messages = FieldPath::Member(&FieldPath::Root, "messages");
-    for (index, one) in validated.iter_mut().enumerate() {
+    for (index, one) in items.iter_mut().enumerate() {
         let path = FieldPath::Item(&messages, index);
         if refuse || !report.is_clean() {
             report.merge(path, std::mem::take(&mut one.report));

@@ -3,10 +3,9 @@
 use serde::{Serialize, Serializer};
 use zajil_actors::requests::ReservedIds;
 use zajil_model::address::Address;
-use zajil_model::message::Message;
 use zajil_model::time::Timestamp;
 
-use super::ValidatedItem;
+use super::BulkItem;
 use crate::envelope::to_large_json;
 use crate::integration::send_common;
 use crate::validate::FieldErrors;
@@ -25,31 +24,9 @@ pub(super) enum ItemResult {
         send_at: Option<Timestamp>,
     },
     Refused {
+        /// As the client wrote it, if it is invalid.
         recipient: Option<String>,
-        errors: FieldErrors,
     },
-}
-
-/// Returns the valid messages, and the results of all messages for the response.
-pub(super) fn split(validated: Vec<ValidatedItem>) -> (Vec<Message>, Vec<ItemResult>) {
-    let mut messages = Vec::with_capacity(validated.len());
-    let mut results = Vec::with_capacity(validated.len());
-    for one in validated {
-        match one.message {
-            Some(message) => {
-                let (recipient, send_at) = (message.recipient.clone(), message.send_at);
-                results.push(ItemResult::Queued { recipient, send_at });
-                messages.push(message);
-            }
-            None => results.push(ItemResult::Refused {
-                recipient: one
-                    .invalid_recipient
-                    .or_else(|| one.recipient.map(|address| address.to_string())),
-                errors: one.report.field_errors(),
-            }),
-        }
-    }
-    (messages, results)
 }
 
 #[derive(Serialize)]
@@ -73,7 +50,7 @@ struct ItemResultBody<'b> {
     #[serde(skip_serializing_if = "Option::is_none")]
     status: Option<&'static str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    errors: Option<&'b FieldErrors>,
+    errors: Option<FieldErrors>,
 }
 
 /// Recipient of a message. For a refused message, this is a text, because the recipient may be
@@ -92,30 +69,29 @@ impl Serialize for Recipient<'_> {
     }
 }
 
-pub(super) fn answer(
-    reserved: &ReservedIds,
-    items: &[ItemResult],
-    warnings: Vec<String>,
-) -> Vec<u8> {
+pub(super) fn answer(reserved: &ReservedIds, items: &[BulkItem], warnings: Vec<String>) -> Vec<u8> {
     let mut ids = reserved.ids();
-    let results = items.iter().enumerate().map(|(index, item)| match item {
-        ItemResult::Refused { recipient, errors } => ItemResultBody {
-            index,
-            recipient: Recipient::Written(recipient.as_deref()),
-            success: false,
-            message_id: None,
-            status: None,
-            errors: Some(errors),
-        },
-        ItemResult::Queued { recipient, send_at } => ItemResultBody {
-            index,
-            recipient: Recipient::Known(recipient),
-            success: true,
-            message_id: ids.next().map(|id| id.get()),
-            status: Some(send_common::first_status(*send_at, reserved.created_at)),
-            errors: None,
-        },
-    });
+    let results = items
+        .iter()
+        .enumerate()
+        .map(|(index, item)| match &item.result {
+            ItemResult::Refused { recipient } => ItemResultBody {
+                index,
+                recipient: Recipient::Written(recipient.as_deref()),
+                success: false,
+                message_id: None,
+                status: None,
+                errors: Some(item.report.field_errors()),
+            },
+            ItemResult::Queued { recipient, send_at } => ItemResultBody {
+                index,
+                recipient: Recipient::Known(recipient),
+                success: true,
+                message_id: ids.next().map(|id| id.get()),
+                status: Some(send_common::first_status(*send_at, reserved.created_at)),
+                errors: None,
+            },
+        });
     let results: Vec<_> = results.collect();
     let message_ids: Vec<u64> = reserved.ids().map(|id| id.get()).collect();
     let queued = message_ids.len();

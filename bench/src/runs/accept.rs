@@ -172,7 +172,7 @@ impl InterleavedRuns {
 pub(super) async fn bulk(run: BenchOptions) -> Result<()> {
     const BENCH: &str = "accept_bulk";
     let measured = between(&run, BULK).await?;
-    print_result(&measured.rate(BENCH).with_goal(Goal::AtLeast(0.4)));
+    print_result(&measured.rate(BENCH).with_goal(Goal::AtLeast(0.7)));
     let cpu = measured.ours.cpu_each;
     print_result(
         &BenchResult::new(BENCH, "cpu", cpu, "us/message", measured.details())
@@ -192,7 +192,7 @@ pub(super) async fn bulk(run: BenchOptions) -> Result<()> {
 pub(super) async fn single(run: BenchOptions) -> Result<()> {
     const BENCH: &str = "accept_single";
     let measured = between(&run, 1).await?;
-    print_result(&measured.rate(BENCH).with_goal(Goal::AtLeast(0.6)));
+    print_result(&measured.rate(BENCH).with_goal(Goal::AtLeast(0.85)));
     let above = measured.ours.cpu_each - measured.front_cpu();
     print_result(
         &BenchResult::new(

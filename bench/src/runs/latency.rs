@@ -39,18 +39,18 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     details["synced_write_us"] = json!({
         "bytes": SMALL_BLOCK, "p50": write, "p99": disk.times.value_at_quantile(0.99),
     });
-    let figures = [
-        ("p50", loaded.driven.p50_us, 3.0),
-        ("p99", loaded.driven.p99_us, 10.0),
-    ];
-    for (figure, value, most) in figures {
-        print_result(
-            &BenchResult::new(BENCH, figure, value as f64, "us", details.clone())
-                .with_baseline("synced write of 25 KB", write)
-                .with_goal(Goal::AtMost(most))
-                .with_cpu(loaded.cpu_each),
-        );
-    }
+    let figure = |name, micros: u64| {
+        BenchResult::new(BENCH, name, micros as f64, "us", details.clone())
+            .with_cpu(loaded.cpu_each)
+    };
+    print_result(
+        &figure("p50", loaded.driven.p50_us)
+            .with_baseline("synced write of 25 KB", write)
+            .with_goal(Goal::AtMost(3.0)),
+    );
+    print_result(&figure("p99", loaded.driven.p99_us).with_goal(Goal::AtMost(5_000.0)));
+    let above_write = loaded.driven.max_us.saturating_sub(write as u64);
+    print_result(&figure("longest_above_write", above_write).with_goal(Goal::AtMost(20_000.0)));
     Ok(())
 }
 

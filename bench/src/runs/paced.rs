@@ -167,7 +167,7 @@ fn figures(
             details.clone(),
         )
         .with_baseline("bare tokio loops", bare.value_at_quantile(0.99) as f64)
-        .with_goal(Goal::AtMost(3.0)),
+        .with_goal(Goal::AtMost(2.0)),
     );
     print_result(
         &BenchResult::new(bench, "cpu", cpu, "us/send", details.clone())

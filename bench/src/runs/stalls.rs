@@ -35,13 +35,14 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     print_result(
         &BenchResult::new(BENCH, "worst_second", worst, "messages/s", details.clone())
             .with_baseline("median second", median(&rates))
-            .with_goal(Goal::AtLeast(0.7))
+            .with_goal(Goal::AtLeast(0.85))
             .with_cpu(loaded.cpu_each),
     );
     let slowest = loaded.driven.max_us as f64 / 1e3;
     print_result(
         &BenchResult::new(BENCH, "worst_answer", slowest, "ms", details)
-            .with_goal(Goal::AtMost(100.0)),
+            .with_baseline("median response", loaded.driven.p50_us as f64 / 1e3)
+            .with_goal(Goal::AtMost(3.0)),
     );
     Ok(())
 }

@@ -68,7 +68,7 @@ pub struct Budgets {
 }
 
 impl Default for Budgets {
-    /// For a node with 512 MiB: flushes of 32 MiB, 48 MiB of states (700,000 messages with
+    /// For a node with 512 MiB: flushes of 32 MiB, 48 MiB of states (500,000 messages with
     /// outcomes), 64 MiB of chunks and about 4 MiB of queue heads.
     fn default() -> Self {
         Self {

@@ -212,8 +212,7 @@ impl Outbox {
         self.paced_at(mono) > mono + MAX_RESULT_DELAY
     }
 
-    /// Subtracts messages whose attempts were recorded or could not be recorded, and makes room for
-    /// them.
+    /// Ends the recording of attempts, failed or not. Grows the buffers once for all its messages.
     pub(super) fn on_recorded(&mut self, messages: usize) {
         self.recording -= messages;
         self.prepared.reserve(messages);

@@ -17,7 +17,6 @@ use super::histogram::BucketCounts;
 #[derive(Debug)]
 pub struct MetricsRecorder {
     exporter: PrometheusRecorder,
-    /// By name.
     histograms: Mutex<BTreeMap<KeyName, HistogramFamily>>,
 }
 

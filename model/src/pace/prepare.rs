@@ -32,8 +32,8 @@ pub const MIN_PREPARE_LEAD: Duration = Duration::from_millis(60);
 pub const APPEND_ALIGNMENT: Duration = Duration::from_millis(10);
 
 /// How long a store may collect appends for which no caller waits, before it writes them. If a
-/// thousand instances send ten messages a second each, 250 messages share a write. Only appends
-/// that are due at least this much later are treated so.
+/// thousand instances send ten messages a second each, 250 messages share a write. An actor
+/// allows this delay only for an append that is due at least this much later.
 pub const GATHER_TIME: Duration = Duration::from_millis(25);
 
 /// Upper bound for calculated delays, in seconds. Without it, very low rates would cause an

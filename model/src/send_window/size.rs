@@ -39,7 +39,7 @@ pub const BULK_CAP: usize = 4 * QUEUE_CAP;
 
 /// Number of messages for which an empty buffer of an instance keeps its memory. A larger buffer is
 /// freed, and the next instance with a burst gets the same memory, which is then still in the
-/// processor caches. Otherwise, each instance would keep 70 KB after a bulk of 100 messages.
+/// processor caches. Otherwise, each instance would keep the memory of its largest burst.
 pub const KEPT_CAPACITY: usize = 32;
 
 /// Returns how many ready messages of a queue to keep in memory: 2 s of sending, between 4 and 256.

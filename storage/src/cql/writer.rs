@@ -279,7 +279,12 @@ async fn write(
             }
         }
     }
-    put_rows(&open.context, at, rows).await?;
+    if !rows.is_empty() {
+        // A seal cannot exclude rows that are already in their table. So write them only if every
+        // later owner finds their record. That owner writes them with the same timestamp.
+        open.confirm().await?;
+        put_rows(&open.context, at, rows).await?;
+    }
     Ok(calls)
 }
 

@@ -153,6 +153,26 @@ fn late_appends_of_a_former_owner_are_ignored() {
 }
 
 #[test]
+fn late_append_of_a_former_owner_writes_no_rows() {
+    with_database(async || {
+        let two = Two::new();
+        let key = RowKey::new(Table::Checkpoints, "instance", "");
+        let rows = |value: &str| vec![Entry::Rows(vec![RowWrite::put(key.clone(), value.into())])];
+        let old = two.first.epoch(shard()).await;
+        append(&*two.first.store, old, rows("in time"))
+            .await
+            .unwrap();
+
+        two.second.open_shard(shard(), None).await.unwrap();
+        let late = append(&*two.first.store, old, rows("late")).await;
+
+        let stored = two.second.row(&key).await.unwrap().map(|row| row.value);
+        assert_eq!(stored, Some("in time".into()));
+        assert_eq!(late, Err(StoreError::Closed));
+    });
+}
+
+#[test]
 fn shard_moves_during_flushes_lose_nothing() {
     with_database(async || {
         let mut world = World::new(Kind::Cql(SHARD_MEMORY_BUDGETS));

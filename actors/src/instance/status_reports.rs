@@ -112,12 +112,19 @@ async fn report(context: Arc<NodeContext>, handle: Arc<InstanceHandle>) {
     }
 }
 
-async fn try_report(context: &NodeContext, handle: &InstanceHandle) -> Result<(), StoreError> {
+async fn try_report(context: &NodeContext, handle: &Arc<InstanceHandle>) -> Result<(), StoreError> {
     if !context.ownership.owns(handle.shard()) {
         // The next owner reports the changes.
         return Ok(());
     }
     let (store, clock, instance) = (&*context.store, &*context.clock, handle.instance());
+    // Check the lease after reading the status. Without a lease, the session may have ended only
+    // because the next owner opened its own.
+    let current = handle.status();
+    if !context.ownership.may_send(clock.mono()) {
+        context.status_reports.add(handle);
+        return Ok(());
+    }
     let key = RowKey::new(
         Table::Checkpoints,
         encode_number(instance.get()),
@@ -125,7 +132,7 @@ async fn try_report(context: &NodeContext, handle: &InstanceHandle) -> Result<()
     );
     let before: Option<ReportedStatus> = load(store, "reported status", &key).await?;
     let mut status = before.clone().unwrap_or_default();
-    for event in status.update(&handle.status(), clock.now()) {
+    for event in status.update(&current, clock.now()) {
         let event = AccountEvent::Instance { instance, event };
         events::write(store, clock, handle.account(), &event).await?;
     }

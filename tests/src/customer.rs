@@ -16,7 +16,7 @@ use crate::http::{Http, RequestError, RequestOptions, Response};
 use crate::ledger::{Accepted, Indeterminate, RequestLog};
 use crate::load::phone_number;
 use crate::node::NodeAddresses;
-use crate::wait::{millis, until};
+use crate::wait::{eventually, millis};
 
 mod must_succeed;
 mod reads;
@@ -367,12 +367,11 @@ impl Customer {
     /// # Panics
     /// Some messages are not settled within `timeout`.
     pub async fn await_settled(&self, timeout: Duration) {
-        let mut left = 0;
-        let settled = until("every message is settled", timeout, async || {
-            left = self.unsettled().await;
-            (left == 0).then_some(())
-        });
-        settled.await;
+        let settled = async || match self.unsettled().await {
+            0 => Ok(()),
+            left => Err(format!("{left} messages are not settled")),
+        };
+        eventually(timeout, Ok(()), settled).await;
     }
 }
 

@@ -11,7 +11,7 @@ mod token_bucket;
 pub use daily_cap::{CapUsage, CapWait, DailyCap, MIN_RESERVATION, RESERVATIONS_PER_DAY};
 pub use prepare::{
     APPEND_ALIGNMENT, GATHER_TIME, MAX_PREPARE_LEAD, MIN_PREPARE_LEAD, PrepareLead, align_append,
-    messages_to_prepare, next_unprepared_in, prepare_at,
+    may_append_early, messages_to_prepare, next_unprepared_in, prepare_at,
 };
 pub use token_bucket::{
     MIN_FACTOR, MIN_THROTTLE_WAIT, Pacer, PacerHandover, RECOVERY, RECOVERY_PER_ACK, RECOVERY_STEP,

@@ -212,9 +212,13 @@ impl Outbox {
         self.paced_at(mono) > mono + MAX_RESULT_DELAY
     }
 
-    /// Ends the recording of attempts, failed or not. Grows the buffers once for all its messages.
+    /// Ends the recording of attempts, failed or not.
     pub(super) fn on_recorded(&mut self, messages: usize) {
         self.recording -= messages;
+    }
+
+    /// Makes room for more prepared messages, so that the buffers grow only once for them.
+    pub(super) fn reserve(&mut self, messages: usize) {
         self.prepared.reserve(messages);
         self.flights.reserve(messages);
     }

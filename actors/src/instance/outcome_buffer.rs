@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use zajil_model::id::Epoch;
 use zajil_model::lease::shard::Claim;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
-use zajil_model::pace::{GATHER_TIME, align_append};
+use zajil_model::pace::{align_append, may_append_early};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StoreError};
 
@@ -84,15 +84,13 @@ impl OutcomeBuffer {
             .get_or_insert_with(|| align_append(mono + FLUSH_AFTER));
         let is_full = open.outcomes.len() >= MAX_BUFFERED;
         let is_due = due <= mono || ((is_full || is_urgent) && !self.failed);
-        // If the actor expects to add nothing before these attempts are due, append them now: their
-        // data is still in the processor caches, and no timer is needed. Claims wait until they are
-        // due, so that less time passes between a claim and its outcome. If the actor crashes in
-        // that time, the message may be settled as `unknown`.
-        let is_complete = quiet_until.is_some_and(|until| until >= due)
-            && !open.prepared.is_empty()
-            && !open.claimed;
-        let is_ahead = is_complete && !is_due && !self.failed;
-        open.is_early = is_ahead && mono + GATHER_TIME <= due;
+        // Claims wait until they are due, so that less time passes between a claim and its outcome.
+        // If the actor crashes in that time, the message may be settled as `unknown`.
+        let has_plain_attempts = !open.prepared.is_empty() && !open.claimed;
+        open.is_early = has_plain_attempts
+            && !is_due
+            && !self.failed
+            && may_append_early(mono, due, quiet_until);
         if is_due || open.is_early {
             self.append_now();
         } else if let Some(open) = self.open.take() {

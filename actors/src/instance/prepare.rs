@@ -173,6 +173,7 @@ impl InstanceState {
         self.outbox.on_recorded(batch.len());
         match error {
             None => {
+                self.outbox.reserve(batch.len());
                 for prepared in batch.drain(..) {
                     if let Some(prepared) = self.recheck(prepared, now) {
                         self.outbox.add(prepared);

@@ -32,8 +32,7 @@ pub const MIN_PREPARE_LEAD: Duration = Duration::from_millis(60);
 pub const APPEND_ALIGNMENT: Duration = Duration::from_millis(10);
 
 /// How long a store may collect appends for which no caller waits, before it writes them. If a
-/// thousand instances send ten messages a second each, 250 messages share a write. An actor
-/// allows this delay only for an append that is due at least this much later.
+/// thousand instances send ten messages a second each, 250 messages share a write.
 pub const GATHER_TIME: Duration = Duration::from_millis(25);
 
 /// Upper bound for calculated delays, in seconds. Without it, very low rates would cause an
@@ -103,6 +102,14 @@ pub fn align_append(latest: Mono) -> Mono {
     Mono::from_nanos(latest.as_nanos() / step * step)
 }
 
+/// Whether to append attempts now, although they are due only at `due`. That needs no timer, and
+/// their data is still in the processor caches. It is possible if nothing joins them before they
+/// are due, and if the store still has [`GATHER_TIME`] to collect other appends. `quiet_until` is
+/// when more entries are expected, if that is known.
+pub fn may_append_early(now: Mono, due: Mono, quiet_until: Option<Mono>) -> bool {
+    quiet_until.is_some_and(|until| until >= due) && now + GATHER_TIME <= due
+}
+
 /// Returns when to record the attempt of a message that can be submitted at `due_at`. The time is
 /// aligned with the appends of other instances. If the message is not prepared by then, prepare it.
 pub fn prepare_at(due_at: Mono, lead: PrepareLead) -> Mono {
@@ -168,6 +175,17 @@ mod tests {
                 );
             }
         }
+    }
+
+    #[test]
+    fn early_append_needs_time_to_gather_and_nothing_to_join() {
+        let now = Mono::from_nanos(1_000_000_000);
+        let due = now + GATHER_TIME;
+
+        assert!(may_append_early(now, due, Some(due)));
+        assert!(!may_append_early(now + ms(1), due, Some(due)));
+        assert!(!may_append_early(now, due, Some(due - ms(1))));
+        assert!(!may_append_early(now, due, None));
     }
 
     #[test]

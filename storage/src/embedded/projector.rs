@@ -17,10 +17,15 @@ use crate::codec::{Record, encode_single};
 use crate::projection::Projection;
 use crate::{StoreError, metrics};
 
-/// How often the projection is flushed at low load. A restart then replays about five seconds of
-/// work. Shorter intervals cost more: a flush rewrites every block of message states that has
-/// changed, and a busy instance changes the same block for many seconds.
+/// How often the projection is flushed at low load. Shorter intervals cost more: a flush rewrites
+/// every block of message states that has changed, and a busy instance changes the same block for
+/// many seconds.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Growth of the log that starts a flush early. A restart replays the log after the last flush, and
+/// needs a few tenths of a second for this much. The size of the changes is no measure for that:
+/// bulks add much to the log, but little to the projection.
+const MAX_REPLAY_BYTES: u64 = 64 << 20;
 
 /// Pause after each step of a periodic flush, as a multiple of the step's duration. So the flush
 /// uses at most a fifth of the time of a processor and of the disk.
@@ -58,7 +63,9 @@ pub(super) fn project(
     let _end = ProjectorGuard(shared);
     let append_timer = metrics::AppendTimer::new();
     let mut sweeping = sweep(shared, committer);
+    let mut requested_at = 0;
     while let Ok(group) = durable.recv() {
+        let end = group.end;
         sweeping &= !group.sweeps();
         apply(shared, &append_timer, group);
         shared.unapplied.fetch_sub(1, Ordering::Release);
@@ -69,10 +76,18 @@ pub(super) fn project(
         let due = shared.projection.budgets().flush_bytes;
         if unflushed > FLUSH_BEHIND * due {
             log_failure(flush_if_room(shared));
-        } else if unflushed > due {
+        } else if unflushed > due || is_replay_long(shared.projection.lag(), requested_at, end) {
+            requested_at = end;
             shared.flusher.wake();
         }
     }
+}
+
+/// Whether the log has grown so much that another flush is needed. `lag` is the number of its bytes
+/// that are not flushed. The last requested flush covers the log up to `requested_at`, even if it
+/// is still running.
+fn is_replay_long(lag: u64, requested_at: u64, end: u64) -> bool {
+    lag.min(end.saturating_sub(requested_at)) > MAX_REPLAY_BYTES
 }
 
 /// Applies a group and replies to its callers. All earlier groups must be applied.
@@ -177,4 +192,18 @@ fn flush_with(
     let took = shared.clock.mono().since(begun);
     metrics::flushed(took, log.bytes(), shared.projection.lag());
     Ok(true)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_replay_requests_one_flush() {
+        let end = 10 * MAX_REPLAY_BYTES;
+
+        assert!(!is_replay_long(MAX_REPLAY_BYTES, 0, end));
+        assert!(is_replay_long(MAX_REPLAY_BYTES + 1, 0, end));
+        assert!(!is_replay_long(MAX_REPLAY_BYTES + 1, end - 1, end));
+    }
 }

@@ -234,9 +234,9 @@ pub trait Store: Send + Sync + fmt::Debug {
     /// append contains new messages, and with [`StoreError::Overloaded`] if too many appends wait.
     fn append(&self, append: Append, done: AppendCallback);
 
-    /// Like [`append`](Self::append), for a caller that does not wait for the result. So that more
-    /// appends share a write, the store may delay this one by up to
-    /// [`GATHER_TIME`](zajil_model::pace::GATHER_TIME).
+    /// Like [`append`](Self::append), for a caller that does not wait for the result. The store may
+    /// delay the append by up to [`GATHER_TIME`](zajil_model::pace::GATHER_TIME), so that more
+    /// appends share a write.
     fn append_soon(&self, append: Append, done: AppendCallback) {
         self.append(append, done);
     }

@@ -17,14 +17,12 @@ use crate::codec::{Record, encode_single};
 use crate::projection::Projection;
 use crate::{StoreError, metrics};
 
-/// How often the projection is flushed at low load. Shorter intervals cost more: a flush rewrites
-/// every block of message states that has changed, and a busy instance changes the same block for
-/// many seconds.
+/// Interval between flushes at low load. A shorter one would write the same data more often,
+/// because a busy instance changes one block of message states for many seconds.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Growth of the log that starts a flush early. A restart replays the log after the last flush, and
-/// needs a few tenths of a second for this much. The size of the changes is no measure for that:
-/// bulks add much to the log, but little to the projection.
+/// Growth of the log that starts a flush early, because a restart replays all unflushed records.
+/// The limit on unflushed changes is not enough: bulks add much to the log, but few changes.
 const MAX_REPLAY_BYTES: u64 = 64 << 20;
 
 /// Pause after each step of a periodic flush, as a multiple of the step's duration. So the flush
@@ -83,9 +81,9 @@ pub(super) fn project(
     }
 }
 
-/// Whether the log has grown so much that another flush is needed. `lag` is the number of its bytes
-/// that are not flushed. The last requested flush covers the log up to `requested_at`, even if it
-/// is still running.
+/// Whether more than [`MAX_REPLAY_BYTES`] of the log are neither flushed nor part of a requested
+/// flush. `lag` is the number of unflushed bytes. The log ended at `requested_at` when the last
+/// flush was requested, and ends at `end` now.
 fn is_replay_long(lag: u64, requested_at: u64, end: u64) -> bool {
     lag.min(end.saturating_sub(requested_at)) > MAX_REPLAY_BYTES
 }

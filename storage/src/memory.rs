@@ -258,7 +258,7 @@ impl Store for MemoryStore {
     }
 
     async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        ids.iter().map(|id| self.projection.message(*id)).collect()
+        self.projection.messages(ids)
     }
 
     async fn queued_chunks(

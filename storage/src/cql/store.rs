@@ -212,10 +212,8 @@ impl Store for CqlStore {
         let mut reads = Vec::with_capacity(shards.len());
         for (shard, ids) in shards {
             reads.push(self.read(shard, move |projection| {
-                let read = |(index, id)| Ok((index, projection.message(id)?));
-                ids.into_iter()
-                    .map(read)
-                    .collect::<Result<Vec<_>, StoreError>>()
+                let (indexes, ids): (Vec<_>, Vec<_>) = ids.into_iter().unzip();
+                Ok(indexes.into_iter().zip(projection.messages(&ids)?))
             }));
         }
         let mut reads = stream::iter(reads).buffer_unordered(MAX_SHARD_READS);

@@ -224,20 +224,14 @@ impl Store for EmbeddedStore {
         let cached = |id: &MessageId| projection?.cached_message(*id);
         let mut messages: Vec<_> = ids.iter().map(cached).collect();
         let others = ids.iter().copied().enumerate();
-        let others: Vec<_> = others
+        let (indexes, others): (Vec<_>, Vec<_>) = others
             .filter(|(index, _)| messages[*index].is_none())
-            .collect();
+            .unzip();
         if others.is_empty() {
             return Ok(messages);
         }
-        let read = self.run_blocking(move |projection| {
-            let read = |(index, id)| Ok((index, projection.message(id)?));
-            others
-                .into_iter()
-                .map(read)
-                .collect::<Result<Vec<_>, StoreError>>()
-        });
-        for (index, message) in read.await? {
+        let read = self.run_blocking(move |projection| projection.messages(&others));
+        for (index, message) in indexes.into_iter().zip(read.await?) {
             messages[index] = message;
         }
         Ok(messages)

@@ -1,10 +1,12 @@
-//! Reads rows and single messages from the projection.
+//! Reads rows, and messages by id, from the projection.
 //!
 //! A read copies what it needs from memory under the read lock, and releases the lock before it
 //! reads the key-value store or the log.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use rustc_hash::FxHashMap;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::Queue;
 
@@ -197,7 +199,11 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         })
     }
 
-    pub(crate) fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+    /// Returns the block that contains an id, and the pending mass cancels of its instance.
+    fn block_with_cancels(
+        &self,
+        id: MessageId,
+    ) -> Result<Option<(Arc<Block>, Vec<PendingCancel>)>, StoreError> {
         let Some(key) = self.locate(id)? else {
             return Ok(None);
         };
@@ -205,14 +211,47 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         // between, this read applies it twice, which is harmless. In the other order, the read
         // could miss it.
         let cancels = self.pending_cancels_of(key.queue.instance);
-        let Some(block) = self.block(key)? else {
-            return Ok(None);
-        };
-        let Some((slot_index, index)) = block.find(id) else {
-            return Ok(None);
-        };
-        self.record(&cancels, key.queue.queue, &block.slots[slot_index], index)
-            .map(Some)
+        Ok(self.block(key)?.map(|block| (block, cancels)))
+    }
+
+    pub(crate) fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+        Ok(self.messages(&[id])?.pop().flatten())
+    }
+
+    /// Returns messages in the order of `ids`. Reads each block and each chunk only once, because
+    /// in a cluster every read of uncached data is a database request.
+    pub(crate) fn messages(
+        &self,
+        ids: &[MessageId],
+    ) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+        // In this order, the ids of a chunk are adjacent.
+        let by_shard = |id: MessageId| (id.issuing_shard(), id);
+        let mut wanted: BTreeSet<_> = ids.iter().copied().map(by_shard).collect();
+        let mut found = FxHashMap::default();
+        while let Some(&next) = wanted.first() {
+            if let Some((block, cancels)) = self.block_with_cancels(next.1)? {
+                for slot in &block.slots {
+                    let range = by_shard(slot.first)..=by_shard(slot.last());
+                    let of_slot = wanted.extract_if(range, |_| true);
+                    let indexes = of_slot.filter_map(|(_, id)| Some((id, slot.index_of(id)?)));
+                    let mut indexes = indexes.peekable();
+                    if indexes.peek().is_none() {
+                        continue;
+                    }
+                    let chunk = self.chunk_cache.get(slot.lsn, slot.len)?;
+                    found.extend(indexes.map(|(id, index)| {
+                        let record = MessageRecord {
+                            chunk: Arc::clone(&chunk),
+                            index,
+                            state: effective(&cancels, block.key.queue.queue, slot, index),
+                        };
+                        (id, record)
+                    }));
+                }
+            }
+            wanted.remove(&next);
+        }
+        Ok(ids.iter().map(|id| found.get(id).cloned()).collect())
     }
 
     /// Returns the last block of a queue that begins at or before an id.
@@ -246,3 +285,6 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 pub(super) fn after(key: &[u8]) -> Vec<u8> {
     [key, &[0]].concat()
 }
+
+#[cfg(test)]
+mod tests;

@@ -210,11 +210,13 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         for (name, indexes) in pairs {
             let (due, chunk) = key::read_due(&name).ok_or_else(|| load::corrupt("schedule"))?;
             first.get_or_insert(due);
-            for index in schedule::decode(&indexes)? {
-                let id = chunk.plus(u64::from(index));
-                let Some(record) = self.waiting_for(id, due)? else {
-                    continue;
-                };
+            let indexes = schedule::decode(&indexes)?.into_iter();
+            let ids: Vec<_> = indexes.map(|index| chunk.plus(u64::from(index))).collect();
+            let is_waiting = |record: &MessageRecord| {
+                record.state.status == Status::Scheduled && record.state.next_at == Some(due)
+            };
+            let found = self.messages(&ids)?.into_iter().flatten();
+            for record in found.filter(is_waiting) {
                 if due > until || records.len() >= limit {
                     return Ok(Some(due));
                 }
@@ -222,18 +224,6 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             }
         }
         Ok(None)
-    }
-
-    /// Returns a message if it is still scheduled for this time.
-    fn waiting_for(
-        &self,
-        id: MessageId,
-        due: Timestamp,
-    ) -> Result<Option<MessageRecord>, StoreError> {
-        let record = self.message(id)?;
-        Ok(record.filter(|record| {
-            record.state.status == Status::Scheduled && record.state.next_at == Some(due)
-        }))
     }
 
     pub(crate) fn recipients(

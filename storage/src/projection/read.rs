@@ -25,6 +25,8 @@ pub(super) const SCAN_STEP: usize = 256;
 
 type Pair = (Vec<u8>, Vec<u8>);
 
+type BlockWithCancels = (Arc<Block>, Vec<PendingCancel>);
+
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Reads a key of the main key space, including unflushed changes.
     fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
@@ -200,10 +202,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the block that contains an id, and the pending mass cancels of its instance.
-    fn block_with_cancels(
-        &self,
-        id: MessageId,
-    ) -> Result<Option<(Arc<Block>, Vec<PendingCancel>)>, StoreError> {
+    fn block_with_cancels(&self, id: MessageId) -> Result<Option<BlockWithCancels>, StoreError> {
         let Some(key) = self.locate(id)? else {
             return Ok(None);
         };

@@ -3,6 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use zajil_model::message::Chunk;
+use zajil_model::time::Timestamp;
 
 use super::*;
 use crate::codec::Record;
@@ -56,8 +57,18 @@ struct CountingLog {
 impl ChunkSource for CountingLog {
     fn chunk(&self, lsn: u64, _: u32) -> Result<Arc<Chunk>, StoreError> {
         self.reads.fetch_add(1, Ordering::Relaxed);
-        Ok(chunk(START, lsn))
+        Ok(scheduled_chunk(lsn))
     }
+}
+
+const DUE: Timestamp = Timestamp::from_seconds(1_795_400_000);
+
+fn scheduled_chunk(number: u64) -> Arc<Chunk> {
+    let mut chunk = chunk(START, number);
+    for message in &mut Arc::make_mut(&mut chunk).messages {
+        message.send_at = Some(DUE);
+    }
+    chunk
 }
 
 /// Returns a projection without caches that contains the chunks 1 to 3.
@@ -70,7 +81,7 @@ fn uncached() -> Projection<CountingKv, CountingLog> {
     let projection = Projection::open(CountingKv::default(), CountingLog::default(), budgets);
     let projection = projection.unwrap();
     for lsn in 1..=3 {
-        let (len, record) = (0, Record::Accept(chunk(START, lsn)));
+        let (len, record) = (0, Record::Accept(scheduled_chunk(lsn)));
         let records = vec![Positioned { lsn, len, record }];
         projection.apply(records).unwrap();
     }
@@ -114,4 +125,18 @@ fn messages_keep_the_order_of_repeated_and_unknown_ids() {
     let found = found.unwrap().into_iter();
     let ids: Vec<_> = found.map(|record| Some(record?.id())).collect();
     assert_eq!(ids, [Some(last), None, Some(id(1, 0)), Some(last)]);
+}
+
+#[test]
+fn schedule_needs_few_reads_for_many_due_messages() {
+    let projection = uncached();
+    projection.kv.reads.store(0, Ordering::Relaxed);
+
+    let instance = chunk(START, 1).instance;
+    let (due, _) = projection.scheduled(instance, DUE, 1_000).unwrap();
+
+    assert_eq!(due.len(), 3 * 256);
+    assert_eq!(projection.source().reads.load(Ordering::Relaxed), 3);
+    let reads = projection.kv.reads.load(Ordering::Relaxed);
+    assert!(reads < 20, "{reads} reads");
 }

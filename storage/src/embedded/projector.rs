@@ -23,7 +23,7 @@ const FLUSH_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Growth of the log that starts a flush early, because a restart replays all unflushed records.
 /// The limit on unflushed changes is not enough: bulks add much to the log, but few changes.
-const MAX_REPLAY_BYTES: u64 = 64 << 20;
+const MAX_REPLAY_BYTES: u64 = 32 << 20;
 
 /// Pause after each step of a periodic flush, as a multiple of the step's duration. So the flush
 /// uses at most a fifth of the time of a processor and of the disk.

@@ -82,13 +82,13 @@ fn main() -> ExitCode {
 fn measure_all(arguments: &Arguments) -> Result<()> {
     match arguments.name.as_str() {
         "list" => {
-            for benchmark in runs::ALL {
+            for benchmark in runs::all() {
                 println!("{:16} {}", benchmark.name, benchmark.what);
             }
             Ok(())
         }
         "all" => each_in_a_process(),
-        name => match runs::ALL.iter().find(|benchmark| benchmark.name == name) {
+        name => match runs::all().find(|benchmark| benchmark.name == name) {
             Some(benchmark) => run(benchmark, arguments),
             None => bail!("unknown benchmark {name}: `list` prints all names"),
         },
@@ -103,7 +103,7 @@ fn each_in_a_process() -> Result<()> {
         .filter(|word| word != "all")
         .collect();
     let mut failed = Vec::new();
-    for benchmark in runs::ALL {
+    for benchmark in runs::all() {
         let status = Command::new(&program)
             .arg(benchmark.name)
             .args(&options)
@@ -120,7 +120,7 @@ fn each_in_a_process() -> Result<()> {
 
 fn run(benchmark: &Benchmark, arguments: &Arguments) -> Result<()> {
     let run = BenchOptions::new(arguments.seconds, arguments.quick, arguments.dir.clone());
-    test_node::runtime()?
+    test_node::runtime(benchmark.is_of_cluster())?
         .block_on(unless_asked_to_stop((benchmark.run)(run)))
         .with_context(|| benchmark.name.to_owned())
 }

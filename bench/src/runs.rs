@@ -45,7 +45,18 @@ pub(crate) struct Benchmark {
     pub(crate) run: fn(BenchOptions) -> BenchFuture,
 }
 
-pub(crate) const ALL: &[Benchmark] = &[
+impl Benchmark {
+    /// Whether the nodes use a CQL database, and not the embedded store.
+    pub(crate) fn is_of_cluster(&self) -> bool {
+        OF_CLUSTERS.iter().any(|other| other.name == self.name)
+    }
+}
+
+pub(crate) fn all() -> impl Iterator<Item = &'static Benchmark> {
+    OF_SINGLE_NODES.iter().chain(OF_CLUSTERS)
+}
+
+const OF_SINGLE_NODES: &[Benchmark] = &[
     Benchmark {
         name: "disk",
         what: "write and sync blocks of 250 KB and 25 KB: the limit for everything durable",
@@ -157,6 +168,14 @@ pub(crate) const ALL: &[Benchmark] = &[
         run: |run| Box::pin(media_batch::run(run)),
     },
     Benchmark {
+        name: "overload",
+        what: "overload for a minute: responses, memory, recovery",
+        run: |run| Box::pin(overload::run(run)),
+    },
+];
+
+const OF_CLUSTERS: &[Benchmark] = &[
+    Benchmark {
         name: "cql_accept_bulk",
         what: "accept bulks of 100 over a CQL server, beside one insert per message",
         run: |run| Box::pin(cql::accept_bulk(run)),
@@ -195,11 +214,6 @@ pub(crate) const ALL: &[Benchmark] = &[
         name: "join",
         what: "add a fourth node under load: time until shards are balanced, and pacing meanwhile",
         run: |run| Box::pin(join::run(run)),
-    },
-    Benchmark {
-        name: "overload",
-        what: "overload for a minute: responses, memory, recovery",
-        run: |run| Box::pin(overload::run(run)),
     },
 ];
 

@@ -25,6 +25,7 @@ use zajil_model::message::{Lane, Message};
 use zajil_model::pace::{MAX_BURST, MAX_RATE, PaceSpec, Per};
 use zajil_model::time::Clock;
 use zajil_node::clock::SystemClock;
+use zajil_node::runtime::{build_node_runtime, build_sending_runtime};
 use zajil_node::telemetry;
 use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
 use zajil_storage::{Store, StoreError, Totals, TotalsFilter};
@@ -109,9 +110,9 @@ struct HttpListener {
 }
 
 /// Creates the runtime and starts the metrics, as in `zajil serve`.
-pub(crate) fn runtime() -> Result<Runtime> {
+pub(crate) fn runtime(is_in_cluster: bool) -> Result<Runtime> {
     telemetry::start_metrics(SystemClock::new().now())?;
-    zajil_node::command::build_runtime()
+    build_node_runtime(is_in_cluster)
 }
 
 /// Returns the runtime for instance actors, as in `zajil serve`. All nodes of a run share it.
@@ -119,7 +120,7 @@ fn sending_runtime() -> Result<&'static Runtime> {
     static RUNTIME: OnceLock<Runtime> = OnceLock::new();
     if RUNTIME.get().is_none() {
         let is_in_cluster = false;
-        let runtime = zajil_node::command::build_sending_runtime(is_in_cluster)?;
+        let runtime = build_sending_runtime(is_in_cluster)?;
         // Another thread may have been faster. Then this runtime has no tasks, and ends.
         if let Err(unused) = RUNTIME.set(runtime) {
             unused.shutdown_background();

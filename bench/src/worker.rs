@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 use tokio::runtime::Runtime;
-use zajil_node::command::build_runtime;
+use zajil_node::runtime::build_runtime;
 
 use crate::driver::{self, LoadPlan};
 use crate::graph::{self, GraphPlan};
@@ -125,7 +125,7 @@ pub(crate) fn run() -> Result<()> {
             println!("{}", serde_json::to_string(&driven)?);
             Ok(())
         }
-        ChildTask::Node(plan) => test_node::runtime()?.block_on(node::run(plan)),
+        ChildTask::Node(plan) => test_node::runtime(false)?.block_on(node::run(plan)),
         ChildTask::Receive(plan) => one_thread()?.block_on(receivers::run(plan)),
         ChildTask::Graph(plan) => build_runtime()?.block_on(graph::run(plan)),
     }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use tokio::net::TcpListener;
+use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -34,7 +35,7 @@ pub async fn open_store(
         return open_embedded(config, clock, process).await;
     };
     let cql = database(config, shared, clock);
-    open_on_thread(move || CqlStore::open(cql)).await
+    open_on_thread(&Handle::current(), move || CqlStore::open(cql)).await
 }
 
 /// Returns the configuration of the shared store.
@@ -64,19 +65,22 @@ async fn open_embedded(
         ..EmbeddedConfig::new(&config.data_dir, Arc::clone(clock), on_fatal)
     };
     let config = (process.adjust_store)(config);
-    open_on_thread(move || EmbeddedStore::open(config)).await
+    // The threads of the store would inherit the lower priority of the workers.
+    let runtime = process.sending.clone().unwrap_or_else(Handle::current);
+    open_on_thread(&runtime, move || EmbeddedStore::open(config)).await
 }
 
 /// Opens a store on another thread, because replaying its log may take seconds of disk and CPU
 /// time.
 async fn open_on_thread<S, E>(
+    runtime: &Handle,
     open: impl FnOnce() -> Result<S, E> + Send + 'static,
 ) -> Result<Arc<dyn Store>>
 where
     S: Store + 'static,
     E: Error + Send + Sync + 'static,
 {
-    let opened = tokio::task::spawn_blocking(open).await;
+    let opened = runtime.spawn_blocking(open).await;
     let opened = opened.context("opening the store panicked")?;
     Ok(Arc::new(opened.context("cannot open the store")?))
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, Parser, Subcommand};
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Builder;
 use zajil_model::time::Timestamp;
 
 use crate::cli::{Cli, Command, Settings};
@@ -144,56 +144,6 @@ fn run_client(work: impl Future<Output = Result<()>>) -> Result<ExitCode> {
         .build()?
         .block_on(work)?;
     Ok(ExitCode::SUCCESS)
-}
-
-/// Maximum number of threads for blocking disk access. With Tokio's default of 512, a thousand
-/// instances that read ahead at once started hundreds of threads and stalled the node for half a
-/// second. A read takes well under a millisecond, so eight are enough.
-const WAITING_THREADS: usize = 8;
-
-/// Creates the runtime of a node or simulator: one worker for each core, and no huge pages.
-///
-/// # Errors
-/// The system cannot create the threads.
-pub fn build_runtime() -> Result<Runtime> {
-    disable_huge_pages();
-    Ok(Builder::new_multi_thread()
-        .max_blocking_threads(WAITING_THREADS)
-        .enable_all()
-        .thread_name("zajil-worker")
-        .build()?)
-}
-
-/// Creates the runtime for the instance actors of a node.
-///
-/// With the embedded store, the actors get half of the cores, and at least one thread: with as many
-/// threads as cores, a wake-up costs more than the work that follows it.
-///
-/// In a cluster, they get a thread for each core. With fewer, a busy node accepts messages faster
-/// than it sends them. The messages then leave the cache of the store before they are sent, and the
-/// node has to read them from the database.
-///
-/// # Errors
-/// The system cannot create the threads.
-pub fn build_sending_runtime(is_in_cluster: bool) -> Result<Runtime> {
-    let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    let threads = if is_in_cluster { cores } else { cores / 2 };
-    Ok(Builder::new_multi_thread()
-        .worker_threads(threads.max(1))
-        .max_blocking_threads(WAITING_THREADS)
-        .enable_all()
-        .thread_name("zajil-sender")
-        .build()?)
-}
-
-/// Disables transparent huge pages for this process and its children. The allocator requests them,
-/// and the first access to each waits until the kernel has cleared 2 MiB. Without huge pages, the
-/// time to accept a message fell from 56 to 7 ms (99th percentile, at half the maximum rate).
-fn disable_huge_pages() {
-    #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::thread::disable_transparent_huge_pages(true) {
-        tracing::debug!(%error, "cannot disable huge pages");
-    }
 }
 
 /// Explains the error of a request that names an unknown instance in `field`: adds the command line

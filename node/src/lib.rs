@@ -22,6 +22,7 @@ pub mod maintenance;
 pub mod node;
 pub mod output;
 mod progress;
+pub mod runtime;
 pub mod secret;
 pub mod secret_keys;
 pub mod signals;

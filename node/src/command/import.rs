@@ -15,12 +15,12 @@ use zajil_storage::transfer::{
 };
 use zajil_storage::{CqlStore, EmbeddedStore, RowWrite, StagedFolder, Store};
 
-use super::build_runtime;
 use super::export::{describe_counts, report_progress};
 use crate::cli::Settings;
 use crate::clock::SystemClock;
 use crate::config::{ClusterStoreConfig, Config};
 use crate::progress::Progress;
+use crate::runtime::build_runtime;
 use crate::{assembly, input, output, telemetry};
 
 /// Options of `zajil import`.

@@ -7,11 +7,11 @@ use anyhow::Result;
 use clap::Args;
 use zajil_model::time::Clock;
 
-use super::{build_runtime, build_sending_runtime};
 use crate::cli::{Settings, environment};
 use crate::clock::SystemClock;
 use crate::config::{Config, ValueSource};
 use crate::node::{Node, ProcessHooks};
+use crate::runtime::{build_node_runtime, build_sending_runtime};
 use crate::signals::Signals;
 use crate::{output, telemetry};
 
@@ -74,8 +74,9 @@ pub fn run_in(
     }
     telemetry::start_log(&config.log);
     let metrics = telemetry::start_metrics(SystemClock::new().now())?;
-    let runtime = build_runtime()?;
-    let sending = build_sending_runtime(config.shared.is_some())?;
+    let is_in_cluster = config.shared.is_some();
+    let runtime = build_node_runtime(is_in_cluster)?;
+    let sending = build_sending_runtime(is_in_cluster)?;
     let process = change(ProcessHooks::of_this_program(
         metrics,
         sending.handle().clone(),

@@ -12,9 +12,9 @@ use tokio_util::sync::CancellationToken;
 use zajil_transport::simulator::Script;
 use zajil_transport::simulator::server::{Server, ServerConfig};
 
-use super::build_runtime;
 use crate::cli::Settings;
 use crate::clock::SystemClock;
+use crate::runtime::build_runtime;
 use crate::signals::Signals;
 use crate::{input, output, telemetry};
 

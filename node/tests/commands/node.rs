@@ -23,6 +23,29 @@ fn operator_sees_a_node_and_drains_it() {
     assert!(node.ended().success());
 }
 
+#[cfg(target_os = "linux")]
+#[test]
+fn workers_have_a_lower_priority_than_sending_and_the_store() {
+    let folder = tempfile::tempdir().unwrap();
+    let node = Running::start(folder.path());
+
+    let threads = std::fs::read_dir(format!("/proc/{}/task", node.0.id())).unwrap();
+    let stats: Vec<_> = threads
+        .filter_map(|thread| std::fs::read_to_string(thread.ok()?.path().join("stat")).ok())
+        .collect();
+    let nice = |name: &str| {
+        let marker = format!("({name}) ");
+        let fields = stats.iter().filter_map(|stat| stat.split_once(&marker));
+        let values = fields.map(|(_, rest)| rest.split(' ').nth(16).unwrap());
+        values.map(|value| value.parse::<i32>().unwrap()).max()
+    };
+
+    let base = nice("zajil").unwrap();
+    assert_eq!(nice("zajil-worker"), Some((base + 4).min(19)));
+    assert_eq!(nice("zajil-sender"), Some(base));
+    assert_eq!(nice("log-commit"), Some(base));
+}
+
 #[test]
 fn command_with_url_ignores_the_local_node() {
     let folder = tempfile::tempdir().unwrap();

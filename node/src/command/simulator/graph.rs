@@ -10,8 +10,8 @@ use zajil_graph_simulator::{GraphConfig, GraphScript, GraphServer};
 
 use super::{SimulatorArgs, read_script, until_signal};
 use crate::clock::SystemClock;
-use crate::command::build_runtime;
 use crate::output;
+use crate::runtime::build_runtime;
 
 pub(super) fn run(listen: SocketAddr, args: SimulatorArgs) -> Result<ExitCode> {
     let config = GraphConfig {

@@ -9,8 +9,8 @@ use tokio::runtime::{Builder, Runtime};
 const WAITING_THREADS: usize = 8;
 
 /// Amount by which the nice value of a single node's workers exceeds that of its other threads. On
-/// a busy processor, a worker then gets two fifths of the time of another thread. That is enough for
-/// sending to keep up with accepting; with seven, responses were slower.
+/// a busy processor, a worker then gets two fifths of the time of another thread. That is enough
+/// for sending to keep up with accepting; with seven, responses were slower.
 #[cfg(target_os = "linux")]
 const WORKER_NICENESS: i32 = 4;
 
@@ -25,8 +25,8 @@ pub fn build_runtime() -> Result<Runtime> {
 /// Creates the runtime in which a node handles requests.
 ///
 /// With the embedded store, its threads have a lower priority than the instance actors and the
-/// store. Otherwise, a busy node accepts messages faster than it sends them. The messages then leave
-/// the cache before they are sent, and reading them again makes each message half again as costly.
+/// store. Otherwise, a busy node accepts messages faster than it sends them. The messages then
+/// leave the cache before they are sent, and the node has to read them from the log.
 ///
 /// Threads inherit the priority. So start those of the store from another thread.
 ///

@@ -65,7 +65,7 @@ async fn open_embedded(
         ..EmbeddedConfig::new(&config.data_dir, Arc::clone(clock), on_fatal)
     };
     let config = (process.adjust_store)(config);
-    // The threads of the store would inherit the lower priority of the workers.
+    // Not on a thread of the workers: the threads of the store would inherit its lower priority.
     let runtime = process.sending.clone().unwrap_or_else(Handle::current);
     open_on_thread(&runtime, move || EmbeddedStore::open(config)).await
 }

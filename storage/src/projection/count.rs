@@ -220,52 +220,15 @@ impl FeedTail {
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use std::sync::atomic::{AtomicUsize, Ordering};
+    use std::sync::atomic::Ordering;
 
     use zajil_model::lifecycle::{MessageEvent, Outcome};
 
     use super::*;
     use crate::codec::Record;
     use crate::kv::map::MapKv;
-    use crate::kv::{KvSpace, KvWrite, Visit};
-    use crate::projection::testing::{NoChunks, START, chunk};
+    use crate::projection::testing::{CountingKv, NoChunks, START, chunk};
     use crate::projection::{Budgets, Positioned};
-
-    /// Counts the scans.
-    #[derive(Debug, Default)]
-    struct CountingKv {
-        inner: MapKv,
-        scans: AtomicUsize,
-    }
-
-    impl Kv for CountingKv {
-        fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-            self.inner.get(space, key)
-        }
-
-        fn scan(
-            &self,
-            space: KvSpace,
-            range: &KeyRange,
-            direction: Direction,
-            visit: Visit<'_>,
-        ) -> Result<(), StoreError> {
-            self.scans.fetch_add(1, Ordering::Relaxed);
-            self.inner.scan(space, range, direction, visit)
-        }
-
-        fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
-            self.inner.commit(writes)
-        }
-
-        fn periods(&self) -> Vec<u32> {
-            self.inner.periods()
-        }
-
-        fn drop_period(&self, period: u32) -> Result<(), StoreError> {
-            self.inner.drop_period(period)
-        }
-    }
 
     #[test]
     fn reader_that_follows_the_feed_scans_each_flush_once() {
@@ -284,15 +247,15 @@ mod tests {
             let (id, at, event) = (chunk.id(index), START, MessageEvent::Acked);
             Record::Outcomes(vec![Outcome { id, at, event }])
         };
-        // Reads the next changes. Returns the number of changes and of scans.
+        // Reads the next changes. Returns the number of changes and of reads.
         let mut position = None;
         let mut read = || {
-            let before = projection.kv.scans.load(Ordering::Relaxed);
+            let before = projection.kv.reads.load(Ordering::Relaxed);
             let page = projection.newest_changes(chunk.account, position, 10);
             let page = page.unwrap().unwrap();
             position = Some(page.upto);
-            let scans = projection.kv.scans.load(Ordering::Relaxed) - before;
-            (page.changes.len(), scans)
+            let reads = projection.kv.reads.load(Ordering::Relaxed) - before;
+            (page.changes.len(), reads)
         };
         apply(1, Record::Accept(Arc::clone(&chunk)));
         assert_eq!(read(), (0, 0));

@@ -1,6 +1,7 @@
-//! Test helpers for the projection: example chunks and an empty chunk source.
+//! Test helpers for the projection: example chunks, an empty chunk source and a counting store.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use zajil_model::id::{AccountId, InstanceId, MessageId, RequestId, Tick};
 use zajil_model::message::{Chunk, Message, OnAmbiguous, Payload, Queue};
@@ -9,6 +10,8 @@ use zajil_model::time::Timestamp;
 
 use super::chunk_cache::ChunkSource;
 use crate::StoreError;
+use crate::kv::map::MapKv;
+use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 
 /// Monday, 2026-11-23 00:00 UTC.
 pub(crate) const START: Timestamp = Timestamp::from_seconds(1_795_392_000);
@@ -20,6 +23,43 @@ pub(crate) struct NoChunks;
 impl ChunkSource for NoChunks {
     fn chunk(&self, _: u64, _: u32) -> Result<Arc<Chunk>, StoreError> {
         Err(StoreError::Closed)
+    }
+}
+
+/// Key-value store that counts its lookups and scans.
+#[derive(Debug, Default)]
+pub(crate) struct CountingKv {
+    inner: MapKv,
+    pub(crate) reads: AtomicUsize,
+}
+
+impl Kv for CountingKv {
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        self.reads.fetch_add(1, Ordering::Relaxed);
+        self.inner.get(space, key)
+    }
+
+    fn scan(
+        &self,
+        space: KvSpace,
+        range: &KeyRange,
+        direction: Direction,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError> {
+        self.reads.fetch_add(1, Ordering::Relaxed);
+        self.inner.scan(space, range, direction, visit)
+    }
+
+    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
+        self.inner.commit(writes)
+    }
+
+    fn periods(&self) -> Vec<u32> {
+        self.inner.periods()
+    }
+
+    fn drop_period(&self, period: u32) -> Result<(), StoreError> {
+        self.inner.drop_period(period)
     }
 }
 

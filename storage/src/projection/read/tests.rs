@@ -7,46 +7,8 @@ use zajil_model::time::Timestamp;
 
 use super::*;
 use crate::codec::Record;
-use crate::kv::map::MapKv;
-use crate::kv::{KvWrite, Visit};
-use crate::projection::testing::{START, chunk};
+use crate::projection::testing::{CountingKv, START, chunk};
 use crate::projection::{Budgets, Positioned};
-
-#[derive(Debug, Default)]
-struct CountingKv {
-    inner: MapKv,
-    reads: AtomicUsize,
-}
-
-impl Kv for CountingKv {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
-        self.reads.fetch_add(1, Ordering::Relaxed);
-        self.inner.get(space, key)
-    }
-
-    fn scan(
-        &self,
-        space: KvSpace,
-        range: &KeyRange,
-        direction: Direction,
-        visit: Visit<'_>,
-    ) -> Result<(), StoreError> {
-        self.reads.fetch_add(1, Ordering::Relaxed);
-        self.inner.scan(space, range, direction, visit)
-    }
-
-    fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
-        self.inner.commit(writes)
-    }
-
-    fn periods(&self) -> Vec<u32> {
-        self.inner.periods()
-    }
-
-    fn drop_period(&self, period: u32) -> Result<(), StoreError> {
-        self.inner.drop_period(period)
-    }
-}
 
 /// Log in which the LSN of a chunk is its number.
 #[derive(Debug, Default)]

@@ -9,6 +9,7 @@
 
 pub mod batches;
 pub mod checker;
+pub mod claims;
 pub mod clock;
 pub mod cloud_api;
 pub mod cluster;
@@ -19,6 +20,7 @@ pub mod http;
 pub mod interface;
 pub mod ledger;
 pub mod load;
+pub mod metrics_page;
 pub mod network;
 pub mod node;
 pub mod operator;

@@ -1,0 +1,155 @@
+//! Tests of the change feed on several nodes, and of the events that nodes add to it.
+
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::support::batches::send_request;
+use crate::support::faulty_store::store_with_faults;
+use crate::support::test_cluster::TestCluster;
+use crate::support::{World, WrongClock, per_second, phone, text};
+use zajil_actors::feed::{self, FeedCursor, FeedRequest, FeedType};
+use zajil_actors::shard_router::requests::{ReadChanges, ReportEvents};
+use zajil_model::id::Shard;
+use zajil_model::inbound::{InboundMessage, Sender};
+use zajil_model::lease::SEND_DURATION;
+use zajil_model::time::{Clock, Timestamp};
+use zajil_transport::TransportEvent;
+
+#[tokio::test(start_paused = true)]
+async fn node_with_an_expired_lease_returns_no_changes() {
+    let mut cluster = TestCluster::new(2).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(5.0)).await;
+    let owner = cluster.owner(&instance);
+    let hello = text("+966500000001", "hello");
+    cluster.send(owner, &instance, vec![hello]).await.unwrap();
+    tokio::time::sleep(Duration::from_secs(2)).await;
+    let count_changes = async || {
+        let page = cluster
+            .engine(owner)
+            .store()
+            .changes(account, None, 10)
+            .await;
+        page.unwrap().changes.len()
+    };
+    assert!(count_changes().await > 0);
+
+    cluster.stop_lease_renewal(owner);
+    tokio::time::sleep(SEND_DURATION).await;
+
+    // The node still counts as the owner, but it returns no changes. Its lease has expired, so
+    // another node may have acquired the shard and written newer changes.
+    assert!(cluster.engine(owner).ownership().owns(instance.id.shard()));
+    assert_eq!(count_changes().await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_returns_no_changes_of_shards_that_it_lost() {
+    let mut cluster = TestCluster::new(2).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(5.0)).await;
+    let hello = text("+966500000001", "hello");
+    let owner = cluster.owner(&instance);
+    cluster.send(owner, &instance, vec![hello]).await.unwrap();
+    tokio::time::sleep(Duration::from_secs(2)).await;
+
+    let count_changes = async |node| {
+        let request = ReadChanges {
+            account,
+            from: None,
+            limit: 10,
+        };
+        let owns = |shard: &Shard| cluster.engine(node).ownership().owns(*shard);
+        let shard = Shard::all().find(owns).unwrap();
+        let answer = send_request(cluster.engine(node), shard, request).await;
+        answer.unwrap().0.changes.len()
+    };
+
+    // The nodes of this test share a store. So the node that does not own the instance has its
+    // changes in the store, like a former owner. But it must not return them.
+    assert_eq!(count_changes(cluster.other(&instance)).await, 0);
+    assert!(count_changes(owner).await > 0);
+}
+
+/// Returns the message with this number from a person.
+fn inbound(number: usize, at: Timestamp) -> TransportEvent {
+    TransportEvent::Inbound(Box::new(InboundMessage {
+        channel_id: format!("wamid.{number}").into(),
+        sender: Sender {
+            phone: Some(phone("+966501234567")),
+            ..Sender::default()
+        },
+        at,
+        kind: "text".into(),
+        text: Some("hello".into()),
+        selected: None,
+        media: None,
+        reply_to: None,
+        moved_to: None,
+    }))
+}
+
+/// A reader of the feed asks for the events after the time that it has reached. A node stamps
+/// events with its own clock. If this clock is behind, a new event gets an earlier time than the
+/// reader has reached. The reader must still get this event.
+#[tokio::test(start_paused = true)]
+async fn events_of_a_node_with_a_late_clock_are_not_skipped() {
+    let mut cluster = TestCluster::new(1).await;
+    let late = Arc::new(WrongClock::new());
+    late.set_ahead_by(-60);
+    let clock = std::mem::replace(&mut cluster.clock, late.clone());
+    cluster.start(2).await;
+    cluster.wait_until_balanced().await;
+    let account = cluster.account().await;
+    let instances = cluster.instances(account, 20, per_second(5.0)).await;
+    let mut instances = instances.into_iter();
+    let instance = instances.find(|instance| cluster.owner(instance) == 2);
+    let instance = instance.unwrap();
+    let read = async |after| {
+        let request = FeedRequest {
+            account,
+            after,
+            limit: 10,
+            types: &[FeedType::Status, FeedType::Received],
+        };
+        let store = cluster.engine(1).store();
+        let page = feed::read(&**store, request, clock.now()).await;
+        page.unwrap()
+    };
+
+    let before = read(FeedCursor::default()).await;
+    let shard = instance.id.shard();
+    let events = vec![inbound(1, late.now())];
+    let report = ReportEvents { instance, events };
+    send_request(cluster.engine(2), shard, report)
+        .await
+        .unwrap();
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    let after = read(before.reached).await;
+
+    assert_eq!((before.events.len(), after.events.len()), (0, 1));
+}
+
+/// A channel waits a second for the response to a webhook, and then repeats the whole webhook. If
+/// each message took a write of its own, a large webhook would always take longer than a second.
+#[tokio::test(start_paused = true)]
+async fn repeated_webhook_reports_all_messages_in_one_write() {
+    let (faults, store) = store_with_faults();
+    let world = World::on(store, per_second(1.0)).await;
+    let at = world.clock.now();
+    let report = async || {
+        let events = (0..200).map(|number| inbound(number, at));
+        let request = ReportEvents {
+            instance: world.instance.clone(),
+            events: events.collect(),
+        };
+        send_request(&world.engine, world.instance.id.shard(), request).await
+    };
+    report().await.unwrap();
+
+    faults.delay_writes(Duration::from_millis(10));
+    let repeated = tokio::time::timeout(Duration::from_secs(1), report()).await;
+
+    assert_eq!(repeated.unwrap(), Ok(()));
+}

@@ -1,0 +1,227 @@
+//! Tests of idempotency keys on several nodes: of the requests with the same key, only one is
+//! executed, even if nodes crash or run an earlier release.
+
+
+use std::time::Duration;
+
+use crate::support::faulty_store::store_with_faults;
+use crate::support::test_cluster::TestCluster;
+use crate::support::{World, per_second};
+use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
+use zajil_model::id::AccountId;
+use zajil_model::time::Day;
+use zajil_storage::idempotency::{first_release_list, shared_row_key};
+use zajil_storage::{RowKey, RowWrite, Table};
+
+const BODY: &[u8] = b"{}";
+
+fn scope(account: AccountId, key: &str) -> Scope<'_> {
+    Scope {
+        account,
+        method: "POST",
+        path: "/batches",
+        key,
+    }
+}
+
+async fn begin(
+    cluster: &TestCluster,
+    node: u64,
+    account: AccountId,
+    key: &str,
+) -> IdempotencyStatus {
+    let keys = cluster.engine(node).idempotency();
+    let begun = keys.begin(scope(account, key), BODY).await;
+    begun.expect("the owner of the key answers")
+}
+
+/// Begins a request whose key must be new.
+async fn fresh(cluster: &TestCluster, node: u64, account: AccountId, key: &str) -> Ticket {
+    match begin(cluster, node, account, key).await {
+        IdempotencyStatus::Fresh(ticket) => ticket,
+        other => panic!("{key} is not new at node {node}: {other:?}"),
+    }
+}
+
+/// Asserts that every node replays the stored response.
+async fn assert_replayed(cluster: &TestCluster, account: AccountId, key: &str) {
+    for node in cluster.nodes.keys() {
+        let again = begin(cluster, *node, account, key).await;
+        assert!(
+            matches!(again, IdempotencyStatus::Replay { status: 201, .. }),
+            "{key} at node {node}: {again:?}"
+        );
+    }
+}
+
+/// Makes every node use the newest storage format. Each node first checks that all nodes support
+/// this format. In this format, the owner of a key decides alone which request is executed. In the
+/// older format, a compare-and-set in the store decides.
+async fn allow_newest_format_on_all(cluster: &TestCluster) {
+    for (node, running) in &cluster.nodes {
+        let allowed = running.engine.allow_newest_format().await;
+        assert!(matches!(allowed, Ok(true)), "node {node}: {allowed:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_of_two_concurrent_requests_is_executed() {
+    let cluster = TestCluster::new(3).await;
+    let account = cluster.account().await;
+    for newest_format in [false, true] {
+        if newest_format {
+            allow_newest_format_on_all(&cluster).await;
+        }
+        for n in 0..20 {
+            let key = format!("twin-{newest_format}-{n}");
+            let (first, second) = (
+                fresh(&cluster, 1, account, &key).await,
+                fresh(&cluster, 2, account, &key).await,
+            );
+
+            first.complete(201, BODY).await.unwrap();
+            let lost = second.complete(201, b"[]").await;
+
+            assert_eq!(lost, Err(IdempotencyError::Lost));
+            assert_replayed(&cluster, account, &key).await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn response_survives_the_owners_of_its_key() {
+    let mut cluster = TestCluster::new(3).await;
+    let account = cluster.account().await;
+    let keys: Vec<String> = (0..40).map(|n| format!("order-{n}")).collect();
+    for (n, key) in (0..).zip(&keys) {
+        if n == 20 {
+            // The first 20 keys were written in the older format. For the other 20 keys, node 1
+            // uses the newest format.
+            cluster.engine(1).allow_newest_format().await.unwrap();
+        }
+        let ticket = fresh(&cluster, 1 + n % 3, account, key).await;
+        ticket.complete(201, BODY).await.unwrap();
+    }
+
+    for node in [1, 2] {
+        cluster.kill(node);
+        cluster.wait_until_balanced().await;
+        for key in &keys {
+            assert_replayed(&cluster, account, key).await;
+        }
+    }
+    allow_newest_format_on_all(&cluster).await;
+    for key in &keys {
+        assert_replayed(&cluster, account, key).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn abandoned_request_releases_its_key() {
+    let cluster = TestCluster::new(2).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
+    for newest_format in [false, true] {
+        if newest_format {
+            allow_newest_format_on_all(&cluster).await;
+        }
+        let mut refused = fresh(&cluster, 1, account, "refused").await;
+        let reserved = cluster
+            .engine(1)
+            .reserve(&instance, 1, false)
+            .await
+            .unwrap();
+        refused.store_pending(&reserved, 201, BODY).await.unwrap();
+        refused.release().await.unwrap();
+
+        drop(fresh(&cluster, 2, account, "refused").await);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_owner_executes_one_of_two_requests_after_a_refusal() {
+    let mut cluster = TestCluster::new(3).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
+    // Only node 1 has checked that all nodes support the newest format. The other nodes are like
+    // nodes that have just started.
+    assert!(cluster.engine(1).allow_newest_format().await.unwrap());
+    let keys: Vec<String> = (0..40).map(|n| format!("order-{n}")).collect();
+    for key in &keys {
+        let mut refused = fresh(&cluster, 1, account, key).await;
+        let reserved = cluster
+            .engine(1)
+            .reserve(&instance, 1, false)
+            .await
+            .unwrap();
+        refused.store_pending(&reserved, 201, BODY).await.unwrap();
+        refused.release().await.unwrap();
+    }
+
+    cluster.kill(1);
+    cluster.wait_until_balanced().await;
+
+    for key in &keys {
+        let first = fresh(&cluster, 2, account, key).await;
+        let second = fresh(&cluster, 3, account, key).await;
+        first.complete(201, BODY).await.unwrap();
+        let lost = second.complete(201, b"[]").await;
+        assert_eq!(lost, Err(IdempotencyError::Lost), "{key}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn first_release_and_later_nodes_agree_on_keys() {
+    let mut cluster = TestCluster::new(1).await;
+    cluster.start_first_release(2).await;
+    cluster.wait_until_balanced().await;
+    let account = cluster.account().await;
+    let allowed = cluster.engine(1).allow_newest_format().await;
+    assert!(!allowed.unwrap(), "node 2 uses compare-and-set");
+    let keys: Vec<String> = (0..20).map(|n| format!("order-{n}")).collect();
+    for (node, key) in (1..=2).cycle().zip(&keys) {
+        let (ticket, duplicate) = (
+            fresh(&cluster, node, account, key).await,
+            fresh(&cluster, 3 - node, account, key).await,
+        );
+        ticket.complete(201, BODY).await.unwrap();
+        let lost = duplicate.complete(201, b"[]").await;
+        assert_eq!(lost, Err(IdempotencyError::Lost));
+    }
+
+    cluster.kill(2);
+    cluster.wait_until_balanced().await;
+    allow_newest_format_on_all(&cluster).await;
+
+    for key in &keys {
+        assert_replayed(&cluster, account, key).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn old_keys_are_deleted_although_an_older_list_is_unreadable() {
+    let (faults, store) = store_with_faults();
+    let world = World::on(store, per_second(1.0)).await;
+    let today = world.clock.now().day();
+    let [unreadable, list] = [10, 9].map(|age| first_release_list(Day(today.0 - age)));
+    faults.fail_reads_of_partition(unreadable);
+    let key = [7; 32];
+    let rows = [
+        RowKey::new(Table::Idempotency, list, key),
+        shared_row_key(&key),
+    ];
+    for row in &rows {
+        let write = RowWrite::put(row.clone(), Vec::new());
+        world.store.write(vec![write]).await.unwrap();
+    }
+
+    // The first request after a start also starts the deletion of old keys.
+    let keys = world.engine.idempotency();
+    let begun = keys.begin(scope(world.account, "new"), BODY).await;
+    assert!(matches!(begun, Ok(IdempotencyStatus::Fresh(_))));
+    tokio::time::sleep(Duration::from_secs(60)).await;
+
+    for row in &rows {
+        assert_eq!(world.store.row(row).await.unwrap(), None);
+    }
+}

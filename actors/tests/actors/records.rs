@@ -1,0 +1,14 @@
+//! Tests of account data on a store in memory: instances, contacts, users, API keys and their
+//! quotas, idempotency keys, and batches.
+
+mod batch_fixture;
+mod batches;
+mod contacts;
+mod idempotency;
+mod ids;
+mod instances;
+mod keys;
+mod logins;
+mod ownership;
+mod quotas;
+mod uploads;

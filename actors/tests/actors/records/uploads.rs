@@ -1,0 +1,235 @@
+//! Tests of row uploads to a batch: how uploads are resumed, and which rows are accepted, refused
+//! or duplicates.
+
+use zajil_actors::batch::{BatchError, ChosenTemplate, Duplicates, NewBatch, NewRow};
+use zajil_actors::directory::Suppression;
+use zajil_model::batch::BatchCommand;
+use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
+use zajil_model::lifecycle::Status;
+use zajil_model::suppression::OptOutScope;
+use zajil_model::time::Clock;
+
+use crate::records::batch_fixture::{BatchFixture, row, rows};
+use crate::records::support::phone;
+
+#[tokio::test]
+async fn rows_are_distributed_to_instances_by_recipient() {
+    let fixture = BatchFixture::new().await;
+    let id = fixture.draft().await;
+
+    fixture.upload(id, 0, rows(0..300)).await;
+
+    let view = fixture.batches.get(fixture.account.id, id).await.unwrap();
+    assert_eq!(
+        (
+            view.progress.accepted,
+            view.counts[Status::Pending as usize]
+        ),
+        (300, 300)
+    );
+    assert_eq!(view.by_instance.len(), 3, "{:?}", view.by_instance);
+    assert!(
+        view.by_instance.iter().all(|(_, counts)| counts[1] > 50),
+        "{:?}",
+        view.by_instance
+    );
+    assert_eq!(*fixture.listeners.grew.lock(), 3);
+    let page = fixture
+        .batches
+        .messages(fixture.account.id, id, None, None, 500)
+        .await
+        .unwrap();
+    let mut texts: Vec<_> = page
+        .messages
+        .iter()
+        .map(|record| record.message().payload.headline())
+        .collect();
+    texts.sort_unstable();
+    texts.dedup();
+    assert_eq!(texts.len(), 300);
+    assert!(texts.contains(&"Hello person 42"));
+}
+
+#[tokio::test]
+async fn repeated_upload_adds_only_new_rows() {
+    let fixture = BatchFixture::new().await;
+    let id = fixture.draft().await;
+    fixture.upload(id, 0, rows(0..1_000)).await;
+
+    let fixture = fixture.restarted().await;
+    let account = fixture.account.id;
+    let gap = fixture
+        .batches
+        .upload(account, id, 1_001)
+        .await
+        .unwrap_err();
+    assert_eq!(gap, BatchError::RowGap { expected: 1_000 });
+    let mut upload = fixture.batches.upload(account, id, 0).await.unwrap();
+    let duplicate = fixture.batches.upload(account, id, 0).await.unwrap_err();
+    assert_eq!(duplicate, BatchError::RowGap { expected: 1_000 });
+    upload.append_rows(rows(0..1_000)).await.unwrap();
+    let progress = upload
+        .append_rows(rows(1_000..1_500))
+        .await
+        .unwrap()
+        .progress;
+    drop(upload);
+
+    assert_eq!(
+        (
+            progress.rows_received,
+            progress.accepted,
+            progress.duplicates
+        ),
+        (1_500, 1_500, 0)
+    );
+    let view = fixture.batches.get(account, id).await.unwrap();
+    assert_eq!(view.counts.iter().sum::<u64>(), 1_500);
+}
+
+#[tokio::test]
+async fn refused_rows_are_counted_and_reported() {
+    let fixture = BatchFixture::new().await;
+    let account = fixture.account.id;
+    let entry = Suppression {
+        recipient: phone(3).into(),
+        scope: OptOutScope::All,
+        reason: None,
+        source: "api".to_owned(),
+        created_at: fixture.node.clock.now(),
+    };
+    fixture
+        .node
+        .directory
+        .suppress(account, entry)
+        .await
+        .unwrap();
+    let id = fixture.draft().await;
+    let nameless = NewRow {
+        variables: Vec::new(),
+        ..row(4).unwrap()
+    };
+    let unreadable = vec![("recipient".to_owned(), vec!["is no phone".to_owned()])];
+    let block = vec![
+        row(1),
+        row(2),
+        row(1),
+        row(3),
+        Ok(nameless),
+        Err(unreadable.clone()),
+    ];
+
+    let mut upload = fixture.batches.upload(account, id, 0).await.unwrap();
+    let result = upload.append_rows(block).await.unwrap();
+    drop(upload);
+    let fixture = fixture.restarted().await;
+    fixture.upload(id, 6, vec![row(2), row(5)]).await;
+
+    let progress = fixture.batches.get(account, id).await.unwrap().progress;
+    assert_eq!(
+        (
+            progress.accepted,
+            progress.duplicates,
+            progress.suppressed,
+            progress.refused
+        ),
+        (3, 2, 1, 2)
+    );
+    let refused = fixture
+        .batches
+        .refused(account, id, None, 10)
+        .await
+        .unwrap();
+    assert_eq!(refused, result.first_refusals);
+    assert_eq!(
+        (refused[0].row, refused[0].errors[0].0.as_str()),
+        (4, "variables.name")
+    );
+    assert_eq!((refused[1].row, &refused[1].errors), (5, &unreadable));
+}
+
+#[tokio::test]
+async fn duplicates_are_kept_if_the_batch_allows_them() {
+    let fixture = BatchFixture::new().await;
+    let new = NewBatch {
+        duplicates: Duplicates::Keep,
+        ..fixture.new_batch()
+    };
+    let id = fixture
+        .batches
+        .create(fixture.account.id, new)
+        .await
+        .unwrap()
+        .record
+        .id;
+
+    fixture.upload(id, 0, vec![row(1), row(1)]).await;
+
+    let progress = fixture
+        .batches
+        .get(fixture.account.id, id)
+        .await
+        .unwrap()
+        .progress;
+    assert_eq!((progress.accepted, progress.duplicates), (2, 0));
+}
+
+#[tokio::test]
+async fn rows_without_a_parameter_of_the_template_name_it() {
+    let fixture = BatchFixture::new().await;
+    let account = fixture.account.id;
+    let template = ChannelTemplate {
+        name: "order_update".into(),
+        language: "en_US".into(),
+        category: TemplateCategory::Utility,
+        status: TemplateStatus::Approved,
+        components: r#"[{"type":"BODY","text":"{{1}}, order {{2}} left."}]"#.into(),
+    };
+    let mut new = fixture.new_batch();
+    new.text.channel_template = Some(Box::new(ChosenTemplate {
+        template,
+        parameters: vec![("1".to_owned(), "{{name}}".to_owned())],
+    }));
+    let created = fixture.batches.create(account, new).await.unwrap();
+
+    let upload = fixture.batches.upload(account, created.record.id, 0).await;
+    let refused = upload.unwrap().append_rows(rows(0..2)).await.unwrap_err();
+
+    let message = refused.to_string();
+    for words in ["needs parameter 2:", "--parameter 2=…", "columns are: name"] {
+        assert!(message.contains(words), "{message}");
+    }
+}
+
+#[tokio::test]
+async fn sealed_or_cancelled_batch_accepts_no_rows() {
+    let fixture = BatchFixture::new().await;
+    let account = fixture.account.id;
+    let (sealed, cancelled) = (fixture.draft().await, fixture.draft().await);
+
+    for (id, command) in [
+        (sealed, BatchCommand::Seal),
+        (cancelled, BatchCommand::Cancel),
+    ] {
+        let mut upload = fixture.batches.upload(account, id, 0).await.unwrap();
+        upload.append_rows(rows(0..10)).await.unwrap();
+        fixture.command(id, command).await;
+
+        let late = upload.append_rows(rows(10..20)).await.unwrap_err();
+        drop(upload);
+
+        assert_eq!(late, BatchError::TakesNoRows);
+        let again = fixture.batches.upload(account, id, 10).await.unwrap_err();
+        assert_eq!(again, BatchError::TakesNoRows);
+        assert_eq!(
+            fixture
+                .batches
+                .get(account, id)
+                .await
+                .unwrap()
+                .progress
+                .accepted,
+            10
+        );
+    }
+}

@@ -1,0 +1,238 @@
+//! Helpers for the engine tests: an engine with a store in memory, a simulated WhatsApp, and a
+//! clock that runs on tokio's paused time.
+
+pub mod clocks;
+
+pub mod whatsapp;
+
+pub mod channel_files;
+
+pub mod faulty_store;
+
+pub mod test_cluster;
+
+pub mod batches;
+
+pub mod receiver;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use zajil_actors::directory::{NewInstance, Suppression};
+use zajil_actors::engine::{Engine, EnginePorts};
+use zajil_actors::requests::{AcceptError, AcceptRequest, ReservedIds};
+use zajil_actors::shard_router::ClusterAccess;
+use zajil_model::id::{AccountId, Epoch, MessageId, RequestId};
+use zajil_model::instance::{Instance, TransportKind, TransportSettings};
+use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome, Status};
+use zajil_model::message::{DEFAULT_TTL_SECONDS, Lane, Message, OnAmbiguous, Payload};
+use zajil_model::pace::{PaceSpec, Per};
+use zajil_model::phone::Phone;
+use zajil_model::suppression::OptOutScope;
+use zajil_model::time::{Clock, Timestamp};
+use zajil_storage::{Append, Entry, MemoryStore, Store};
+use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
+
+pub use clocks::{TokioClock, WrongClock};
+pub use whatsapp::{Frame, WhatsApp};
+
+/// An engine, its WhatsApp and one account with one instance.
+pub struct World {
+    pub engine: Engine,
+    pub store: Arc<dyn Store>,
+    pub whatsapp: WhatsApp,
+    pub account: AccountId,
+    pub instance: Arc<Instance>,
+    pub clock: Arc<dyn Clock>,
+}
+
+pub fn phone(text: &str) -> Phone {
+    Phone::parse(text).unwrap()
+}
+
+pub fn opt_out(recipient: &str, at: Timestamp) -> Suppression {
+    Suppression {
+        recipient: phone(recipient).into(),
+        scope: OptOutScope::All,
+        reason: None,
+        source: "test".to_owned(),
+        created_at: at,
+    }
+}
+
+/// A pace without bursts.
+pub fn per_second(count: f64) -> PaceSpec {
+    PaceSpec {
+        burst: Some(1),
+        ..PaceSpec::per_second(count)
+    }
+}
+
+pub fn text(recipient: &str, content: &str) -> Message {
+    Message {
+        recipient: phone(recipient).into(),
+        payload: Payload::Text(content.into()),
+        send_at: None,
+        ttl_seconds: DEFAULT_TTL_SECONDS,
+        client_ref: None,
+        on_ambiguous: OnAmbiguous::Unknown,
+        purpose: None,
+        reply_to: None,
+    }
+}
+
+impl World {
+    pub async fn new(pace: PaceSpec) -> Self {
+        Self::on(Arc::new(MemoryStore::new()), pace).await
+    }
+
+    pub async fn on(store: Arc<dyn Store>, pace: PaceSpec) -> Self {
+        Self::at(store, Arc::new(TokioClock::new()), pace).await
+    }
+
+    pub async fn at(store: Arc<dyn Store>, clock: Arc<dyn Clock>, pace: PaceSpec) -> Self {
+        let whatsapp = WhatsApp::new(clock.clone());
+        let engine = start(&store, &clock, &whatsapp).await;
+        let account = engine.directory().create_account("Acme").await.unwrap().id;
+        let new = simulated("shop", pace);
+        let instance = engine.directory().create_instance(account, new).await;
+        let instance = instance.unwrap();
+        Self {
+            engine,
+            store,
+            whatsapp,
+            account,
+            instance,
+            clock,
+        }
+    }
+
+    /// Crashes the engine, and starts another one on the same store.
+    pub async fn crash_and_restart(&mut self) {
+        self.whatsapp.engine_died();
+        self.engine = start(&self.store, &self.clock, &self.whatsapp).await;
+    }
+
+    /// Creates another instance with the same pace as the first one.
+    pub async fn add_instance(&self, name: &str) -> Arc<Instance> {
+        let new = simulated(name, self.instance.pace.clone());
+        let directory = self.engine.directory();
+        directory.create_instance(self.account, new).await.unwrap()
+    }
+
+    pub async fn send(&self, messages: Vec<Message>) -> ReservedIds {
+        self.send_by(&self.instance, messages).await
+    }
+
+    pub async fn send_by(&self, instance: &Arc<Instance>, messages: Vec<Message>) -> ReservedIds {
+        let submission = submission(instance, Lane::Normal, messages);
+        self.engine.send(submission, false).await.unwrap()
+    }
+
+    pub async fn try_send(
+        &self,
+        lane: Lane,
+        messages: Vec<Message>,
+    ) -> Result<ReservedIds, AcceptError> {
+        let submission = submission(&self.instance, lane, messages);
+        self.engine.send(submission, false).await
+    }
+
+    pub async fn state(&self, id: MessageId) -> MessageState {
+        self.store.message(id).await.unwrap().unwrap().state
+    }
+
+    /// Appends an event of a message directly to the store. The actor of the instance does not
+    /// learn about it.
+    pub async fn write(&self, epoch: Epoch, id: MessageId, event: MessageEvent) {
+        let at = self.clock.now();
+        let outcome = Outcome { id, at, event };
+        let (reply, written) = tokio::sync::oneshot::channel();
+        let append = Append {
+            shard: id.issuing_shard(),
+            epoch,
+            entries: vec![Entry::Outcomes(vec![outcome])],
+        };
+        let done = |result| drop(reply.send(result));
+        self.engine.store().append(append, Box::new(done));
+        written.await.unwrap().unwrap();
+    }
+
+    /// Waits until a message has a status.
+    pub async fn wait_for_status(&self, id: MessageId, status: Status) {
+        for _ in 0..100_000 {
+            if self.state(id).await.status == status {
+                return;
+            }
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+        panic!("{id} is {:?}, not {status:?}", self.state(id).await.status);
+    }
+
+    /// Changes the settings of the instance, and applies them.
+    pub async fn change(&mut self, change: impl Fn(&mut Instance) + Send + Sync) {
+        let directory = self.engine.directory();
+        let changed = directory
+            .update_instance(self.account, self.instance.id, change)
+            .await;
+        self.instance = changed.unwrap();
+        self.engine
+            .apply_instance(self.instance.clone())
+            .await
+            .unwrap();
+    }
+}
+
+pub fn simulated(name: &str, pace: PaceSpec) -> NewInstance {
+    NewInstance {
+        name: name.to_owned(),
+        transport: TransportKind::SIMULATOR,
+        settings: TransportSettings::default(),
+        secrets: Default::default(),
+        pace,
+        queue_while_disconnected: false,
+    }
+}
+
+/// Returns a script for the simulated WhatsApp: sessions never come online.
+pub fn offline() -> Value {
+    json!({ "connect": { "min_ms": u32::MAX, "max_ms": u32::MAX } })
+}
+
+/// Returns a script for the simulated WhatsApp: messages get no acks.
+pub fn silent() -> Value {
+    json!({ "missing_acks": { "probability": 1 } })
+}
+
+/// Returns a script for the simulated WhatsApp: the first attempt of each message gets no ack.
+pub fn silent_once() -> Value {
+    json!({ "missing_acks": { "probability": 1, "first_attempts": 1 } })
+}
+
+/// A key for the secrets of instances and webhook endpoints.
+pub fn secret_keys() -> SecretKeys {
+    SecretKeys::parse(&SecretKeys::file_text([1; KEY_BYTES])).unwrap()
+}
+
+fn submission(instance: &Arc<Instance>, lane: Lane, messages: Vec<Message>) -> AcceptRequest {
+    AcceptRequest {
+        instance: instance.clone(),
+        lane,
+        bytes: messages.len() * 100,
+        messages,
+        request: RequestId(1),
+    }
+}
+
+async fn start(store: &Arc<dyn Store>, clock: &Arc<dyn Clock>, whatsapp: &WhatsApp) -> Engine {
+    let ports = EnginePorts {
+        store: store.clone(),
+        clock: clock.clone(),
+        transports: vec![Arc::new(whatsapp.clone())],
+        secrets: secret_keys(),
+        cluster_access: ClusterAccess::alone(),
+        seed: 1,
+    };
+    Engine::start(ports).await.unwrap()
+}

@@ -1,0 +1,14 @@
+//! Tests of the rules in `model`, most of them with generated inputs.
+#![expect(clippy::unwrap_used, reason = "a failure is a panic")]
+
+mod admission;
+mod batch;
+mod claims;
+mod day_cap;
+mod endpoint;
+mod lifecycle;
+mod limits;
+mod pace;
+mod quota;
+mod send_window;
+mod stored_format;

@@ -1,0 +1,20 @@
+//! Conformance tests for the trait `Store`: memory, embedded and CQL stores give the same results.
+
+mod cancels;
+mod claims;
+mod compare;
+mod damage;
+mod faults;
+mod groups;
+mod history;
+mod interrupted_flush;
+mod lock_and_backup;
+mod memory_reads;
+mod model;
+mod retention;
+mod shared;
+mod space;
+mod store_guarantees;
+mod transfer;
+mod transfer_damage;
+mod world;

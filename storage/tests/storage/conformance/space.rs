@@ -1,0 +1,359 @@
+//! Full disk under the embedded store: new messages are refused early, and the store recovers.
+//!
+//! Outcomes and other small writes continue. The store needs no restart.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use zajil_model::lifecycle::{MessageEvent, Status};
+use zajil_model::message::Queue;
+use zajil_storage::embedded::disk_space::{DiskSpace, FreeSpace};
+use zajil_storage::embedded::log::Failpoints;
+use zajil_storage::{
+    Budgets, EmbeddedConfig, EmbeddedStore, Entry, Health, RowKey, RowWrite, StoreError, Table,
+    WriteResult,
+};
+
+use crate::conformance::compare::assert_matches_model;
+use crate::conformance::model::Naive;
+use crate::conformance::world::{Kind, SMALL, Still, World, long_message, message, runtime};
+
+const MIB: u64 = 1 << 20;
+
+/// Required free space in these tests.
+const MIN_FREE: u64 = 100 * MIB;
+
+/// A file system whose free space the test sets.
+#[derive(Debug)]
+struct FakeSpace {
+    free: AtomicU64,
+    checks: AtomicU64,
+}
+
+impl DiskSpace for FakeSpace {
+    fn measure(&self, _: &Path) -> io::Result<FreeSpace> {
+        self.checks.fetch_add(1, Ordering::SeqCst);
+        Ok(FreeSpace {
+            free: self.free.load(Ordering::SeqCst),
+            size: 1 << 40,
+        })
+    }
+}
+
+impl FakeSpace {
+    fn new() -> Arc<Self> {
+        Arc::new(Self {
+            free: AtomicU64::new(1_000 * MIB),
+            checks: AtomicU64::new(0),
+        })
+    }
+
+    /// Sets the free space and waits until the store has noticed it.
+    fn set_free(&self, free: u64) {
+        self.free.store(free, Ordering::SeqCst);
+        let before = self.checks.load(Ordering::SeqCst);
+        // Wait for two checks, because one may have started before the change.
+        eventually("it looks", || {
+            self.checks.load(Ordering::SeqCst) > before + 1
+        });
+    }
+}
+
+fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
+    for _ in 0..4_000 {
+        if holds() {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    panic!("timed out waiting for: {what}");
+}
+
+/// Opens a store on this disk and counts its flushes.
+fn open(dir: &Path, space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>) -> EmbeddedStore {
+    let counted = Arc::clone(flushes);
+    let failpoints = Failpoints::new(move |step| {
+        if step == Failpoints::FLUSH {
+            counted.fetch_add(1, Ordering::SeqCst);
+        }
+        Ok(())
+    });
+    let fatal = Arc::new(|reason: &str| panic!("the store failed: {reason}"));
+    let config = EmbeddedConfig {
+        segment_bytes: MIB,
+        budgets: SMALL,
+        min_free: Some(MIN_FREE),
+        space: Arc::clone(space) as Arc<dyn DiskSpace>,
+        failpoints,
+        ..EmbeddedConfig::new(dir, Arc::new(Still), fatal)
+    };
+    EmbeddedStore::open(config).unwrap()
+}
+
+fn world_on(space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>) -> World {
+    let mut world = World::new(Kind::Embedded(SMALL));
+    world.release();
+    world.store = Arc::new(open(world.dir.path(), space, flushes));
+    world
+}
+
+async fn try_accept(world: &mut World, naive: &mut Naive, count: u64) -> Result<(), StoreError> {
+    let chunk = world.chunk(1, Queue::Normal, (0..count).map(message).collect());
+    let accept = Entry::Accept(Arc::clone(&chunk));
+    world.append(1, vec![accept]).await?;
+    naive.accept(&chunk);
+    Ok(())
+}
+
+#[test]
+fn low_disk_space_refuses_messages_until_enough_is_free() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::new(), Arc::default());
+        let mut world = world_on(&space, &flushes);
+        let mut naive = Naive::default();
+        try_accept(&mut world, &mut naive, 10).await.unwrap();
+        let first = *naive.messages.keys().next().unwrap();
+
+        space.set_free(MIN_FREE - 1);
+
+        let refused = try_accept(&mut world, &mut naive, 1).await;
+        assert_eq!(refused, Err(StoreError::Full));
+        let Health::ReadOnly(reason) = world.store.health() else {
+            panic!("{:?}", world.store.health());
+        };
+        assert!(reason.contains("99 MiB are free"), "{reason}");
+        assert!(reason.contains("need 100 MiB"), "{reason}");
+        let (at, event) = (world.now, MessageEvent::Attempt(1));
+        naive.outcome(zajil_model::lifecycle::Outcome {
+            id: first,
+            at,
+            event,
+        });
+        world.record_events(1, vec![(first, event)]).await;
+        let key = RowKey::new(Table::Contacts, "account", "row");
+        let row = RowWrite::put(key, b"kept".to_vec());
+        assert_eq!(world.store.write(vec![row]).await, Ok(WriteResult::Applied));
+
+        space.set_free(MIN_FREE + MIN_FREE / 4 - 1);
+        let refused = try_accept(&mut world, &mut naive, 1).await;
+        assert_eq!(refused, Err(StoreError::Full), "it stays so for a while");
+
+        space.set_free(MIN_FREE + MIN_FREE / 4);
+        assert_eq!(world.store.health(), Health::Ready);
+        try_accept(&mut world, &mut naive, 10).await.unwrap();
+        assert_matches_model(&world, &naive).await;
+    });
+}
+
+#[test]
+fn low_disk_space_refuses_files_but_no_other_rows() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::new(), Arc::default());
+        let world = world_on(&space, &flushes);
+        let key = RowKey::new(Table::MediaParts, "file", "0");
+        let part = RowWrite::put(key.clone(), b"hello".to_vec());
+        space.set_free(MIN_FREE - 1);
+
+        let refused = world.store.write(vec![part.clone()]).await;
+        assert_eq!(refused, Err(StoreError::Full));
+        let listed = RowWrite::put(RowKey::new(Table::MediaParts, "day", "file"), Vec::new());
+        for small in [listed, RowWrite::delete(key)] {
+            let written = world.store.write(vec![small]).await;
+            assert_eq!(written, Ok(WriteResult::Applied));
+        }
+
+        space.set_free(1_000 * MIB);
+        let written = world.store.write(vec![part]).await;
+        assert_eq!(written, Ok(WriteResult::Applied));
+    });
+}
+
+#[test]
+fn very_low_disk_space_pauses_flushes_and_new_segments() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::new(), Arc::<AtomicU64>::default());
+        let mut world = world_on(&space, &flushes);
+        let mut naive = Naive::default();
+        try_accept(&mut world, &mut naive, 50).await.unwrap();
+        eventually("it flushes", || flushes.load(Ordering::SeqCst) > 0);
+
+        space.set_free(MIN_FREE / 2 - 1);
+        let before = flushes.load(Ordering::SeqCst);
+        let big = |n: u32| {
+            let key = RowKey::new(Table::Contacts, "account", n.to_be_bytes());
+            RowWrite::put(key, vec![7; 50_000])
+        };
+        let mut written = 0;
+        let refused = loop {
+            match world.store.write(vec![big(written)]).await {
+                Ok(_) => written += 1,
+                Err(error) => break error,
+            }
+        };
+        assert_eq!(refused, StoreError::Full);
+        assert!(
+            written > 20,
+            "what was ready takes more than {written} rows"
+        );
+        assert_eq!(flushes.load(Ordering::SeqCst), before, "nothing is flushed");
+
+        space.set_free(1_000 * MIB);
+        eventually("it is ready again", || {
+            world.store.health() == Health::Ready
+        });
+        eventually("it flushes", || flushes.load(Ordering::SeqCst) > before);
+        try_accept(&mut world, &mut naive, 50).await.unwrap();
+        assert_matches_model(&world, &naive).await;
+
+        world.release();
+        world.store = Arc::new(open(world.dir.path(), &space, &flushes));
+        assert_matches_model(&world, &naive).await;
+        for n in 0..written {
+            let row = world.store.row(&big(n).key).await.unwrap();
+            assert!(row.is_some(), "row {n} was answered");
+        }
+    });
+}
+
+#[test]
+fn store_opens_closes_and_applies_retention_without_free_space() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::new(), Arc::default());
+        let mut world = world_on(&space, &flushes);
+        let mut naive = Naive::default();
+        try_accept(&mut world, &mut naive, 10).await.unwrap();
+        space.set_free(0);
+
+        world.apply_retention(Duration::ZERO).await;
+        world.store.close().await.unwrap();
+        world.release();
+        world.store = Arc::new(open(world.dir.path(), &space, &flushes));
+
+        let refused = try_accept(&mut world, &mut naive, 1).await;
+        assert_eq!(refused, Err(StoreError::Full));
+        assert_matches_model(&world, &naive).await;
+    });
+}
+
+/// A small file system in memory.
+struct SmallDisk(PathBuf);
+
+impl SmallDisk {
+    /// Mounts a file system. Returns `None` if that is not allowed.
+    fn mount(at: &Path, size: u64) -> Option<Self> {
+        let size = format!("size={size}");
+        let mounted = Command::new("mount")
+            .args(["-t", "tmpfs", "-o", &size, "tmpfs"])
+            .arg(at)
+            .output();
+        let done = mounted.is_ok_and(|output| output.status.success());
+        done.then(|| Self(at.to_owned()))
+    }
+}
+
+impl Drop for SmallDisk {
+    fn drop(&mut self) {
+        let ended = Command::new("umount").arg(&self.0).status();
+        assert!(ended.unwrap().success(), "the small disk is given back");
+    }
+}
+
+/// A file that uses up the free space.
+struct Filler(File);
+
+impl Filler {
+    /// Writes this many bytes. Returns false if the disk is full.
+    fn take(&mut self, bytes: usize) -> bool {
+        self.0.write_all(&vec![1; bytes]).is_ok()
+    }
+}
+
+#[test]
+fn full_disk_loses_nothing_and_needs_no_restart() {
+    let dir = tempfile::tempdir().unwrap();
+    let Some(disk) = SmallDisk::mount(dir.path(), 192 * MIB) else {
+        println!("skipped: only root can mount the small disk that this test fills");
+        return;
+    };
+    let data = dir.path().join("data");
+    let fatal = Arc::new(|reason: &str| panic!("the store failed: {reason}"));
+    let config = EmbeddedConfig {
+        segment_bytes: 4 * MIB,
+        min_free: Some(32 * MIB),
+        budgets: Budgets {
+            flush_bytes: 1 << 20,
+            ..Budgets::default()
+        },
+        ..EmbeddedConfig::new(&data, Arc::new(Still), fatal)
+    };
+    runtime().block_on(async {
+        let mut world = World::new(Kind::Memory(SMALL));
+        world.store = Arc::new(EmbeddedStore::open(config.clone()).unwrap());
+        let mut naive = Naive::default();
+        let file = dir.path().join("filler");
+        let mut filler = Filler(File::create(&file).unwrap());
+
+        // Another program uses up the disk while messages arrive.
+        while filler.take(MIB as usize) {
+            let accepted = accept_long(&mut world, &mut naive).await;
+            assert!(matches!(accepted, Ok(()) | Err(StoreError::Full)));
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        while filler.take(512) {}
+        assert_eq!(
+            accept_long(&mut world, &mut naive).await,
+            Err(StoreError::Full)
+        );
+        assert!(matches!(world.store.health(), Health::ReadOnly(_)));
+        // Continue for longer than the interval between flushes.
+        let ids: Vec<_> = naive.messages.keys().copied().take(150).collect();
+        for id in &ids {
+            record_event(&mut world, &mut naive, *id, MessageEvent::Attempt(1)).await;
+            record_event(&mut world, &mut naive, *id, MessageEvent::Acked).await;
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        let found = world.store.message(ids[149]).await.unwrap().unwrap();
+        assert_eq!(found.state.status, Status::Sent);
+
+        fs::remove_file(&file).unwrap();
+        drop(filler);
+        eventually("it is ready again", || {
+            world.store.health() == Health::Ready
+        });
+        accept_long(&mut world, &mut naive).await.unwrap();
+        assert_matches_model(&world, &naive).await;
+
+        world.release();
+        world.store = Arc::new(EmbeddedStore::open(config).unwrap());
+        assert_matches_model(&world, &naive).await;
+        world.release();
+    });
+    drop(disk);
+}
+
+async fn record_event(
+    world: &mut World,
+    naive: &mut Naive,
+    id: zajil_model::id::MessageId,
+    event: MessageEvent,
+) {
+    let at = world.now;
+    naive.outcome(zajil_model::lifecycle::Outcome { id, at, event });
+    world.record_events(1, vec![(id, event)]).await;
+}
+
+/// Accepts ten long messages.
+async fn accept_long(world: &mut World, naive: &mut Naive) -> Result<(), StoreError> {
+    let from = naive.messages.len() as u64;
+    let messages = (from..from + 10).map(long_message).collect();
+    let chunk = world.chunk(1, Queue::Normal, messages);
+    let accept = Entry::Accept(Arc::clone(&chunk));
+    world.append(1, vec![accept]).await?;
+    naive.accept(&chunk);
+    Ok(())
+}

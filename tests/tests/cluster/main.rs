@@ -1,0 +1,23 @@
+//! Scenarios that need a database, most of them with several nodes. They wait for real leases, so
+//! they run one at a time, with nothing beside them.
+
+mod aged;
+mod any_node;
+mod bad_input;
+mod campaign;
+mod claims;
+mod cloud;
+mod dashboards;
+mod database;
+mod drain;
+mod export_import;
+mod freeze;
+mod kills;
+mod lost_answers;
+mod metrics;
+mod network;
+mod server_cut;
+mod server_lost;
+mod tls;
+mod upgrade;
+mod webhooks;

@@ -1,0 +1,6 @@
+//! Scenarios that need other programs, such as PHP, Node.js and Python, or the rights of root.
+
+mod first_request;
+mod full_disk;
+mod guide_samples;
+mod webhook_samples;

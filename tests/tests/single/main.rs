@@ -1,0 +1,29 @@
+//! Scenarios with one node and the simulated channels. They need only the program.
+
+mod accepted_is_kept;
+mod backup_restore;
+mod barriers;
+mod batch_upload;
+mod change_feed;
+mod checker;
+mod claims;
+mod cloud_bad_input;
+mod cloud_kills;
+mod cloud_media;
+mod cloud_messages;
+mod cloud_trouble;
+mod cloud_webhooks;
+mod disk_trouble;
+mod idempotency;
+mod isolation;
+mod key_limits;
+mod killed_at_failpoints;
+mod metrics;
+mod newcomer;
+mod order_and_pace;
+mod overload;
+mod released_data;
+mod released_interface;
+mod settles;
+mod shutdown;
+mod webhooks;

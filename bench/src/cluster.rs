@@ -14,10 +14,10 @@ use anyhow::{Context, Result, bail};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use zajil_model::pace::{MAX_BURST, MAX_RATE};
+use zajil_simulator::script::INSTANT_SCRIPT;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::operator::Pace;
 use zajil_tests::program::Program;
-use zajil_transport::simulator::script::INSTANT_SCRIPT;
 
 use crate::concurrent;
 use crate::measure::{cpu_of, now};

@@ -27,10 +27,11 @@ use zajil_model::time::Clock;
 use zajil_node::clock::SystemClock;
 use zajil_node::runtime::{build_node_runtime, build_sending_runtime};
 use zajil_node::telemetry;
+use zajil_simulator::SimulatorFactory;
 use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
 use zajil_storage::{Store, StoreError, Totals, TotalsFilter};
+use zajil_transport::TransportFactory;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
-use zajil_transport::{SimulatorFactory, TransportFactory};
 
 use crate::concurrent;
 use crate::instant_transport::{InstantTransports, SubmitLog};

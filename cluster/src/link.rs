@@ -22,6 +22,7 @@ use crate::membership::Protocols;
 mod client_connection;
 mod config;
 mod dialer;
+#[cfg(feature = "test-util")]
 pub mod fake;
 mod frame;
 mod handshake;

@@ -21,6 +21,7 @@ use zajil_model::lease::{Incarnation, NodeId};
 
 mod codec;
 pub mod encryption;
+#[cfg(feature = "test-util")]
 pub mod fake;
 pub mod gossip;
 pub mod keys;

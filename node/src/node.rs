@@ -18,9 +18,9 @@ use zajil_api::{MetricsRecorder, OperatorToken};
 use zajil_cloud::CloudFactory;
 use zajil_egress::Egress;
 use zajil_model::time::{Clock, Mono};
+use zajil_simulator::SimulatorFactory;
 use zajil_storage::Store;
 use zajil_storage::embedded::EmbeddedConfig;
-use zajil_transport::simulator::SimulatorFactory;
 
 use crate::assembly::{self, BoundListeners, ListenAddresses, RunningListeners};
 use crate::clock::SystemClock;

@@ -8,6 +8,7 @@ use std::ops::ControlFlow;
 use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 
+#[cfg(feature = "test-util")]
 pub(crate) mod map;
 
 /// Separate set of keys. One set is permanent. There is also one for each period (a week), which is

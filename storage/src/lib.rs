@@ -1,7 +1,7 @@
 //! Storage interface: the trait [`Store`], the entries of its log, and the results of its methods.
 //!
 //! There are three implementations: [`EmbeddedStore`] in a local directory, [`CqlStore`] in a
-//! database that several nodes share, and [`MemoryStore`] for tests.
+//! database that several nodes share, and `MemoryStore` for tests (feature `test-util`).
 //!
 //! The log is the source of truth: accepted messages and their outcomes are appended to it. Queries
 //! read projections, which are derived from the log. An append is visible to queries before its
@@ -26,6 +26,7 @@ pub mod embedded;
 pub mod error;
 pub mod idempotency;
 mod kv;
+#[cfg(feature = "test-util")]
 pub mod memory;
 pub mod metrics;
 mod projection;
@@ -37,6 +38,7 @@ pub mod transfer;
 pub use cql::{CqlConfig, CqlOpenError, CqlStore};
 pub use embedded::{EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, restore};
 pub use error::StoreError;
+#[cfg(feature = "test-util")]
 pub use memory::MemoryStore;
 pub use projection::Budgets;
 pub use query::{

@@ -52,4 +52,3 @@ pub fn assert_each_sent_once(evidence: &Evidence, rules: &Rules, ahead: Duration
         "{unsubmitted} were never submitted, not {most}"
     );
 }
-

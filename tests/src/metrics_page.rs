@@ -65,4 +65,3 @@ impl MetricsPage {
         assert!(count <= MAX_SAMPLES, "{count} samples");
     }
 }
-

@@ -1,5 +1,4 @@
-//! Traits for connections to a messaging service ([`Transport`], [`TransportFactory`]), and a
-//! simulated WhatsApp.
+//! Traits for connections to a messaging service ([`Transport`], [`TransportFactory`]).
 //!
 //! The messaging service is called channel. An instance is one WhatsApp number, and its transport
 //! is its connection to the channel. The node that owns an instance opens the transport. `submit`
@@ -31,7 +30,6 @@ pub mod management;
 pub mod media;
 pub mod metrics;
 pub mod secrets;
-pub mod simulator;
 pub mod sink;
 pub mod webhook;
 
@@ -41,8 +39,14 @@ pub use media::{MediaBytes, MediaIdError, MediaIds, NoMedia, UploadedMedia};
 pub use secrets::{Secrets, SecretsError};
 pub use webhook::{Notice, Webhook, WebhookRoute};
 
-pub use simulator::SimulatorFactory;
 pub use sink::{EventBatch, EventSink, SinkClosed, TryPushError};
+
+/// Messages per second of a channel that states no pace: fast enough for real use, slow enough to watch.
+pub const DEFAULT_RATE: f64 = 10.0;
+
+/// Time after which an answer counts as lost, on a channel that states none: longer than any usual
+/// latency, and short enough for tests.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One attempt to send a message.
 #[derive(Clone, Debug)]
@@ -80,7 +84,7 @@ impl Capabilities {
     pub const fn new(idempotent_by_id: Option<bool>) -> Self {
         Self {
             idempotent_by_id,
-            answer_timeout: simulator::ANSWER_TIMEOUT,
+            answer_timeout: ANSWER_TIMEOUT,
             report_timeout: Duration::ZERO,
             reply_window: None,
             names_messages: false,
@@ -292,7 +296,7 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
 
     /// Pace of instances without pace settings of their own.
     fn default_pace(&self) -> PaceSpec {
-        PaceSpec::per_second(simulator::DEFAULT_RATE)
+        PaceSpec::per_second(DEFAULT_RATE)
     }
 
     /// Settings and secrets that an instance of this channel can have.

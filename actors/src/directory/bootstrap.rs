@@ -7,8 +7,8 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::pace::PaceSpec;
 use zajil_storage::{Condition, RowKey, RowWrite, Table, WriteResult};
+use zajil_transport::DEFAULT_RATE;
 use zajil_transport::Secrets;
-use zajil_transport::simulator::DEFAULT_RATE;
 
 use super::accounts::{account_rows, user_rows};
 use super::instances::put_instance;

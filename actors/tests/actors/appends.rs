@@ -1,7 +1,6 @@
 //! Test of the log records of send attempts: the actor of an instance records the ack of a message
 //! together with the attempt of the next message.
 
-
 use std::time::Duration;
 
 use crate::support::faulty_store::store_with_faults;

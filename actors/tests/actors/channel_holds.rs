@@ -1,7 +1,6 @@
 //! Tests of channel holds. With the refusal of one message, a channel can stop a whole group of
 //! messages, such as all marketing messages. The group waits until the hold ends.
 
-
 use std::time::Duration;
 
 use crate::support::{World, per_second, silent_once, text};

@@ -1,6 +1,5 @@
 //! Tests how often an engine reads message templates from a channel, and how long it caches them.
 
-
 use std::time::Duration;
 
 use crate::support::{World, per_second};

@@ -1,6 +1,5 @@
 //! Tests of checkpoints: the stored state of an instance, which its next actor reads.
 
-
 use std::time::Duration;
 
 use crate::support::faulty_store::store_with_faults;

@@ -2,14 +2,13 @@
 //! repeated message ids, a message is submitted only after its claim was stored. If the outcome is
 //! then unknown, the message is resent only if its field `on_ambiguous` allows that.
 
-
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::{Value, json};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second, silent, silent_once, text};
+use serde_json::{Value, json};
 use zajil_model::id::MessageId;
 use zajil_model::lease::shard::MAX_CLAIMS;
 use zajil_model::lifecycle::Status;

@@ -1,7 +1,6 @@
 //! Tests of several nodes with a shared store: every node accepts requests, and the owner of the
 //! shard executes them.
 
-
 use std::collections::BTreeSet;
 use std::time::Duration;
 

@@ -2,14 +2,13 @@
 //! holds even if the owner of the instance crashes. The estimated end of a batch takes the cap into
 //! account.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
 use crate::support::batches::{new_batch, rows};
 use crate::support::faulty_store::FaultyStore;
 use crate::support::{World, per_second, text};
+use serde_json::json;
 use zajil_actors::batch::ChosenTemplate;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
 use zajil_model::id::Epoch;

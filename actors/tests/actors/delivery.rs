@@ -1,13 +1,12 @@
 //! Tests of message delivery by a single engine: pace, order, retries, refusals, pauses, expiry and
 //! restarts.
 
-
 use std::collections::HashSet;
 use std::time::Duration;
 
-use serde_json::json;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::{World, offline, opt_out, per_second, phone, silent_once, text};
+use serde_json::json;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Lane;
 use zajil_model::refusal::Reason;

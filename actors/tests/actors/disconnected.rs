@@ -1,6 +1,5 @@
 //! Tests that a change is applied completely even if the client disconnects during the request.
 
-
 use std::time::Duration;
 
 use crate::support::faulty_store::{FaultyStore, store_with_faults};

@@ -1,19 +1,18 @@
 //! Tests of webhook endpoints: signatures, order, retries, and takeover by another node. The events
 //! are posted to HTTP servers on loopback.
 
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
-use ring::hmac::{self, HMAC_SHA256, Key};
-use serde_json::json;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::receiver::{Post, Receiver, start_posting};
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, WrongClock, per_second, text};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use ring::hmac::{self, HMAC_SHA256, Key};
+use serde_json::json;
 use zajil_actors::endpoints::{DisabledReason, EndpointError, EndpointSecret};
 use zajil_model::endpoint::{EventKind, OUTAGE_AFTER};
 use zajil_storage::MemoryStore;

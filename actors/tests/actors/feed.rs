@@ -1,6 +1,5 @@
 //! Tests of the change feed on several nodes, and of the events that nodes add to it.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 

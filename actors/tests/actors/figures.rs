@@ -1,7 +1,6 @@
 //! Tests of the metrics of single instances. They are reported even while an idle instance has no
 //! actor.
 
-
 use std::time::Duration;
 
 use crate::support::test_cluster::TestCluster;

@@ -2,7 +2,6 @@
 //! the parts have different owners. The owner of the batch sends the rows to the parts in blocks. A
 //! block may be repeated after a change of owner, but no row may be lost or stored twice.
 
-
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;

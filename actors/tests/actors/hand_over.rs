@@ -1,15 +1,14 @@
 //! Tests of the handover of shards between running nodes: no request fails, the pace is kept, and
 //! no message is sent twice.
 
-
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use serde_json::json;
 use crate::support::faulty_store::FaultyStore;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
+use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use zajil_actors::engine::Engine;

@@ -1,7 +1,6 @@
 //! Tests of the hold after a restore or an import: no node sends messages until an operator
 //! releases the hold. An engine does not start on a store whose import was interrupted.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,7 +1,6 @@
 //! Tests of idempotency keys on several nodes: of the requests with the same key, only one is
 //! executed, even if nodes crash or run an earlier release.
 
-
 use std::time::Duration;
 
 use crate::support::faulty_store::store_with_faults;

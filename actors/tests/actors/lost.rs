@@ -1,7 +1,6 @@
 //! Tests of nodes that lose their lease: they drop their shards and join again, even if the
 //! database does not respond.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,16 +1,15 @@
 //! Tests of media files: their upload to the channel, and the download of files that people send.
 
-
 mod limits;
 
 use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
+use crate::support::{World, per_second, phone, text};
 use bytes::Bytes;
 use futures_util::{TryStreamExt as _, stream};
 use sha2::{Digest as _, Sha256};
-use crate::support::{World, per_second, phone, text};
 use zajil_actors::inbound::{self, InboundRecord};
 use zajil_actors::media::{InboundFile, StoredMedia};
 use zajil_model::id::SHARDS;

@@ -1,12 +1,11 @@
 //! Tests of opt-outs that people send as replies: the latest reply counts, and it covers all
 //! addresses of the person.
 
-
 use std::time::Duration;
 
-use serde_json::json;
 use crate::support::batches::send_request;
 use crate::support::{World, per_second, phone};
+use serde_json::json;
 use zajil_actors::shard_router::requests::ReportEvents;
 use zajil_model::address::Address;
 use zajil_model::inbound::Sender;

@@ -2,15 +2,14 @@
 //! its state must stay correct when owners change, crash or cannot be reached. `filling.rs` tests
 //! the uploads.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
 use crate::support::batches::{create_batch_on, new_batch, rows, send_request};
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second, text};
+use serde_json::json;
 use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state};
 use zajil_actors::shard_router::requests::{AppendPartRows, RunBatchCommand, SetPartState};
 use zajil_model::batch::{BatchCommand, BatchState};

@@ -1,7 +1,6 @@
 //! Tests of id reservations for requests with an idempotency key: the messages are accepted once,
 //! even if the wall clock jumps.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 

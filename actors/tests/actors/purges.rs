@@ -2,14 +2,13 @@
 //! purge, messages in flight are not sent again, neither by the actor that submitted them nor by a
 //! later one.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 
-use serde_json::json;
 use crate::support::batches::{new_batch, rows};
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::{World, offline, per_second, silent, text};
+use serde_json::json;
 use tokio::task::JoinSet;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::MessageId;

@@ -1,7 +1,6 @@
 //! Tests of quarantine: an actor that keeps failing is stopped. Its messages are kept, the problem
 //! is reported, and other actors continue.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -1,7 +1,6 @@
 //! Tests of messages that are accepted some time after their ids were reserved: they are sent in
 //! order and only once, and a backlog of them needs no memory.
 
-
 use std::sync::Arc;
 use std::time::Duration;
 

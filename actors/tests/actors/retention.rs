@@ -1,6 +1,5 @@
 //! Tests of the deletion of old inbound messages, webhook deliveries, files and idempotency keys.
 
-
 use std::time::Duration;
 
 use crate::support::faulty_store::store_with_faults;

@@ -1,13 +1,12 @@
 //! Tests that every message settles: it gets a final status soon after its time to live, whatever
 //! fails.
 
-
 use std::time::Duration;
 
-use serde_json::json;
 use crate::support::batches::{new_batch, rows};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::{World, offline, opt_out, per_second, silent, text};
+use serde_json::json;
 use zajil_actors::requests::CancelError;
 use zajil_model::batch::BatchCommand;
 use zajil_model::lifecycle::{MessageEvent, Status};

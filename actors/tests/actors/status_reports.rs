@@ -1,6 +1,5 @@
 //! Tests of the events that report connections and disconnections of instances.
 
-
 use std::time::Duration;
 
 use crate::support::test_cluster::TestCluster;

@@ -20,9 +20,10 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_model::wa_id::WaId;
+use zajil_simulator::SimulatorFactory;
 use zajil_transport::{
-    Capabilities, EventSink, OpenError, Outbound, SessionEvent, SimulatorFactory, StopMode,
-    Transport, TransportEvent, TransportFactory, TransportSpec,
+    Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode, Transport,
+    TransportEvent, TransportFactory, TransportSpec,
 };
 
 use crate::clock::{SimClock, wall};

@@ -25,9 +25,9 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::lease::NodeId;
 use zajil_model::pace::PaceSpec;
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_simulator::SimulatorFactory;
 use zajil_storage::MemoryStore;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
-use zajil_transport::simulator::SimulatorFactory;
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Transport, TransportFactory, TransportSpec,
 };

@@ -11,8 +11,8 @@ use zajil_cloud::{CloudConfig, CloudFactory};
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::time::Clock;
+use zajil_simulator::script::INSTANT_SCRIPT;
 use zajil_transport::Secrets;
-use zajil_transport::simulator::script::INSTANT_SCRIPT;
 
 use crate::graph;
 

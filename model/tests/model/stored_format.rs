@@ -1,7 +1,6 @@
 //! Tests that stored messages (chunks) and their outcomes keep their binary format, because old
 //! data must remain readable.
 
-
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};

@@ -9,8 +9,8 @@ use std::sync::Arc;
 use anyhow::{Context, Result};
 use clap::Args;
 use tokio_util::sync::CancellationToken;
-use zajil_transport::simulator::Script;
-use zajil_transport::simulator::server::{Server, ServerConfig};
+use zajil_simulator::Script;
+use zajil_simulator::server::{Server, ServerConfig};
 
 use crate::cli::Settings;
 use crate::clock::SystemClock;

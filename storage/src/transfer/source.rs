@@ -89,7 +89,6 @@ impl<K: Kv, C: ChunkSource> ExportPart for Projection<K, C> {
 }
 
 /// Contents of a store for an export. Nothing else may use the store meanwhile. See
-/// [`MemoryStore::source`](crate::MemoryStore::source),
 /// [`EmbeddedStore::source`](crate::EmbeddedStore::source) and
 /// [`CqlStore::source`](crate::CqlStore::source).
 #[derive(Debug)]

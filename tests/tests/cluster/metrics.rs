@@ -60,4 +60,3 @@ async fn every_cluster_metric_exists_from_the_start() -> Result<()> {
     assert_eq!(missing.collect::<Vec<_>>(), Vec::<&&str>::new());
     Ok(())
 }
-

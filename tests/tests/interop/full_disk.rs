@@ -179,4 +179,3 @@ async fn node_on_a_full_disk_stops_gracefully_and_restarts() -> Result<()> {
     scenario.check_guarantees().await.assert_clean();
     Ok(())
 }
-

@@ -35,4 +35,3 @@ async fn kill_loses_and_repeats_no_claimed_message() -> Result<()> {
     assert_each_sent_once(&evidence, &scenario.rules, MAX_PREPARE_LEAD);
     Ok(())
 }
-

@@ -14,7 +14,7 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono};
 use zajil_model::wa_id::WaId;
-use zajil_transport::simulator::{Script, SimulatorFactory};
+use zajil_simulator::{Script, SimulatorFactory};
 use zajil_transport::{
     Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode, Transport,
     TransportEvent, TransportFactory, TransportSpec,

@@ -8,12 +8,12 @@ use anyhow::{Context, Result, ensure};
 use http::Method;
 use serde_json::json;
 use tempfile::TempDir;
+use zajil_simulator::script::INSTANT_SCRIPT;
 use zajil_tests::Node;
 use zajil_tests::http::{Http, RequestOptions};
 use zajil_tests::node::NodeOptions;
 use zajil_tests::operator::Pace;
 use zajil_tests::program::Program;
-use zajil_transport::simulator::script::INSTANT_SCRIPT;
 
 use crate::cluster::ZAJIL_SUBCOMMAND;
 use crate::concurrent::for_each_concurrent;

@@ -3,12 +3,12 @@
 
 use anyhow::Result;
 use zajil_model::instance::TransportKind;
-use zajil_transport::{Field, simulator};
+use zajil_transport::Field;
 
 use crate::exit::UsageError;
 
 const CHANNELS: &[(TransportKind, &[Field])] = &[
-    (TransportKind::SIMULATOR, simulator::FIELDS),
+    (TransportKind::SIMULATOR, zajil_simulator::FIELDS),
     (zajil_cloud::KIND, zajil_cloud::FIELDS),
 ];
 

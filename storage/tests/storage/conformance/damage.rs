@@ -12,7 +12,9 @@ use zajil_storage::{EmbeddedConfig, EmbeddedStore, Health, ListFilter, OpenError
 
 use crate::conformance::compare::{assert_matches_model, walk};
 use crate::conformance::model::Naive;
-use crate::conformance::world::{Ending, Kind, SMALL, Still, World, instance, long_message, message, runtime};
+use crate::conformance::world::{
+    Ending, Kind, SMALL, Still, World, instance, long_message, message, runtime,
+};
 
 const MIB: u64 = 1 << 20;
 

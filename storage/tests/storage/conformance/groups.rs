@@ -23,7 +23,9 @@ use zajil_storage::{
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;
-use crate::conformance::world::{Kind, SMALL, Still, World, instance, message, open_embedded, runtime};
+use crate::conformance::world::{
+    Kind, SMALL, Still, World, instance, message, open_embedded, runtime,
+};
 
 /// State of the store's failpoints. They stop the store until the test resumes it, let flushes
 /// fail, and count groups.

@@ -12,7 +12,9 @@ use zajil_storage::{Budgets, Entry};
 
 use crate::conformance::compare::{INSTANCES, assert_matches_model, queues};
 use crate::conformance::model::Naive;
-use crate::conformance::world::{Ending, Kind, SMALL, World, account, database, instance, message, runtime};
+use crate::conformance::world::{
+    Ending, Kind, SMALL, World, account, database, instance, message, runtime,
+};
 
 #[derive(Clone, Debug)]
 pub(crate) enum Step {

@@ -12,7 +12,9 @@ use zajil_storage::{
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;
-use crate::conformance::world::{Kind, SMALL, START, Still, World, message, open_embedded, runtime};
+use crate::conformance::world::{
+    Kind, SMALL, START, Still, World, message, open_embedded, runtime,
+};
 
 #[test]
 fn second_store_on_the_same_directory_is_refused() {
@@ -44,7 +46,9 @@ fn restored_backup_gives_the_same_results() {
             naive.outcome(zajil_model::lifecycle::Outcome { id, at, event });
             world.record_events(n % 3, vec![(id, event)]).await;
         }
-        let old = world.epoch(crate::conformance::world::instance(1).shard()).await;
+        let old = world
+            .epoch(crate::conformance::world::instance(1).shard())
+            .await;
         let target = tempfile::tempdir().unwrap();
         let (file, dir) = (target.path().join("copy.bak"), target.path().join("data"));
 
@@ -56,7 +60,12 @@ fn restored_backup_gives_the_same_results() {
         world.store = Arc::new(open_embedded(&dir, SMALL));
         assert_matches_model(&world, &naive).await;
         assert!(world.store.message(late.first).await.unwrap().is_none());
-        assert!(world.epoch(crate::conformance::world::instance(1).shard()).await > old);
+        assert!(
+            world
+                .epoch(crate::conformance::world::instance(1).shard())
+                .await
+                > old
+        );
         let key = RowKey::new(Table::Meta, "restored", Vec::new());
         let row = world.store.row(&key).await.unwrap().unwrap();
         assert_eq!(row.value, START.as_micros().to_string().into_bytes());

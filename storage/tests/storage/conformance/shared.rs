@@ -17,7 +17,9 @@ use zajil_storage::{
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::model::Naive;
-use crate::conformance::world::{Kind, Still, World, account, database, instance, keyspace, message, runtime};
+use crate::conformance::world::{
+    Kind, Still, World, account, database, instance, keyspace, message, runtime,
+};
 
 /// Number of moves of a shard. It is so large that a flush runs during many of them.
 const MOVES: usize = 100;

@@ -2,13 +2,10 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
-fn repository() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
-}
+use crate::repository;
 
 /// Returns the test files that the document names, relative to the root of the repository.
 fn named(page: &str) -> BTreeSet<String> {
@@ -35,14 +32,17 @@ fn guarantees_name_only_existing_tests() -> Result<()> {
 #[test]
 fn guarantees_name_every_scenario() -> Result<()> {
     let page = fs::read_to_string(repository().join("docs/GUARANTEES.md"))?;
-    let scenarios = fs::read_dir(repository().join("tests/tests"))?
-        .map(|entry| {
-            Ok(format!(
-                "tests/tests/{}",
-                entry?.file_name().to_string_lossy()
-            ))
-        })
-        .collect::<Result<BTreeSet<_>>>()?;
+    let mut scenarios = BTreeSet::new();
+    for group in fs::read_dir(repository().join("tests/tests"))? {
+        let group = group?;
+        for file in fs::read_dir(group.path())? {
+            let (group, file) = (group.file_name(), file?.file_name());
+            if file != "main.rs" {
+                let (group, file) = (group.display(), file.display());
+                scenarios.insert(format!("tests/tests/{group}/{file}"));
+            }
+        }
+    }
 
     let named = named(&page);
     let unnamed: Vec<_> = scenarios.difference(&named).collect();

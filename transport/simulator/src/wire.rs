@@ -15,7 +15,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
 use super::frame_outcome::Frame;
-use crate::{SessionEvent, TransportEvent};
+use zajil_transport::{SessionEvent, TransportEvent};
 
 /// Protocol version. Both sides must use the same version.
 pub(crate) const VERSION: u16 = 1;

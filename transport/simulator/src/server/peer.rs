@@ -10,15 +10,15 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::Notify;
 
-use crate::simulator::Script;
-use crate::simulator::frame_outcome::Frame;
-use crate::simulator::runtime::{OpenInstance, SimulatorRuntime};
-use crate::simulator::wire::{
+use crate::Script;
+use crate::frame_outcome::Frame;
+use crate::runtime::{OpenInstance, SimulatorRuntime};
+use crate::wire::{
     self, EVENTS_A_MESSAGE, EngineMessage, FRAMES_A_MESSAGE, MESSAGE_LIMIT, MESSAGE_TIMEOUT,
     SimulatorMessage, VERSION, WireError, WireEvent,
 };
-use crate::simulator::world::FrameSource;
-use crate::{EventBatch, EventSink};
+use crate::world::FrameSource;
+use zajil_transport::{EventBatch, EventSink};
 
 /// Maximum number of instances on a connection: ten times what a node is designed for.
 const MAX_INSTANCES: usize = 100_000;

@@ -18,7 +18,7 @@ use super::script::{Script, SessionEnd};
 use super::seeded_random::{RandomEvent, SeededRandom, fingerprint};
 use super::seen_ids::SeenIds;
 use super::timeline::{ScheduledEvent, Timeline};
-use crate::{SessionEvent, TransportEvent};
+use zajil_transport::{SessionEvent, TransportEvent};
 
 mod connection_events;
 

@@ -9,9 +9,7 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 
 use super::RemoteSimulator;
-use crate::simulator::wire::{
-    self, EngineMessage, MESSAGE_LIMIT, SimulatorMessage, VERSION, WireError,
-};
+use crate::wire::{self, EngineMessage, MESSAGE_LIMIT, SimulatorMessage, VERSION, WireError};
 
 /// Delay before the first reconnect. It doubles up to [`MAX_BACKOFF`].
 const INITIAL_BACKOFF: Duration = Duration::from_millis(50);

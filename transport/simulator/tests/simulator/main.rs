@@ -18,10 +18,10 @@ use zajil_model::message::{Chunk, Message, MessageRef, OnAmbiguous, Payload, Pur
 use zajil_model::suppression::Suppressions;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_model::wa_id::WaIdKey;
-use zajil_transport::simulator::ledger::{LedgerLine, read_ledger};
-use zajil_transport::simulator::script::INSTANT_SCRIPT;
-use zajil_transport::simulator::server::{Server, ServerConfig};
-use zajil_transport::simulator::{Script, SimulatorFactory};
+use zajil_simulator::ledger::{LedgerLine, read_ledger};
+use zajil_simulator::script::INSTANT_SCRIPT;
+use zajil_simulator::server::{Server, ServerConfig};
+use zajil_simulator::{Script, SimulatorFactory};
 use zajil_transport::{
     EventSink, NoMedia, Outbound, Secrets, SessionEvent, StopMode, Transport, TransportEvent,
     TransportFactory, TransportSpec,

@@ -19,9 +19,9 @@ use zajil_model::wa_id::WaId;
 
 use super::frame_outcome::Frame;
 use super::wire::{EngineMessage, FRAMES_A_MESSAGE, WireEvent, WireFrame};
-use crate::event_queue::EventQueue;
-use crate::metrics::TransportMetrics;
-use crate::{EventSink, Outbound, SessionEvent, StopMode, Transport, TransportEvent};
+use zajil_transport::event_queue::EventQueue;
+use zajil_transport::metrics::TransportMetrics;
+use zajil_transport::{EventSink, Outbound, SessionEvent, StopMode, Transport, TransportEvent};
 
 mod link;
 

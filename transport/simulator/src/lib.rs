@@ -16,7 +16,7 @@ use zajil_model::message::Message;
 use zajil_model::phone::Phone;
 use zajil_model::time::Clock;
 
-use crate::{
+use zajil_transport::{
     Capabilities, EventSink, Field, FieldFault, OpenError, Secrets, Transport, TransportFactory,
     TransportSpec, Unfit,
 };
@@ -40,13 +40,6 @@ use remote::RemoteSimulators;
 use runtime::SimulatorRuntime;
 pub use script::{Script, ScriptError};
 use seen_ids::SEEN_IN_PROCESS;
-
-/// Default messages per second: fast enough for real use, slow enough to watch.
-pub const DEFAULT_RATE: f64 = 10.0;
-
-/// Time after which an answer counts as lost: longer than the latency of any usual script, and
-/// short enough for tests.
-pub const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Setting with the address of a simulator process.
 const ADDRESS: &str = "address";

@@ -5,7 +5,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
 use super::*;
-use crate::TransportEvent as Event;
+use zajil_transport::TransportEvent as Event;
 
 mod seeds;
 mod sessions;

@@ -12,7 +12,7 @@ use zajil_model::wa_id::WaId;
 use super::frame_outcome::{Frame, SimulatedEvent};
 use super::script::{Script, SessionEnd, Throttle};
 use super::wire::restriction;
-use crate::{SessionEvent, TransportEvent};
+use zajil_transport::{SessionEvent, TransportEvent};
 
 /// Maximum number of receipts that wait until an offline instance is online again. Later receipts
 /// are lost. 1,024 receipts take 64 KiB and cover a short disconnect at full rate.

@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use super::frame_outcome::Frame;
 use super::runtime::OpenInstance;
 use super::world::FrameSource;
-use crate::{Outbound, StopMode, Transport};
+use zajil_transport::{Outbound, StopMode, Transport};
 
 #[derive(Debug)]
 pub(super) struct LocalTransport {

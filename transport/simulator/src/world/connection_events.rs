@@ -6,11 +6,11 @@ use zajil_model::id::InstanceId;
 use zajil_model::time::Mono;
 
 use super::World;
-use crate::simulator::frame_outcome::SimulatedEvent;
-use crate::simulator::instance::{ClockReading, ConnectionPhase};
-use crate::simulator::script::{Script, SessionEnd};
-use crate::simulator::timeline::ScheduledEvent;
-use crate::{SessionEvent, TransportEvent};
+use crate::frame_outcome::SimulatedEvent;
+use crate::instance::{ClockReading, ConnectionPhase};
+use crate::script::{Script, SessionEnd};
+use crate::timeline::ScheduledEvent;
+use zajil_transport::{SessionEvent, TransportEvent};
 
 /// Connection event that a frame causes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -20,9 +20,9 @@ use super::instance::ClockReading;
 use super::ledger::Ledger;
 use super::script::Script;
 use super::world::{FrameSource, SessionKey, World};
-use crate::EventSink;
-use crate::event_queue::EventQueue;
-use crate::metrics::TransportMetrics;
+use zajil_transport::EventSink;
+use zajil_transport::event_queue::EventQueue;
+use zajil_transport::metrics::TransportMetrics;
 
 #[derive(Debug)]
 pub(crate) struct SimulatorRuntime {

@@ -8,7 +8,7 @@ use zajil_model::wa_id::WaId;
 
 use super::script::{Latency, Order, Receipt, RefusalRule, Script};
 use super::seeded_random::{RandomEvent, SeededRandom};
-use crate::Outbound;
+use zajil_transport::Outbound;
 
 /// One attempt to send a message, reduced to the properties that the simulator needs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -59,7 +59,7 @@ fn resend_without_events_suggests_what_to_type() {
 fn exit_codes_of_the_help_are_documented() {
     let folder = tempfile::tempdir().unwrap();
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let page = std::fs::read_to_string(root.join("docs/OPERATIONS.md")).unwrap();
+    let page = std::fs::read_to_string(root.join("docs/CLI.md")).unwrap();
 
     let help = stdout(&run(folder.path(), &["--help"]));
 

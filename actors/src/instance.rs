@@ -18,12 +18,13 @@
 //! [`expiry`], [`purge`] and [`parts`] settle messages that expire or are cancelled before they are
 //! sent. [`requests`] answers the API, and [`idle`] decides when the actor runs next.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use futures_util::future::try_join3;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::Mutex;
-use zajil_model::id::BatchId;
+use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::time::Timestamp;
 
@@ -134,6 +135,9 @@ pub struct InstanceState {
     holds: ActiveHolds,
     cap: CapReservations,
     claims: OpenClaims,
+    /// Messages without an answer, each with the time until which the channel may still report its
+    /// outcome. Earliest first. An entry stays until that time, which is minutes away at most.
+    awaited_reports: VecDeque<(Timestamp, MessageId)>,
     housekeeping: Housekeeping,
 }
 
@@ -203,6 +207,7 @@ impl Actor for InstanceActor {
             opt_outs: OptOuts::default(),
             cap,
             claims: OpenClaims::new(me.context.metrics.claims.clone()),
+            awaited_reports: VecDeque::new(),
             outcomes: OutcomeBuffer::new(&me, epoch),
             reads: ReadTracker::default(),
             session: SessionManager::new(&me, saved.closed),
@@ -342,6 +347,7 @@ impl InstanceState {
         while let Some(id) = self.outbox.next_timed_out(mono) {
             self.on_ambiguous(id, now);
         }
+        self.settle_unreported(now);
         self.session.open_when_due(&self.me, now);
         self.expire(now);
         let may_send = self.me.may_send();

@@ -202,7 +202,7 @@ pub enum WaitReason {
     Pace,
     /// An earlier message to the same recipient.
     Order,
-    /// The instance has no session.
+    /// The instance has no session, or its channel reports no outcomes.
     Offline,
     /// The daily cap of the instance.
     Cap,

@@ -5,10 +5,12 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
 mod daily_cap;
+mod lost_answers;
 mod prepare;
 mod token_bucket;
 
 pub use daily_cap::{CapUsage, CapWait, DailyCap, MIN_RESERVATION, RESERVATIONS_PER_DAY};
+pub use lost_answers::{LostAnswers, MAX_OUTAGE_WAIT, OUTAGE_AFTER_LOST_ANSWERS};
 pub use prepare::{
     APPEND_ALIGNMENT, GATHER_TIME, MAX_PREPARE_LEAD, MIN_PREPARE_LEAD, PrepareLead, align_append,
     may_append_early, messages_to_prepare, next_unprepared_in, prepare_at,

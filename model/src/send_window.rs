@@ -281,6 +281,14 @@ impl<T> SendWindow<T> {
         self.queues.free_capacity(queue, target)
     }
 
+    /// Returns a waiting message. `None` if it is in flight or not in the window.
+    pub fn get(&self, id: MessageId) -> Option<&WindowEntry<T>> {
+        match self.entries.get(&id)? {
+            EntryState::Waiting(at) => Some(&self.recipients.slot(*at).entry),
+            EntryState::InFlight(..) => None,
+        }
+    }
+
     /// Removes a waiting message. Returns `None` if it is in flight or not in the window.
     pub fn remove(&mut self, id: MessageId) -> Option<WindowEntry<T>> {
         match self.entries.get(&id) {

@@ -33,6 +33,7 @@ impl InstanceState {
             }
         };
         sooner(self.outbox.times_out_at());
+        sooner(self.awaited_reports.front().map(|(by, _)| from_wall(*by)));
         sooner(self.session.opens_at().map(from_wall));
         sooner(self.holds.wakes_at(now).map(from_wall));
         sooner(self.window.next_expiry().map(from_wall));

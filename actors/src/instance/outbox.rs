@@ -11,7 +11,8 @@ use rustc_hash::FxHashSet;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::pace::{
-    PaceSpec, Pacer, PacerHandover, SavedPace, messages_to_prepare, next_unprepared_in, prepare_at,
+    LostAnswers, PaceSpec, Pacer, PacerHandover, SavedPace, messages_to_prepare,
+    next_unprepared_in, prepare_at,
 };
 use zajil_model::send_window::{KEPT_CAPACITY, WindowEntry, max_in_flight};
 use zajil_model::time::{Mono, Timestamp};
@@ -62,6 +63,7 @@ pub(super) struct Outbox {
     flights: InFlightMessages,
     /// End of a pause after the transport did not accept a message.
     blocked_until: Option<Mono>,
+    lost_answers: LostAnswers,
 }
 
 impl Outbox {
@@ -74,6 +76,7 @@ impl Outbox {
             expires_at: None,
             flights: InFlightMessages::default(),
             blocked_until: None,
+            lost_answers: LostAnswers::default(),
         }
     }
 
@@ -122,7 +125,23 @@ impl Outbox {
     }
 
     fn max_in_flight(&self) -> usize {
-        max_in_flight(self.rate(), self.flights.latency())
+        match self.outage_until() {
+            Some(_) => 1,
+            None => max_in_flight(self.rate(), self.flights.latency()),
+        }
+    }
+
+    /// While the channel loses all answers, returns the earliest time for the next attempt.
+    pub(super) fn outage_until(&self) -> Option<Mono> {
+        self.lost_answers.next_attempt_at()
+    }
+
+    pub(super) const fn lost_answers(&mut self) -> &mut LostAnswers {
+        &mut self.lost_answers
+    }
+
+    fn blocked_until(&self) -> Option<Mono> {
+        self.blocked_until.max(self.outage_until())
     }
 
     /// Returns how many more messages to prepare now.
@@ -156,7 +175,7 @@ impl Outbox {
     }
 
     fn is_blocked(&self, mono: Mono) -> bool {
-        self.blocked_until.is_some_and(|until| until > mono)
+        self.blocked_until().is_some_and(|until| until > mono)
     }
 
     /// Returns when a prepared message may be submitted. `None` if no message is prepared, or if so
@@ -169,7 +188,7 @@ impl Outbox {
         if none || self.flights.len() >= self.max_in_flight() {
             return None;
         }
-        Some(ready.max(self.blocked_until.unwrap_or(mono)))
+        Some(ready.max(self.blocked_until().unwrap_or(mono)))
     }
 
     /// Returns when the attempt of the next message has to be recorded. `None` if too many attempts
@@ -178,7 +197,7 @@ impl Outbox {
         let has_room = self.busy() < self.max_in_flight() && claims.remaining() > 0;
         has_room.then(|| {
             let by = prepare_at(mono + self.next_turn(mono), claims.lead());
-            by.max(self.blocked_until.unwrap_or(mono)).max(mono)
+            by.max(self.blocked_until().unwrap_or(mono)).max(mono)
         })
     }
 
@@ -209,7 +228,7 @@ impl Outbox {
     /// Whether the next submission is so far ahead that the results of appends must not wait for
     /// it.
     pub(super) fn is_far_ahead(&self, mono: Mono) -> bool {
-        self.paced_at(mono) > mono + MAX_RESULT_DELAY
+        self.outage_until().is_some() || self.paced_at(mono) > mono + MAX_RESULT_DELAY
     }
 
     /// Ends the recording of attempts, failed or not.

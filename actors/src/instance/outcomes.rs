@@ -7,15 +7,20 @@ use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::refusal::{Failure, Refusal};
 use zajil_model::retry::{AmbiguousDecision, RetryDecision, decide_retry, throttle_wait};
+use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 
 use crate::instance::InstanceState;
+use crate::instance::message_window::QueuedMessage;
 use crate::instance::outbox::PreparedMessage;
 
 impl InstanceState {
     pub(super) fn on_acked(&mut self, id: MessageId, at: Timestamp) {
         if let Some(took) = self.outbox.on_ack(id, self.me.mono()) {
             self.me.context.metrics.waits.acked(took);
+        }
+        if self.outbox.lost_answers().on_ack() {
+            tracing::info!(instance = %self.me.id(), "the channel takes messages again");
         }
         self.on_outcome_reported(id, at, MessageEvent::Acked);
     }
@@ -121,10 +126,19 @@ impl InstanceState {
             return;
         };
         self.me.context.metrics.ambiguous();
+        if self.claims.are_taken() && self.outbox.lost_answers().on_lost(self.me.mono()) {
+            tracing::warn!(
+                instance = %self.me.id(),
+                "the channel reports no outcomes; sending one message at a time until it does"
+            );
+        }
         let reported_by = now + self.session.report_timeout();
         if reported_by > now {
             // The channel may still report the outcome. Until `reported_by`, the message keeps its
-            // place in the queue, and is neither settled nor sent again.
+            // place in the queue, and is neither settled nor sent again. Its claim ends now: a crash
+            // can do it no more harm, and open claims would stop all other messages.
+            self.claims.release(id);
+            self.awaited_reports.push_back((reported_by, id));
             let mut ready = prepared.into_waiting();
             ready.item.doubtful = true;
             ready.item.undecided = true;
@@ -150,6 +164,25 @@ impl InstanceState {
                 self.retry_at(prepared, at, now);
             }
             None => self.settle(&prepared.ready, MessageEvent::Unknown, now),
+        }
+    }
+
+    /// Settles the messages whose outcome the channel can no longer report, unless they are sent
+    /// again. This needs no turn to send: the instance may be paused, capped or in an outage.
+    pub(super) fn settle_unreported(&mut self, now: Timestamp) {
+        while let Some((_, id)) = self.awaited_reports.pop_front_if(|(by, _)| *by <= now) {
+            let is_unknown = |entry: &WindowEntry<QueuedMessage>| {
+                let (item, attempts) = (&entry.item, entry.attempts);
+                item.undecided
+                    && entry.not_before <= now
+                    && self.session.decide_ambiguous(item, attempts, now)
+                        == AmbiguousDecision::Unknown
+            };
+            if self.window.get(id).is_some_and(is_unknown)
+                && let Some(entry) = self.window.remove(id)
+            {
+                self.decide_deferred(entry, now);
+            }
         }
     }
 

@@ -99,7 +99,7 @@ impl InstanceState {
     /// Decides whether to resend a message after an attempt without an outcome, if that decision
     /// was deferred. The decision waits until the properties of the channel are known, and until
     /// the channel can no longer report the outcome. Returns `None` if the message is not sent now.
-    fn decide_deferred(
+    pub(super) fn decide_deferred(
         &mut self,
         mut ready: WindowEntry<QueuedMessage>,
         now: Timestamp,
@@ -111,12 +111,8 @@ impl InstanceState {
             .session
             .decide_recovered(&self.me, &ready.item, ready.attempts, now);
         match decision {
-            AmbiguousDecision::ResendNow => {
-                self.claims.release(ready.id);
-                Some(ready)
-            }
+            AmbiguousDecision::ResendNow => Some(ready),
             AmbiguousDecision::ResendAt(at) => {
-                self.claims.release(ready.id);
                 ready.not_before = ready.not_before.max(at);
                 self.window.retry(ready, now);
                 None

@@ -148,6 +148,9 @@ impl InstanceState {
             return Some((WaitReason::Restricted, next_at));
         }
         let wall = |point: Mono| now + point.since(mono);
+        if let Some(until) = self.outbox.outage_until() {
+            return Some((WaitReason::Offline, Some(wall(until))));
+        }
         Some(match self.window.blocked_reason(record.id()) {
             BlockedBy::Order => (WaitReason::Order, None),
             BlockedBy::Paused => (WaitReason::Paused, None),

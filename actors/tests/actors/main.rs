@@ -20,6 +20,7 @@ mod keys;
 mod lost;
 mod media;
 mod opt_outs;
+mod outages;
 mod parts;
 mod promises;
 mod purges;

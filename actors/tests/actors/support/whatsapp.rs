@@ -47,6 +47,9 @@ struct Inside {
     /// Whether the next session takes a second to open.
     delays_next_session: bool,
     hides_capabilities: bool,
+    /// Whether every attempt ends at once without an outcome.
+    is_gateway_down: bool,
+    report_timeout: Duration,
     stores_files: bool,
     /// Nodes that crashed. Their messages are ignored.
     crashed_nodes: HashSet<u64>,
@@ -131,6 +134,16 @@ impl WhatsApp {
         self.inside.lock().hides_capabilities = hides;
     }
 
+    /// Lets the instance wait this long for a report after a lost answer, as with Meta.
+    pub fn reports_within(&self, timeout: Duration) {
+        self.inside.lock().report_timeout = timeout;
+    }
+
+    /// Ends every attempt without an outcome, as a gateway does that responds with 502.
+    pub fn set_gateway_down(&self, is_down: bool) {
+        self.inside.lock().is_gateway_down = is_down;
+    }
+
     /// Requires that files are uploaded before a message can refer to them, as Meta does.
     pub fn stores_files(&self) {
         self.inside.lock().stores_files = true;
@@ -168,6 +181,7 @@ struct Session {
     instance: InstanceId,
     media: Arc<dyn MediaIds>,
     simulated: Arc<dyn Transport>,
+    events: EventSink,
 }
 
 impl Session {
@@ -175,7 +189,16 @@ impl Session {
         let mut records: Vec<_> = frames.iter().map(|it| self.whatsapp.frame(it)).collect();
         let is_poison = |it: &Frame| self.whatsapp.inside.lock().poison.contains(&it.recipient);
         assert!(!records.iter().any(is_poison), "the transport crashes");
-        let left = self.simulated.submit(frames);
+        let left = if self.whatsapp.inside.lock().is_gateway_down {
+            let at = self.whatsapp.clock.now();
+            let lost = |&Outbound { wa_id, .. }| TransportEvent::Ambiguous { wa_id, at };
+            self.events
+                .try_push(frames.iter().map(lost).collect())
+                .unwrap();
+            Vec::new()
+        } else {
+            self.simulated.submit(frames)
+        };
         records.truncate(records.len() - left.len());
         self.whatsapp.inside.lock().frames.extend(records);
         left
@@ -218,7 +241,10 @@ impl TransportFactory for WhatsApp {
         if inside.hides_capabilities {
             return Capabilities::new(None);
         }
-        self.simulator.capabilities(&inside.settings)
+        Capabilities {
+            report_timeout: inside.report_timeout,
+            ..self.simulator.capabilities(&inside.settings)
+        }
     }
 
     fn management(&self) -> Option<&dyn Management> {
@@ -254,7 +280,8 @@ impl TransportFactory for WhatsApp {
             whatsapp: self.clone(),
             instance: spec.instance,
             media: Arc::clone(&spec.media),
-            simulated: self.simulator.open(spec, events).await?,
+            simulated: self.simulator.open(spec, events.clone()).await?,
+            events,
         }))
     }
 }

@@ -1,0 +1,80 @@
+//! Outages of a channel like the Cloud API: attempts end without an outcome, and no report follows.
+
+use std::time::Duration;
+
+use serde_json::json;
+use tokio::time::sleep;
+use zajil_model::id::MessageId;
+use zajil_model::lifecycle::Status;
+use zajil_model::pace::{MAX_OUTAGE_WAIT, OUTAGE_AFTER_LOST_ANSWERS};
+
+use crate::support::{World, per_second, text};
+
+const REPORT_TIMEOUT: Duration = Duration::from_secs(120);
+
+const MESSAGES: usize = 400;
+
+/// Returns a world whose gateway is down, and the messages that wait in it.
+async fn in_outage() -> (World, Vec<MessageId>) {
+    let world = World::new(per_second(80.0)).await;
+    world.whatsapp.set_script(json!({ "idempotent": false }));
+    world.whatsapp.reports_within(REPORT_TIMEOUT);
+    world.whatsapp.set_gateway_down(true);
+    let mut ids = Vec::new();
+    for hundred in 0..MESSAGES / 100 {
+        let to = |n| text(&format!("+9665{hundred:04}{n:04}"), "hello");
+        let first = world.send((0..100).map(to).collect()).await.first;
+        ids.extend((0..100).map(|n| first.plus(n)));
+    }
+    (world, ids)
+}
+
+async fn count(world: &World, ids: &[MessageId], status: Status) -> usize {
+    let mut count = 0;
+    for id in ids {
+        count += usize::from(world.state(*id).await.status == status);
+    }
+    count
+}
+
+#[tokio::test(start_paused = true)]
+async fn sending_resumes_within_seconds_of_a_short_outage() {
+    let (world, ids) = in_outage().await;
+    sleep(Duration::from_secs(3)).await;
+    let lost = world.whatsapp.frames().len();
+
+    world.whatsapp.set_gateway_down(false);
+    sleep(Duration::from_secs(10)).await;
+
+    assert_eq!(count(&world, &ids, Status::Sent).await, MESSAGES - lost);
+    assert_eq!(lost, OUTAGE_AFTER_LOST_ANSWERS as usize + 2);
+    sleep(REPORT_TIMEOUT).await;
+    assert_eq!(count(&world, &ids, Status::Unknown).await, lost);
+    assert_eq!(world.whatsapp.frames().len(), MESSAGES);
+}
+
+#[tokio::test(start_paused = true)]
+async fn long_outage_costs_two_messages_a_minute() {
+    let (world, ids) = in_outage().await;
+    sleep(Duration::from_secs(3_600)).await;
+    let lost = world.whatsapp.frames().len();
+
+    world.whatsapp.set_gateway_down(false);
+    sleep(MAX_OUTAGE_WAIT + Duration::from_secs(5)).await;
+
+    assert!((120..150).contains(&lost), "{lost}");
+    assert_eq!(count(&world, &ids, Status::Sent).await, MESSAGES - lost);
+}
+
+#[tokio::test(start_paused = true)]
+async fn lost_answers_settle_while_the_instance_is_paused() {
+    let (mut world, ids) = in_outage().await;
+    sleep(Duration::from_secs(3)).await;
+
+    world.change(|instance| instance.paused = true).await;
+    sleep(REPORT_TIMEOUT).await;
+
+    let lost = world.whatsapp.frames().len();
+    assert_eq!(count(&world, &ids, Status::Unknown).await, lost);
+    assert_eq!(count(&world, &ids, Status::Queued).await, MESSAGES - lost);
+}

@@ -1,0 +1,399 @@
+//! Actor of one instance (a WhatsApp number): owns its send queues, its pacing and its session.
+//!
+//! Its handler never waits for the store or the network: their results arrive in the mailbox. In
+//! one *turn*, the actor processes one mailbox message, and then does all other work that is
+//! possible at that time.
+//!
+//! [`InstanceState`] consists of parts: structs with private fields, each in its own file. The
+//! modules below use these parts, and start reads and writes of the store through [`tasks`] and
+//! [`appender`]. A message to a recipient passes through them in this order:
+//!
+//! 1. [`read_ahead`] and [`enqueue`]: taken from the log or from a request, and put into the send
+//!    window, which is in memory.
+//! 2. [`prepare`] and [`record`]: checked, and recorded as an attempt in the log.
+//! 3. [`submit`]: passed to the transport.
+//! 4. [`channel_events`] and [`outcomes`]: settled or retried, depending on the answer of the
+//!    channel.
+//!
+//! [`expiry`], [`purge`] and [`parts`] settle messages that expire or are cancelled before they are
+//! sent. [`requests`] answers the API, and [`idle`] decides when the actor runs next.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use futures_util::future::try_join3;
+use ractor::{Actor, ActorProcessingErr, ActorRef};
+use tokio::sync::Mutex;
+use zajil_model::id::{BatchId, MessageId};
+use zajil_model::instance::{DesiredSession, Instance};
+use zajil_model::time::Timestamp;
+
+use crate::context::NodeContext;
+use crate::crash_tracker::SharedCrashTracker;
+use crate::instance::actor_context::ActorContext;
+use crate::instance::arrived_events::ArrivedEvents;
+use crate::instance::cancel_marks::CancelMarks;
+use crate::instance::claims::OpenClaims;
+use crate::instance::corruption::CorruptionTracker;
+pub use crate::instance::daily_cap::CapReservationWritten;
+use crate::instance::daily_cap::CapReservations;
+use crate::instance::expiry_scan::ExpiryScan;
+pub use crate::instance::expiry_scan::ScannedPage;
+use crate::instance::handle::InstanceHandle;
+use crate::instance::handover::ReceivedHandover;
+use crate::instance::holds::ActiveHolds;
+use crate::instance::housekeeping::Housekeeping;
+use crate::instance::inbox::Inbox;
+pub use crate::instance::inbox::LoadedChunks;
+pub use crate::instance::message::InstanceMsg;
+use crate::instance::message_window::MessageWindow;
+use crate::instance::opt_outs::OptOuts;
+use crate::instance::outbox::Outbox;
+use crate::instance::outcome_buffer::OutcomeBuffer;
+use crate::instance::queue_checks::QueueChecks;
+use crate::instance::queue_reader::ChunkOrder;
+use crate::instance::read_tracker::ReadTracker;
+pub use crate::instance::schedule::DueMessages;
+use crate::instance::schedule::ScheduleReader;
+use crate::instance::session::SessionManager;
+
+mod actor_context;
+mod appender;
+mod arrived_events;
+mod cancel_marks;
+mod channel_events;
+mod checkpoint;
+mod claims;
+mod corruption;
+mod daily_cap;
+mod enqueue;
+mod expiry;
+mod expiry_index;
+mod expiry_scan;
+pub mod handle;
+pub mod handover;
+mod holds;
+mod housekeeping;
+mod idle;
+mod in_flight;
+mod inbox;
+mod message;
+mod message_window;
+mod opt_outs;
+mod outbox;
+mod outcome_buffer;
+mod outcomes;
+mod part_status;
+mod parts;
+mod prepare;
+mod purge;
+mod queue_checks;
+mod queue_reader;
+mod read_ahead;
+mod read_tracker;
+mod record;
+mod requests;
+mod schedule;
+mod session;
+pub(crate) mod status_reports;
+mod submit;
+mod tasks;
+
+#[derive(Clone, Debug)]
+pub struct InstanceArgs {
+    pub handle: Arc<InstanceHandle>,
+    pub instance: Arc<Instance>,
+    /// Batches that have unsettled messages for the instance. If `None`, the actor reads the list
+    /// from the store.
+    pub parts: Option<Vec<BatchId>>,
+    /// Crashes of the previous actors of this instance.
+    pub crashes: SharedCrashTracker,
+}
+
+#[derive(Debug)]
+pub struct InstanceActor {
+    pub context: Arc<NodeContext>,
+    /// Locked while an actor starts, so that the instances of a shard do not all read the store at
+    /// the same time.
+    pub starts: Arc<Mutex<()>>,
+}
+
+pub struct InstanceState {
+    me: ActorContext,
+    window: MessageWindow,
+    inbox: Inbox,
+    queue_checks: QueueChecks,
+    cancelled: CancelMarks,
+    schedule: ScheduleReader,
+    expiry_scan: ExpiryScan,
+    corruption: CorruptionTracker,
+    outbox: Outbox,
+    opt_outs: OptOuts,
+    outcomes: OutcomeBuffer,
+    reads: ReadTracker,
+    session: SessionManager,
+    holds: ActiveHolds,
+    cap: CapReservations,
+    claims: OpenClaims,
+    /// Messages without an answer, each with the time until which the channel may still report its
+    /// outcome. Earliest first. An entry stays until that time, which is minutes away at most.
+    awaited_reports: VecDeque<(Timestamp, MessageId)>,
+    housekeeping: Housekeeping,
+}
+
+impl std::fmt::Debug for InstanceState {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("InstanceState")
+            .field("instance", &self.me.id())
+            .finish_non_exhaustive()
+    }
+}
+
+impl Actor for InstanceActor {
+    type Msg = InstanceMsg;
+    type State = InstanceState;
+    type Arguments = InstanceArgs;
+
+    async fn pre_start(
+        &self,
+        myself: ActorRef<InstanceMsg>,
+        args: InstanceArgs,
+    ) -> Result<InstanceState, ActorProcessingErr> {
+        let _turn = self.starts.lock().await;
+        let context = self.context.clone();
+        // From here on, the actor is notified of changes. The reads below find all earlier changes.
+        args.handle.set_actor(Some(myself.clone()));
+        // This call opens the shard. A read before that could miss changes of earlier owners.
+        let epoch = context
+            .clocks
+            .ensure_available(args.handle.shard(), 1)
+            .await?;
+        let instance = up_to_date(&context, args.instance).await?;
+        let store = context.store.as_ref();
+        let (saved, purged, cap) = try_join3(
+            checkpoint::read(&context, instance.id),
+            purge::read(store, instance.id),
+            CapReservations::read(&context, &instance, epoch),
+        )
+        .await?;
+        let parts = match args.parts {
+            Some(parts) => parts,
+            None => parts::read_unsettled(&context, instance.id).await,
+        };
+        let mut inbox = Inbox::new(&parts);
+        inbox.count_unseen(store, instance.id).await?;
+        let arrived = context.handovers.take(instance.id, Some(epoch));
+        let me = ActorContext {
+            now: context.clock.now(),
+            mono: context.clock.mono(),
+            random: context.random(instance.id),
+            totals: context.totals.of(instance.id),
+            context,
+            handle: args.handle,
+            events: Arc::new(ArrivedEvents::new(myself.clone())),
+            myself,
+            instance,
+            crashes: args.crashes,
+        };
+        let mono = me.mono();
+        let mut state = InstanceState {
+            inbox,
+            queue_checks: QueueChecks::new(),
+            cancelled: CancelMarks::new(purged),
+            schedule: ScheduleReader::default(),
+            expiry_scan: ExpiryScan::default(),
+            corruption: CorruptionTracker::default(),
+            outbox: Outbox::new(&me.instance.pace, &saved.pace, mono),
+            opt_outs: OptOuts::default(),
+            cap,
+            claims: OpenClaims::new(me.context.metrics.claims.clone()),
+            awaited_reports: VecDeque::new(),
+            outcomes: OutcomeBuffer::new(&me, epoch),
+            reads: ReadTracker::default(),
+            session: SessionManager::new(&me, saved.closed),
+            holds: ActiveHolds::new(saved.holds.clone()),
+            window: MessageWindow::new(),
+            housekeeping: Housekeeping::new(mono, saved),
+            me,
+        };
+        if let Some(ReceivedHandover { handed, at, .. }) = arrived {
+            state.outbox.resume(&handed.pace, at);
+        }
+        let _main = self.context.runtimes.main.enter();
+        state.start(parts);
+        Ok(state)
+    }
+
+    async fn handle(
+        &self,
+        _myself: ActorRef<InstanceMsg>,
+        msg: InstanceMsg,
+        state: &mut InstanceState,
+    ) -> Result<(), ActorProcessingErr> {
+        // Tasks that this turn starts run on the main runtime.
+        let _main = self.context.runtimes.main.enter();
+        let idle_may_end = matches!(msg, InstanceMsg::Due);
+        state.me.begin_turn();
+        state.outcomes.begin_turn();
+        state.queue_checks.on_message(&msg);
+        state.handle_message(msg);
+        state.make_progress();
+        state.reply_if_quiet();
+        if (idle_may_end && state.may_leave()) || state.is_drained() {
+            state.leave();
+        }
+        Ok(())
+    }
+
+    async fn post_stop(
+        &self,
+        _myself: ActorRef<InstanceMsg>,
+        state: &mut InstanceState,
+    ) -> Result<(), ActorProcessingErr> {
+        state.session.leave(&state.me);
+        Ok(())
+    }
+}
+
+/// Returns the current settings of an instance, because `given` may be outdated: for example, the
+/// instance may have been paused since. If the instance was deleted, returns `given`, but marks it
+/// as disconnected, so that the actor opens no session.
+async fn up_to_date(
+    context: &NodeContext,
+    given: Arc<Instance>,
+) -> Result<Arc<Instance>, ActorProcessingErr> {
+    let current = context.directory.instance_by_id(given.id).await?;
+    let deleted = || Instance {
+        wanted: DesiredSession::Disconnected,
+        ..given.as_ref().clone()
+    };
+    Ok(current.unwrap_or_else(|| Arc::new(deleted())))
+}
+
+/// Runs even if the actor panics. Drops the transport events that were not processed, removes the
+/// send window from the memory total of the node, and stores the last figures for the metrics.
+impl Drop for InstanceState {
+    fn drop(&mut self) {
+        self.me.events.close();
+        self.housekeeping
+            .count_bytes(0, &self.me.context.window_bytes);
+        self.me.totals.on_stopped(self.figures());
+    }
+}
+
+impl InstanceState {
+    /// Starts the first reads of a new actor, and opens its session.
+    fn start(&mut self, parts: Vec<BatchId>) {
+        self.me.publish_holds(self.holds.active(self.me.now()));
+        self.me.read_opt_outs();
+        for batch in parts {
+            self.read_part(batch);
+        }
+        self.schedule.request_read();
+        self.session.open(&self.me);
+    }
+
+    fn handle_message(&mut self, msg: InstanceMsg) {
+        match msg {
+            InstanceMsg::Stored(chunk) => self.on_stored(chunk, ChunkOrder::InOrder),
+            InstanceMsg::StoredOutOfOrder(chunk) => self.on_stored(chunk, ChunkOrder::OutOfOrder),
+            InstanceMsg::BacklogGrew => self.inbox.grew(&self.me.handle),
+            InstanceMsg::PartAppended(batch) => self.on_part_grew(batch),
+            InstanceMsg::DueAt(due) => self.schedule.due_at(due),
+            InstanceMsg::Part(batch, part, reply) => self.on_part(batch, part, reply),
+            InstanceMsg::PartRead(batch, part) => self.on_part_read(batch, part),
+            InstanceMsg::Due => self.housekeeping.on_wake(self.me.mono()),
+            InstanceMsg::Loaded(loaded) => self.on_loaded(*loaded),
+            InstanceMsg::Scheduled(scheduled) => self.on_scheduled(scheduled),
+            InstanceMsg::ExpiryScanned(scanned) => self.on_expiry_scanned(*scanned),
+            InstanceMsg::AppendFinished => {}
+            InstanceMsg::Suppressions(Some(set)) => self.opt_outs.set(set),
+            InstanceMsg::Suppressions(None) => self.me.read_opt_outs(),
+            InstanceMsg::Opened(generation, result) => {
+                self.session.on_opened(&mut self.me, generation, result);
+            }
+            InstanceMsg::FirstContacts(people) => self.limit_first_contacts(Some(people)),
+            InstanceMsg::CapWritten(written) => self.cap.on_written(*written),
+            InstanceMsg::TransportEvents => self.process_events(),
+            InstanceMsg::Reported(events, reply) => self.on_reported(events, reply),
+            InstanceMsg::Apply(instance, reply) => self.on_apply(instance, reply),
+            InstanceMsg::Connect => self.session.reopen(&self.me),
+            InstanceMsg::Cancel(id, reply) => self.on_cancel(id, reply),
+            InstanceMsg::Purge(reply) => self.on_purge(reply),
+            InstanceMsg::PurgeStored(last) => self.on_purged(last),
+            InstanceMsg::Reload => self.reload(),
+            InstanceMsg::Barrier(reply) => requests::answer(reply, ()),
+            InstanceMsg::View(reply) => requests::answer(reply, self.view()),
+            InstanceMsg::Figures(reply) => requests::answer(reply, self.figures()),
+            InstanceMsg::Waiting(record, reply) => {
+                requests::answer(reply, self.waiting_for(&record));
+            }
+            InstanceMsg::StopSending(reply) => self.housekeeping.await_quiet(reply),
+            InstanceMsg::Handover(reply) => {
+                self.outbox.abandon_in_flight();
+                self.housekeeping.await_quiet(reply);
+            }
+            InstanceMsg::Drain => {
+                self.housekeeping.drain();
+                self.requeue_all();
+            }
+        }
+    }
+
+    /// Does all work that is possible now, and requests a wake-up for the time when more is due.
+    fn make_progress(&mut self) {
+        let (now, mono) = (self.me.now(), self.me.mono());
+        self.process_appended(now, mono);
+        while let Some(id) = self.outbox.next_timed_out(mono) {
+            self.on_ambiguous(id, now);
+        }
+        self.settle_unreported(now);
+        self.session.open_when_due(&self.me, now);
+        self.expire(now);
+        let may_send = self.me.may_send();
+        if self.can_send(now, may_send) && self.submit_due(now, mono) {
+            // Answers may have arrived during the submission.
+            self.process_events();
+        }
+        if self.can_send(now, may_send) {
+            self.prepare(now, mono);
+        } else if self.claims.are_taken() {
+            // Nothing can be sent now, so return the prepared messages to their queues. Otherwise,
+            // if the actor crashed, the next one would not know whether they were submitted. The
+            // channel cannot detect repeated ids, so the next actor might have to settle them as
+            // `unknown`.
+            self.requeue_all();
+        }
+        if !self.housekeeping.is_draining() {
+            self.check_queues(now, mono);
+        }
+        self.window.free_unused();
+        self.outbox.free_unused();
+        let bytes = self.window.bytes();
+        self.housekeeping
+            .count_bytes(bytes, &self.me.context.window_bytes);
+        // Check again, because a hold may have begun in this turn.
+        let can_send = self.can_send(now, may_send);
+        self.wake_when_needed(now, mono, may_send, can_send);
+        self.finish_appends(mono, can_send);
+    }
+
+    /// Whether the session is open, and the channel has not reported lately that the instance
+    /// cannot send.
+    fn is_online(&self, now: Timestamp) -> bool {
+        self.session.is_online() && !self.holds.is_blocked(now)
+    }
+
+    /// Whether the instance may submit messages now. The pacing and the daily cap are checked
+    /// separately. `may_send` says whether the lease of the node allows submissions.
+    fn can_send(&self, now: Timestamp, may_send: bool) -> bool {
+        may_send
+            && !self.housekeeping.is_draining()
+            && !self.me.instance.paused
+            && !self.me.instance.held
+            && !self.me.context.is_sending_held()
+            && self.is_online(now)
+            && self.holds.all_until(now).is_none()
+            && self.opt_outs.are_known()
+    }
+}

@@ -6,21 +6,31 @@
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
-use zajil_model::id::{BatchId, Epoch, MessageId, RequestId, Shard, Tick};
+use zajil_model::id::{AccountId, BatchId, Epoch, MessageId, RequestId, Shard, Tick};
 use zajil_model::message::limits::is_scheduled;
 use zajil_model::message::{Chunk, Lane, Message, Queue, share_texts};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Append, Entry, StoreError};
 
-use crate::admission::AcceptPermit;
-use crate::engine::Engine;
-use crate::instance::InstanceMsg;
-use crate::instance::handle::InstanceGuard;
-use crate::requests::{AcceptError, AcceptRequest, ReservedIds};
+use crate::idempotency::Idempotency;
+use crate::instance::Instances;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::handle::InstanceGuard;
+use crate::runtime::context::NodeContext;
+use crate::runtime::ids::ReservedIds;
+use admission::{AcceptPermit, AdmissionControl};
+use dedup::RequestDedup;
 
+pub mod admission;
+mod dedup;
+mod keyed;
+mod request;
 pub(crate) mod reserve;
 pub(crate) mod reserved;
 pub(crate) mod send;
+
+pub use keyed::KeyedError;
+pub use request::{ACCEPT_DEADLINE, AcceptError, AcceptRequest};
 
 /// Maximum size of the messages in one chunk, before they are encoded. A chunk is stored as one
 /// record of up to 64 KiB (`docs/ARCHITECTURE.md#limits`), and encoding adds some overhead. A
@@ -59,16 +69,55 @@ enum NotifyMode {
 /// request counts as load.
 type AppendReply = oneshot::Receiver<(Result<(), StoreError>, AcceptPermit, InstanceGuard)>;
 
-impl Engine {
+#[derive(Clone, Debug)]
+pub struct Acceptor {
+    node: Arc<NodeContext>,
+    instances: Instances,
+    idempotency: Idempotency,
+    admission: Arc<AdmissionControl>,
+    dedup: RequestDedup,
+}
+
+impl Acceptor {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        instances: Instances,
+        idempotency: Idempotency,
+    ) -> Self {
+        let admission = AdmissionControl::new(node.clock.clone(), node.metrics.accepted.clone());
+        Self {
+            node,
+            instances,
+            idempotency,
+            admission: Arc::new(admission),
+            dedup: RequestDedup::default(),
+        }
+    }
+
+    /// Checks for overload before any work is spent on a request. `account` is `None` if it is not
+    /// known yet.
+    ///
+    /// # Errors
+    /// The error that [`Self::send`] would return because of overload.
+    pub fn may_accept(&self, account: Option<AccountId>) -> Result<(), AcceptError> {
+        self.admission.check(account)
+    }
+
+    /// Refuses all further messages.
+    pub(crate) fn close(&self) {
+        self.admission.close();
+    }
+
+    pub(crate) fn is_closed(&self) -> bool {
+        self.admission.is_closed()
+    }
+
     fn admit(&self, submission: AcceptRequest) -> Result<AcceptRoute, AcceptError> {
         let instance = &submission.instance;
-        let permit = self
-            .0
-            .admission
-            .acquire(instance.account, submission.bytes)?;
-        let guard = self.0.registry.acquire(instance);
+        let permit = self.admission.acquire(instance.account, submission.bytes)?;
+        let guard = self.instances.guard(instance);
         // A handover of the shard that begins after this check waits until the guard is released.
-        if !self.ownership().owns(instance.id.shard()) {
+        if !self.node.ownership.owns(instance.id.shard()) {
             return Ok(AcceptRoute::Remote(submission));
         }
         match guard.unavailable() {
@@ -97,9 +146,9 @@ impl Engine {
             first: if bulk { first.plus(1) } else { first },
             count,
             batch: bulk.then(|| BatchId::from_tick(tick, shard)),
-            created_at: self.clock().now(),
+            created_at: self.node.clock.now(),
             epoch,
-            reserved_at: self.clock().mono(),
+            reserved_at: self.node.clock.mono(),
         }
     }
 
@@ -110,7 +159,7 @@ impl Engine {
         answer: AppendReply,
         reserved: ReservedIds,
     ) -> Result<ReservedIds, AcceptError> {
-        let answered = self.0.admission.wait(answer).await;
+        let answered = self.admission.wait(answer).await;
         let Some(Ok((result, permit, guard))) = answered else {
             return Err(AcceptError::OutcomeUnknown);
         };
@@ -125,8 +174,8 @@ impl Engine {
 
     /// Whether this node may still confirm work that it did in this epoch.
     fn may_answer(&self, shard: Shard, epoch: Epoch) -> bool {
-        let now = self.clock().mono();
-        self.ownership().may_answer_for(shard, epoch, now)
+        let now = self.node.clock.mono();
+        self.node.ownership.may_answer_for(shard, epoch, now)
     }
 
     fn append(
@@ -162,7 +211,7 @@ impl Engine {
             // case.
             drop(reply.send((result, permit, guard)));
         };
-        self.store().append(
+        self.node.store.append(
             Append {
                 shard,
                 epoch: reserved.epoch,

@@ -18,7 +18,7 @@ use zajil_storage::query::ListPage;
 use zajil_storage::{ListFilter, ListRequest, StatusCounts, Store};
 
 use crate::directory::{Page, PageRequest};
-use crate::owned_actors::OwnedActors;
+use crate::runtime::owned_actors::OwnedActors;
 use actor::BatchMsg;
 use kind::{BatchKind, LoadedBatch};
 use rate::RateMeter;

@@ -1,4 +1,5 @@
-//! Receives the webhook posts of channels, and passes their events to the owners of the instances.
+//! Callbacks: the posts of a channel with statuses and replies, which Meta calls webhooks. Their
+//! events go to the owners of the instances.
 //!
 //! A channel posts the events of all numbers of an app to one URL. An app is what an operator
 //! registers at the channel to use its API. The signature of a post is verified over the raw bytes
@@ -17,11 +18,15 @@ use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::time::Mono;
 use zajil_storage::StoreError;
-use zajil_transport::{Notice, TransportEvent, Webhook};
+use zajil_transport::{Callback, Notice, TransportEvent};
 
-use crate::directory::Cache;
+use crate::directory::Directory;
 use crate::directory::routes::{Route, SignerId, signer_id};
-use crate::engine::Engine;
+use crate::instance::Instances;
+use crate::media::MediaLibrary;
+use crate::opt_outs::OptOuts;
+use crate::runtime::cache::Cache;
+use crate::runtime::context::NodeContext;
 use report::ReportEvents;
 
 pub(crate) mod report;
@@ -40,12 +45,12 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 const MAX_SIGNERS: usize = 64;
 
 /// Maximum number of events that wait to be stored after a transport has reported them outside of a
-/// webhook. Each takes a write.
-pub(super) const MAX_REPORTS: usize = 10_000;
+/// callback. Each takes a write.
+pub(crate) const MAX_REPORTS: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum WebhookError {
-    /// The node has no such channel, or the channel has no webhooks.
+pub enum CallbackError {
+    /// The node has no such channel, or the channel has no callbacks.
     #[error("there is no such webhook")]
     NotFound,
     #[error("the signature does not match the secret of any instance")]
@@ -58,14 +63,14 @@ pub enum WebhookError {
     NotStored,
 }
 
-impl From<StoreError> for WebhookError {
+impl From<StoreError> for CallbackError {
     fn from(error: StoreError) -> Self {
         tracing::warn!(%error, "cannot read the instances of a webhook");
         Self::NotStored
     }
 }
 
-/// Instances that get events through the webhook of an app, as last read from the store.
+/// Instances that get events through the callback of an app, as last read from the store.
 #[derive(Debug)]
 struct App {
     read_at: Mono,
@@ -134,7 +139,7 @@ struct Dispatched {
 }
 
 #[derive(Debug)]
-pub(super) struct Apps(Cache<(TransportKind, Box<str>), Arc<App>>, SecretWarnings);
+struct Apps(Cache<(TransportKind, Box<str>), Arc<App>>, SecretWarnings);
 
 impl Default for Apps {
     fn default() -> Self {
@@ -160,26 +165,53 @@ impl SecretWarnings {
     }
 }
 
-impl Engine {
+#[derive(Clone, Debug)]
+pub struct Callbacks {
+    node: Arc<NodeContext>,
+    directory: Directory,
+    instances: Instances,
+    opt_outs: OptOuts,
+    media: MediaLibrary,
+    apps: Arc<Apps>,
+}
+
+impl Callbacks {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        directory: Directory,
+        instances: Instances,
+        opt_outs: OptOuts,
+        media: MediaLibrary,
+    ) -> Self {
+        Self {
+            node,
+            directory,
+            instances,
+            opt_outs,
+            media,
+            apps: Arc::default(),
+        }
+    }
+
     /// Responds to a request by which a channel verifies the URL of an app. Returns `None` if no
     /// instance has the token in the query.
     ///
     /// # Errors
-    /// The channel has no webhooks, or the instances cannot be read.
+    /// The channel has no callbacks, or the instances cannot be read.
     pub async fn answer_challenge(
         &self,
         kind: TransportKind,
         app: &str,
         query: &[(String, String)],
-    ) -> Result<Option<String>, WebhookError> {
-        let factory = self.channels().get(kind).cloned();
-        let webhook = factory.as_ref().and_then(|factory| factory.webhook());
-        let webhook = webhook.ok_or(WebhookError::NotFound)?;
+    ) -> Result<Option<String>, CallbackError> {
+        let factory = self.directory.channels().get(kind).cloned();
+        let callback = factory.as_ref().and_then(|factory| factory.callback());
+        let callback = callback.ok_or(CallbackError::NotFound)?;
         // Instances of one app may have different tokens: try all of them.
         for route in &self.app(kind, app, Duration::ZERO).await?.routes {
             if let Some(instance) = self.instance_of_route(route).await?
-                && let Ok(secrets) = self.channels().secrets_of(&instance)
-                && let Some(answer) = webhook.answer_challenge(query, &secrets)
+                && let Ok(secrets) = self.directory.channels().secrets_of(&instance)
+                && let Some(answer) = callback.answer_challenge(query, &secrets)
             {
                 return Ok(Some(answer));
             }
@@ -191,35 +223,31 @@ impl Engine {
     ///
     /// # Errors
     /// The post is refused, or some of its events are not stored yet.
-    pub async fn process_webhook(
+    pub async fn process(
         &self,
         kind: TransportKind,
         app: &str,
         signature: impl Fn(&'static str) -> Option<String>,
         body: &[u8],
-    ) -> Result<(), WebhookError> {
-        let factory = self.channels().get(kind).cloned();
-        let webhook = factory.as_ref().and_then(|factory| factory.webhook());
-        let webhook = webhook.ok_or(WebhookError::NotFound)?;
-        let signature = signature(webhook.signature_header()).unwrap_or_default();
+    ) -> Result<(), CallbackError> {
+        let factory = self.directory.channels().get(kind).cloned();
+        let callback = factory.as_ref().and_then(|factory| factory.callback());
+        let callback = callback.ok_or(CallbackError::NotFound)?;
+        let signature = signature(callback.signature_header()).unwrap_or_default();
         let (app_routes, signer) = self
-            .find_signer(kind, app, webhook, &signature, body)
+            .find_signer(kind, app, callback, &signature, body)
             .await?;
-        let notices = webhook.read(body).map_err(WebhookError::Malformed)?;
+        let notices = callback.read(body).map_err(CallbackError::Malformed)?;
         let mut dispatched = app_routes.dispatch(signer, &notices);
         for number in &dispatched.unknown_numbers {
-            if self
-                .directory()
-                .has_route(kind, app, number, signer)
-                .await?
-            {
+            if self.directory.has_route(kind, app, number, signer).await? {
                 let app_routes = self.app(kind, app, Duration::ZERO).await?;
                 dispatched = app_routes.dispatch(signer, &notices);
                 break;
             }
         }
         if dispatched.unknown > 0 {
-            self.0.context.metrics.unrouted_events(dispatched.unknown);
+            self.node.metrics.unrouted_events(dispatched.unknown);
         }
         let has_old_secrets = dispatched.has_old_secrets;
         if has_old_secrets {
@@ -240,7 +268,7 @@ impl Engine {
         if is_stored && !has_old_secrets {
             Ok(())
         } else {
-            Err(WebhookError::NotStored)
+            Err(CallbackError::NotStored)
         }
     }
 
@@ -249,10 +277,10 @@ impl Engine {
         &self,
         kind: TransportKind,
         app: &str,
-        webhook: &dyn Webhook,
+        callback: &dyn Callback,
         signature: &str,
         body: &[u8],
-    ) -> Result<(Arc<App>, SignerId), WebhookError> {
+    ) -> Result<(Arc<App>, SignerId), CallbackError> {
         let mut is_known = false;
         // If no secret matches, one may have been replaced just now: read the instances again.
         for max_age in [ROUTES_TTL, ROUTES_TTL / 5] {
@@ -260,8 +288,8 @@ impl Engine {
             is_known |= !app_routes.routes.is_empty();
             for route in app_routes.signers() {
                 if let Some(instance) = self.instance_of_route(route).await?
-                    && let Ok(secrets) = self.channels().secrets_of(&instance)
-                    && webhook.is_signed(signature, body, &secrets)
+                    && let Ok(secrets) = self.directory.channels().secrets_of(&instance)
+                    && callback.is_signed(signature, body, &secrets)
                 {
                     let signer = route.signer;
                     return Ok((app_routes, signer));
@@ -272,14 +300,14 @@ impl Engine {
         if is_known {
             self.on_refused(kind, app);
         }
-        Err(WebhookError::WrongSignature)
+        Err(CallbackError::WrongSignature)
     }
 
     /// Counts a post that some or all of the addressed instances cannot verify, and warns about the
     /// app secret.
     fn on_refused(&self, kind: TransportKind, app: &str) {
-        self.0.context.metrics.refused_webhook();
-        if self.0.apps.1.is_due(kind, app, self.clock().mono()) {
+        self.node.metrics.refused_callback();
+        if self.apps.1.is_due(kind, app, self.node.clock.mono()) {
             tracing::warn!(
                 channel = %kind,
                 app,
@@ -295,14 +323,14 @@ impl Engine {
         app: &str,
         max_age: Duration,
     ) -> Result<Arc<App>, StoreError> {
-        let (now, key) = (self.clock().mono(), (kind, Box::from(app)));
-        let apps = &self.0.apps.0;
+        let (now, key) = (self.node.clock.mono(), (kind, Box::from(app)));
+        let apps = &self.apps.0;
         if let Some(cached) = apps.get(&key)
             && now.since(cached.read_at) < max_age
         {
             return Ok(cached);
         }
-        let routes = self.directory().routes(kind, app).await?;
+        let routes = self.directory.routes(kind, app).await?;
         let read = Arc::new(App {
             read_at: now,
             routes,
@@ -317,9 +345,9 @@ impl Engine {
     async fn instance_of_route(
         &self,
         route: &Route,
-    ) -> Result<Option<Arc<Instance>>, WebhookError> {
-        let instance = self.directory().instance_of(route.account, route.instance);
-        instance.await.map_err(|_| WebhookError::NotStored)
+    ) -> Result<Option<Arc<Instance>>, CallbackError> {
+        let instance = self.directory.instance_of(route.account, route.instance);
+        instance.await.map_err(|_| CallbackError::NotStored)
     }
 
     /// Sends events to the owner of an instance. Returns whether they are durable.
@@ -332,7 +360,7 @@ impl Engine {
             return true;
         };
         let request = ReportEvents { instance, events };
-        let shard_router = &self.0.shard_router;
+        let shard_router = &self.node.shard_router;
         let reported = shard_router.execute(route.instance.shard(), request, self);
         matches!(reported.await, Ok(Ok(())))
     }

@@ -8,7 +8,9 @@ use rand::rngs::OsRng;
 use rustc_hash::FxHashMap;
 use zajil_model::instance::{Instance, SealedSecrets, TransportKind};
 use zajil_transport::secrets::{KeyId, SecretKeys};
-use zajil_transport::{Secrets, SecretsError, TransportFactory, WebhookRoute};
+use zajil_transport::{CallbackRoute, Secrets, SecretsError, TransportFactory};
+
+pub(crate) mod ids;
 
 #[derive(Clone, Default)]
 pub struct Channels(Arc<ChannelsInner>);
@@ -54,7 +56,7 @@ impl Channels {
         self.open(instance.id.get(), &instance.secrets)
     }
 
-    /// Decrypts the secrets of an instance or webhook endpoint.
+    /// Decrypts the secrets of an instance or webhook.
     ///
     /// # Errors
     /// The node does not have the key, or the stored secrets are damaged.
@@ -62,7 +64,7 @@ impl Channels {
         self.0.keys.open(owner, sealed)
     }
 
-    /// Encrypts the secrets of an instance or webhook endpoint.
+    /// Encrypts the secrets of an instance or webhook.
     ///
     /// # Errors
     /// The node has no key, or the operating system returned no random numbers.
@@ -79,10 +81,10 @@ impl Channels {
         self.get(instance.transport)?.number(&instance.settings)
     }
 
-    /// Returns the ids by which webhook events are assigned to the instance. `None` if the channel
-    /// has no webhooks.
-    pub(crate) fn route_of(&self, instance: &Instance) -> Option<WebhookRoute> {
+    /// Returns the ids by which callback events are assigned to the instance. `None` if the channel
+    /// has no callbacks.
+    pub(crate) fn route_of(&self, instance: &Instance) -> Option<CallbackRoute> {
         let factory = self.get(instance.transport)?;
-        factory.webhook_route(&instance.settings)
+        factory.callback_route(&instance.settings)
     }
 }

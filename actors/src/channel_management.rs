@@ -1,4 +1,4 @@
-//! Operations of a channel other than sending: checks, webhook subscription, templates, read marks.
+//! Operations of a channel other than sending: checks, callback subscription, templates, read marks.
 //!
 //! Every node calls the channel directly. These operations do not need the owner of the instance.
 
@@ -12,9 +12,13 @@ use zajil_transport::{
     Check, Management, ManagementError, Secrets, SecretsError, TransportFactory,
 };
 
-use crate::channel_ids;
-use crate::directory::DirectoryError;
-use crate::engine::Engine;
+use crate::channel::{self, Channels};
+use crate::directory::{Directory, DirectoryError};
+use crate::runtime::context::NodeContext;
+use templates::TemplateReads;
+
+pub(crate) mod support;
+mod templates;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
@@ -34,7 +38,24 @@ pub enum ChannelError {
     Directory(#[from] DirectoryError),
 }
 
-impl Engine {
+#[derive(Clone, Debug)]
+pub struct ChannelManagement {
+    node: Arc<NodeContext>,
+    directory: Directory,
+    channels: Channels,
+    template_reads: Arc<TemplateReads>,
+}
+
+impl ChannelManagement {
+    pub(crate) fn new(node: Arc<NodeContext>, directory: Directory) -> Self {
+        Self {
+            node,
+            channels: directory.channels().clone(),
+            directory,
+            template_reads: Arc::default(),
+        }
+    }
+
     /// Checks whether an instance can send and receive.
     ///
     /// # Errors
@@ -45,10 +66,10 @@ impl Engine {
         Ok(management.diagnose(&instance.settings, &secrets).await)
     }
 
-    /// Asks the channel to post the events of an instance to the webhook of this installation.
+    /// Asks the channel to post the events of an instance to the callback of this installation.
     ///
     /// # Errors
-    /// The channel has no webhooks, refused the request or cannot be reached.
+    /// The channel has no callbacks, refused the request or cannot be reached.
     pub async fn subscribe(&self, instance: &Instance) -> Result<(), ChannelError> {
         let (channel, secrets) = self.channel_with_secrets(instance)?;
         let management = self.management_of(&*channel, instance)?;
@@ -78,7 +99,7 @@ impl Engine {
         let (channel, secrets) = self.channel_with_secrets(instance)?;
         let management = self.management_of(&*channel, instance)?;
         let templates = management.templates(&instance.settings, &secrets).await?;
-        self.directory()
+        self.directory
             .put_channel_templates(instance.id, &templates)
             .await?;
         Ok(templates)
@@ -87,7 +108,7 @@ impl Engine {
     /// Converts the message id in a client's request to the id that the channel uses. An id that
     /// Zajil did not create comes from the channel, and is returned unchanged. Returns `None` if
     /// the channel has not confirmed the message yet, or if its id has expired
-    /// (`channel_ids::RETENTION_DAYS`).
+    /// (`channel::ids::RETENTION_DAYS`).
     ///
     /// # Errors
     /// The store cannot be read.
@@ -97,21 +118,21 @@ impl Engine {
         named: &str,
     ) -> Result<Option<Box<str>>, StoreError> {
         let wa_id: Option<WaId> = named.parse().ok();
-        let ours = wa_id.and_then(|id| self.0.context.wa_key.message_id(id));
+        let ours = wa_id.and_then(|id| self.node.wa_key.message_id(id));
         let Some(id) = ours else {
             return Ok(Some(named.into()));
         };
-        let (store, today) = (&self.0.context.store, self.clock().now().day());
-        channel_ids::channel_id_of(store.as_ref(), instance.id, today, id).await
+        let (store, today) = (&self.node.store, self.node.clock.now().day());
+        channel::ids::channel_id_of(store.as_ref(), instance.id, today, id).await
     }
 
     fn channel_with_secrets(
         &self,
         instance: &Instance,
     ) -> Result<(Arc<dyn TransportFactory>, Secrets), ChannelError> {
-        let channel = self.channels().get(instance.transport).cloned();
+        let channel = self.channels.get(instance.transport).cloned();
         let channel = channel.ok_or_else(|| self.unsupported(instance))?;
-        Ok((channel, self.channels().secrets_of(instance)?))
+        Ok((channel, self.channels.secrets_of(instance)?))
     }
 
     fn management_of<'c>(
@@ -124,7 +145,7 @@ impl Engine {
     }
 
     fn unsupported(&self, instance: &Instance) -> ChannelError {
-        let channels = self.channels();
+        let channels = &self.channels;
         let mut others = channels.kinds();
         others.retain(|kind| {
             let channel = channels.get(*kind);

@@ -1,4 +1,4 @@
-//! Directory of accounts and their users, API keys, instances, contacts, templates and opt-outs.
+//! Directory of accounts and their users, API keys, instances, contacts and templates.
 //!
 //! The data is stored as rows. Caches of limited size hold the rows that every request needs.
 
@@ -12,50 +12,46 @@ use zajil_model::id::{AccountId, Shard, TemplateId};
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{Store, StoreError, Table};
 
-use crate::channels::Channels;
-use crate::ids::IdGenerator;
-pub(crate) use cache::Cache;
+use crate::channel::Channels;
+use crate::runtime::EngineError;
+use crate::runtime::cache::Cache;
+use crate::runtime::ids::IdGenerator;
 use contacts::ContactLocks;
 use instances::InstanceCache;
 use keys::KeyCache;
 use rows::{SCAN_ROWS, decode, encode_number};
 use sessions::LoginLimiter;
-use suppressions::SuppressionCache;
 
 mod accounts;
 mod audit;
 mod bootstrap;
-mod cache;
 mod channel_templates;
 mod contacts;
 mod instance_count;
 mod instances;
 mod keys;
-mod people;
 pub mod records;
 pub mod requests;
 pub mod routes;
 pub(crate) mod rows;
 mod secret;
 mod sessions;
-mod suppressions;
 mod templates;
 
 pub use accounts::check_user;
 pub use instances::check_instance_name;
 pub use records::{
     Account, AccountDefaults, ApiKey, AuditLine, Contact, Page, PageRequest, Permission,
-    StoredTemplate, Suppression, User,
+    StoredTemplate, User,
 };
 pub use requests::{
     Bootstrap, ContactChange, ContactFilter, KeySecret, Login, NewContact, NewInstance, NewKey,
     SessionUser,
 };
-pub use suppressions::{Lifted, LiftedBy, SuppressionSet};
 
 /// Maximum number of attempts to change a row. An attempt fails only if another change of the row
 /// was faster, so more than a few failures indicate an error.
-const MAX_UPDATE_ATTEMPTS: usize = 16;
+pub(crate) const MAX_UPDATE_ATTEMPTS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
@@ -117,7 +113,6 @@ struct DirectoryInner {
     keys: KeyCache,
     instances: InstanceCache,
     contacts: ContactLocks,
-    suppressions: SuppressionCache,
     templates: Cache<(AccountId, TemplateId), Arc<StoredTemplate>>,
     /// Defaults of accounts, each with the time at which the cached copy expires.
     defaults: Cache<AccountId, (AccountDefaults, Mono)>,
@@ -151,7 +146,6 @@ impl Directory {
             keys: KeyCache::new(),
             instances: InstanceCache::new(),
             contacts: ContactLocks::new(),
-            suppressions: SuppressionCache::default(),
             templates: Cache::new(templates::CACHE_CAPACITY),
             defaults: Cache::new(accounts::DEFAULTS_CACHE_CAPACITY),
             audit_line_count: AtomicU64::new(0),
@@ -166,8 +160,7 @@ impl Directory {
     }
 
     /// Clears cached instances, because other nodes may have changed them. Cached templates stay,
-    /// because templates never change. Cached opt-outs stay, because a node that changes an opt-out
-    /// notifies all others.
+    /// because templates never change.
     pub fn evict_instances(&self) {
         self.inner.instances.forget_all();
     }
@@ -180,7 +173,6 @@ impl Directory {
     /// Clears everything that other nodes may have changed without notifying this one.
     pub fn forget_all(&self) {
         self.evict_instances();
-        self.inner.suppressions.forget_all();
         self.inner.defaults.clear();
     }
 
@@ -266,13 +258,22 @@ impl DirectoryError {
     }
 }
 
+/// Converts an error of the directory. `unavailable` is the text for errors that the store did not
+/// cause.
+pub(crate) fn to_engine_error(error: DirectoryError, unavailable: &'static str) -> EngineError {
+    match error {
+        DirectoryError::Store(error) => EngineError::Store(error),
+        _ => EngineError::Unavailable(unavailable),
+    }
+}
+
 /// Name of a field in messages for users.
 fn display_name(field: &str) -> String {
     field.replace('_', " ")
 }
 
 /// Checks the length of a text in characters.
-fn check_length(
+pub(crate) fn check_length(
     field: &'static str,
     text: &str,
     min: usize,
@@ -292,7 +293,11 @@ fn check_length(
 }
 
 /// Limits the length of a text, in characters.
-fn check_at_most(field: &'static str, text: &str, max: usize) -> Result<(), DirectoryError> {
+pub(crate) fn check_at_most(
+    field: &'static str,
+    text: &str,
+    max: usize,
+) -> Result<(), DirectoryError> {
     if text.chars().take(max + 1).count() <= max {
         return Ok(());
     }

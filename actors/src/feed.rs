@@ -3,14 +3,15 @@
 //! Clients read it over HTTP, and webhook endpoints get it posted.
 
 use serde::{Deserialize, Serialize};
-use zajil_model::endpoint::EventKind;
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::EventKind;
 use zajil_storage::{Cursor, StatusChange, Store, StoreError};
 
-use crate::events::{self, AccountEvent, EventCursor, EventPage};
+use crate::feed::events::{AccountEvent, EventCursor, EventPage};
 
 mod cursor;
+pub mod events;
 
 pub use cursor::FeedCursor;
 

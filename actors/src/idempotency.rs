@@ -23,8 +23,8 @@ use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
 use zajil_storage::{Store, StoreError};
 
 use crate::directory::rows::{decode, encode_number};
-use crate::ids::ShardClocks;
-use crate::shard_router::{OwnerError, ShardRouter};
+use crate::runtime::ids::ShardClocks;
+use crate::runtime::shard_router::{OwnerError, ShardRouter};
 
 /// How long a duplicate waits for the first request.
 const DUPLICATE_WAIT: Duration = Duration::from_secs(2);

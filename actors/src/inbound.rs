@@ -12,9 +12,8 @@ use zajil_model::instance::Instance;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowKey, RowWrite, Store, StoreError, Table};
 
-use crate::channel_ids;
+use crate::channel;
 use crate::directory::rows::{SCAN_ROWS, decode, encode, load};
-use crate::media::download_row;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InboundRecord {
@@ -55,7 +54,7 @@ pub(crate) async fn stored_id(
     message: &InboundMessage,
 ) -> Result<Option<MessageId>, StoreError> {
     let day = message.at.day();
-    channel_ids::message_id_on_day(store, instance, day, &message.channel_id).await
+    channel::ids::message_id_on_day(store, instance, day, &message.channel_id).await
 }
 
 /// Returns the write that stores a message, or replaces the stored one.
@@ -69,7 +68,7 @@ pub(crate) async fn rows_of(
     record: &InboundRecord,
 ) -> Result<Vec<RowWrite>, StoreError> {
     let message = &record.message;
-    let id_row = channel_ids::put_message_id(
+    let id_row = channel::ids::put_message_id(
         instance.id,
         message.at.day(),
         &message.channel_id,
@@ -77,13 +76,11 @@ pub(crate) async fn rows_of(
     );
     let mut rows = vec![put(instance.account, record), id_row];
     rows.extend(conversation_rows(store, instance.id, message).await?);
-    let media = message.media.as_ref();
-    rows.extend(media.map(|_| download_row(instance, record.id)));
     Ok(rows)
 }
 
 /// Returns writes that store when a person last wrote. Returns none if a newer message is already
-/// stored: channels repeat failed webhooks for days, so an old message can arrive late.
+/// stored: channels repeat failed callbacks for days, so an old message can arrive late.
 async fn conversation_rows(
     store: &dyn Store,
     instance: InstanceId,

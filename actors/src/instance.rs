@@ -1,174 +1,142 @@
-//! Client for the actors of instances (WhatsApp numbers), on this node and on others.
+//! Instances: the actor that sends the messages of each WhatsApp number, and all requests to it.
+//!
+//! [`Instances`] reaches the actors of this node and of others. `actor` is one instance at work,
+//! and `commands` has a file for each request.
 
-use std::fmt;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use async_trait::async_trait;
-use tokio::sync::oneshot;
-use tokio::time::timeout;
-use zajil_model::first_contacts::share;
-use zajil_model::id::{AccountId, BatchId, InstanceId};
+use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
-use zajil_model::message::MediaFile;
 
-use crate::batch::{BatchInstances, PartState};
-use crate::context::NodeContext;
-use crate::engine::{Engine, EngineInner};
-use crate::instance::InstanceMsg;
-use crate::instance::handle::{InstanceGuard, InstanceHandle};
-use crate::instance_registry::InstanceRegistry;
-use crate::media::upload_ahead::UploadAhead;
-use crate::requests::EngineError;
-use crate::shard_router::ShardRouter;
-use part_appended::PartAppended;
-use part_state::SetPartState;
+use crate::channel_management::ChannelManagement;
+use crate::directory::to_engine_error;
+use crate::runtime::EngineError;
+use crate::runtime::context::NodeContext;
+use actor::InstanceMsg;
+use actor::handle::{InstanceGuard, InstanceHandle};
+use batch_starts::BatchStarts;
+use context::InstanceContext;
+use registry::{InstanceKind, InstanceRegistry};
 
-pub(crate) mod part_appended;
-pub(crate) mod part_state;
+pub mod actor;
+mod batch_parts;
+mod batch_starts;
+mod changes;
+pub(crate) mod commands;
+pub mod context;
+pub mod crash_tracker;
+mod figures;
+mod gauges;
+mod opt_out_barrier;
+mod registry;
+pub(crate) mod restore_hold;
+mod settle;
+mod shard_moves;
+pub mod totals;
+mod views;
+pub(crate) mod wake;
 
-/// Time limit for an owner to confirm a change. The actor only has to reach the change in its
-/// mailbox and store it.
-pub(super) const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+pub use actor::handle::SessionStatus;
+pub use changes::{ChangeError, ChangedInstance, CreatedInstance};
+pub(crate) use commands::call_actor;
+pub use commands::cancel::CancelError;
+pub use views::{InstanceFigures, InstanceView, WaitReason, WaitStatus};
 
-/// Delay before another call to an actor that is still starting.
-const CALL_RETRY_DELAY: Duration = Duration::from_millis(10);
+/// Interval at which a drain checks whether all instance actors have stopped.
+const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-#[derive(Clone)]
-pub struct InstanceClient {
-    context: Arc<NodeContext>,
+#[derive(Clone, Debug)]
+pub struct Instances {
+    node: Arc<NodeContext>,
+    context: Arc<InstanceContext>,
+    /// Running actors of this node.
     registry: InstanceRegistry,
-    shard_router: ShardRouter,
-    engine: Arc<OnceLock<Weak<EngineInner>>>,
-    /// Runtime for background tasks. Threads of the store call this client when a batch has new
-    /// rows, and these threads belong to no runtime.
-    runtime: tokio::runtime::Handle,
+    management: ChannelManagement,
+    batch_starts: Arc<BatchStarts>,
 }
 
-impl fmt::Debug for InstanceClient {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("InstanceClient")
-            .field("registry", &self.registry)
-            .finish_non_exhaustive()
-    }
-}
-
-/// Sends a request to the actor of a handle. Waits for an actor that is still starting. Returns
-/// `None` on timeout.
-pub(super) async fn call_actor<T>(
-    handle: &Arc<InstanceHandle>,
-    request: impl Fn(oneshot::Sender<T>) -> InstanceMsg,
-) -> Option<T> {
-    let call = async {
-        loop {
-            let (reply, answer) = oneshot::channel();
-            if handle.send(request(reply))
-                && let Ok(answer) = answer.await
-            {
-                return answer;
-            }
-            tokio::time::sleep(CALL_RETRY_DELAY).await;
-        }
-    };
-    timeout(CONFIRM_TIMEOUT, call).await.ok()
-}
-
-impl InstanceClient {
-    /// Must be called within the Tokio runtime.
-    pub(super) fn new(
-        context: Arc<NodeContext>,
-        registry: InstanceRegistry,
-        shard_router: ShardRouter,
-    ) -> Self {
+impl Instances {
+    pub(crate) fn new(context: InstanceContext, management: ChannelManagement) -> Self {
+        let (node, context) = (context.node.clone(), Arc::new(context));
         Self {
+            registry: InstanceRegistry::start(InstanceKind(context.clone()), node.tasks.clone()),
+            batch_starts: Arc::default(),
+            node,
             context,
-            registry,
-            shard_router,
-            engine: Arc::default(),
-            runtime: tokio::runtime::Handle::current(),
+            management,
         }
     }
 
-    /// Sets the engine, which is created after this client.
-    pub(super) fn attach_engine(&self, engine: &Arc<EngineInner>) {
-        self.engine.get_or_init(|| Arc::downgrade(engine));
+    /// Starts the work in the background, and the actors of all instances that have messages.
+    pub(crate) fn start(&self) {
+        actor::status_reports::start(&self.context);
+        self.wake_backlogs();
+        self.count_instances();
     }
 
-    fn engine(&self) -> Result<Engine, EngineError> {
-        const STARTING: EngineError = EngineError::Unavailable("the node is starting or stopping");
-        let engine = self.engine.get().and_then(Weak::upgrade);
-        engine.map(Engine).ok_or(STARTING)
+    /// Number of instances with a running actor.
+    pub fn running(&self) -> usize {
+        self.registry.len()
     }
 
-    /// Returns a guard of an instance on this node, and starts its actor if needed. `None` if the
-    /// instance was deleted.
+    /// Bytes of messages in the send windows of all instances.
+    pub fn window_bytes(&self) -> usize {
+        self.context.window_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Number of pending wake-ups of actors. There are a few for each actor.
+    pub fn wake_ups(&self) -> usize {
+        self.context.timer.waiting()
+    }
+
+    /// Returns a guard that keeps the actor of an instance running, and its shard on this node.
+    /// Starts the actor if needed.
+    pub(crate) fn guard(&self, instance: &Arc<Instance>) -> InstanceGuard {
+        self.registry.acquire(instance)
+    }
+
+    /// Lets all actors finish what is in flight, for up to `timeout`. Returns how many have not.
+    pub(crate) async fn drain(&self, timeout: Duration) -> usize {
+        let began = self.node.clock.mono();
+        let mut running = self.drain_instances();
+        while running > 0 && self.node.clock.mono().since(began) < timeout {
+            tokio::time::sleep(DRAIN_POLL_INTERVAL).await;
+            running = self.drain_instances();
+        }
+        running
+    }
+
+    /// Ends all actors at once.
+    pub(crate) async fn stop(&self) {
+        self.registry.stop().await;
+    }
+
+    async fn instance(&self, id: InstanceId) -> Result<Option<Arc<Instance>>, EngineError> {
+        let instance = self.context.directory.instance_by_id(id).await;
+        instance.map_err(|error| to_engine_error(error, "the instance could not be read"))
+    }
+
+    /// Like [`Self::guard`], by id. `None` if the instance was deleted.
     async fn acquire(&self, instance: InstanceId) -> Result<Option<InstanceGuard>, EngineError> {
         let running = self.registry.running(instance);
         if let Some(guard) = running.and_then(|handle| handle.acquire()) {
             return Ok(Some(guard));
         }
-        let instance = self.engine()?.instance(instance).await?;
+        let instance = self.instance(instance).await?;
         Ok(instance.map(|instance| self.registry.acquire(&instance)))
     }
-}
 
-#[async_trait]
-impl BatchInstances for InstanceClient {
-    fn part_grew(&self, instance: InstanceId, batch: BatchId) {
-        if self.shard_router.ownership().owns(instance.shard()) {
-            return self.notify_in_background(instance, batch);
-        }
-        let instances = self.clone();
-        let notify = async move {
-            let request = PartAppended { instance, batch };
-            let notified = instances
-                .shard_router
-                .execute(instance.shard(), request, &instances);
-            if let Err(error) = notified.await {
-                // This does no harm: the next owner reads the new rows when it acquires the shard.
-                tracing::debug!(%instance, %batch, %error, "owner not notified");
-            }
-        };
-        self.context.tasks.spawn_on(notify, &self.runtime);
-    }
-
-    fn upload_file(&self, instance: InstanceId, file: &MediaFile) {
-        let (instances, file) = (self.clone(), file.clone());
-        let upload = async move {
-            let request = UploadAhead { instance, file };
-            let (shard_router, context) = (&instances.shard_router, &*instances.context);
-            let started = shard_router.execute(instance.shard(), request, context);
-            if let Err(error) = started.await {
-                // This does no harm: the first message with the file uploads it.
-                tracing::debug!(%instance, %error, "cannot upload the file of a batch ahead");
-            }
-        };
-        self.context.tasks.spawn_on(upload, &self.runtime);
-    }
-
-    async fn people_a_day(&self, instance: &Arc<Instance>) -> Option<u32> {
-        let status = self.engine().ok()?.session_status(instance).await;
-        let people = status.quality.people_a_day;
-        let people = people.filter(|people| *people != u32::MAX)?;
-        // The channel sets one limit for all numbers of a business.
-        let numbers = self.context.directory.numbers_of_business(instance).await;
-        Some(share(people, numbers.ok()?))
-    }
-
-    async fn part_state(
-        &self,
-        account: AccountId,
-        instance: InstanceId,
-        batch: BatchId,
-        state: PartState,
-    ) -> bool {
-        let request = SetPartState {
-            account,
-            instance,
-            batch,
-            state,
-        };
-        let confirmed = self.shard_router.execute(instance.shard(), request, self);
-        confirmed.await.unwrap_or(false)
+    /// Tells every instance actor to drain, including those that have just started, and returns how
+    /// many still run. A handle without an actor (quarantined or waiting for a restart) has nothing
+    /// to finish.
+    fn drain_instances(&self) -> usize {
+        let drain = |handle: &Arc<_>| InstanceHandle::send(handle, InstanceMsg::Drain);
+        self.registry
+            .all()
+            .iter()
+            .filter(|handle| drain(handle))
+            .count()
     }
 }

@@ -19,9 +19,9 @@ pub use zajil_model::quota::Quota;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{Store, StoreError};
 
-use crate::directory::Cache;
-use crate::owned_actors::OwnedActors;
-use crate::shard_router::ShardRouter;
+use crate::runtime::cache::Cache;
+use crate::runtime::owned_actors::OwnedActors;
+use crate::runtime::shard_router::ShardRouter;
 use actor::{QuotaCounter, QuotaMsg};
 use kind::QuotaKind;
 

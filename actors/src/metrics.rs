@@ -7,18 +7,12 @@ use zajil_model::refusal::Reason;
 
 mod accepted;
 mod claims;
-mod endpoints;
 mod gauges;
-mod instance_totals;
-mod media;
 mod waits;
 
 pub use accepted::AcceptedMetrics;
 pub use claims::ClaimMeters;
-pub(crate) use endpoints::EndpointMetrics;
 pub use gauges::{Backlog, Gauges, LocalGauges};
-pub use instance_totals::{InstanceTotals, TotalsByInstance};
-pub(crate) use media::MediaMetrics;
 pub use waits::WaitMetrics;
 
 const FINISHED: &str = "zajil_messages_finished_total";
@@ -30,7 +24,7 @@ const AMBIGUOUS: &str = "zajil_ambiguous_total";
 const UNKNOWN_IDS: &str = "zajil_unknown_ids_total";
 const INBOUND: &str = "zajil_inbound_messages_total";
 const UNROUTED: &str = "zajil_webhook_events_unrouted_total";
-const REFUSED_WEBHOOKS: &str = "zajil_webhook_posts_refused_total";
+const REFUSED_CALLBACKS: &str = "zajil_webhook_posts_refused_total";
 const RESTARTS: &str = "zajil_actor_restarts_total";
 const QUARANTINED: &str = "zajil_actors_quarantined_total";
 const TRANSITIONS: &str = "zajil_instance_transitions_total";
@@ -66,7 +60,7 @@ struct FinalCounters {
 struct FailureCounters {
     unknown_ids: Counter,
     unrouted: Counter,
-    refused_webhooks: Counter,
+    refused_callbacks: Counter,
     restarts: Counter,
     quarantined: Counter,
 }
@@ -116,7 +110,7 @@ fn describe() {
         "webhook events for numbers without an instance"
     );
     describe_counter!(
-        REFUSED_WEBHOOKS,
+        REFUSED_CALLBACKS,
         Unit::Count,
         "webhook requests from channels that were refused because of a wrong signature"
     );
@@ -167,7 +161,7 @@ impl Metrics {
             failures: FailureCounters {
                 unknown_ids: counter!(UNKNOWN_IDS),
                 unrouted: counter!(UNROUTED),
-                refused_webhooks: counter!(REFUSED_WEBHOOKS),
+                refused_callbacks: counter!(REFUSED_CALLBACKS),
                 restarts: counter!(RESTARTS, "actor" => "instance"),
                 quarantined: counter!(QUARANTINED, "actor" => "instance"),
             },
@@ -223,8 +217,8 @@ impl Metrics {
         self.failures.unrouted.increment(events as u64);
     }
 
-    pub fn refused_webhook(&self) {
-        self.failures.refused_webhooks.increment(1);
+    pub fn refused_callback(&self) {
+        self.failures.refused_callbacks.increment(1);
     }
 
     pub fn session_changed(&self, to: &SessionState) {

@@ -20,12 +20,14 @@ use zajil_model::id::Shard;
 use zajil_storage::{Store, StoreError};
 use zajil_transport::SecretsError;
 
-use crate::context::NodeContext;
-use crate::ids::IdGenerator;
-use crate::metrics::EndpointMetrics;
-use crate::owned_actors::OwnedActors;
-use crate::shard_locks::ShardLocks;
-use crate::shard_router::ShardRouter;
+use crate::directory::Directory;
+use crate::media::MediaLibrary;
+use crate::runtime::context::NodeContext;
+use crate::runtime::ids::IdGenerator;
+use crate::runtime::owned_actors::OwnedActors;
+use crate::runtime::shard_locks::ShardLocks;
+use crate::runtime::shard_router::ShardRouter;
+use crate::webhooks::metrics::EndpointMetrics;
 use context::EndpointContext;
 use kind::EndpointKind;
 use post_slots::PostSlots;
@@ -44,6 +46,7 @@ mod input;
 mod kind;
 mod list;
 mod manage;
+mod metrics;
 mod new_events;
 mod post;
 mod post_slots;
@@ -70,7 +73,7 @@ pub use input::{EndpointChange, MAX_ENDPOINTS, NewEndpoint, read_headers};
 pub use post::ResponseSummary;
 pub use progress::FailedAttempt;
 pub use receiver::EndpointSecret;
-pub use record::{DisabledReason, EndpointRecord};
+pub use record::EndpointRecord;
 pub use view::{DeliveryView, EndpointView};
 
 /// Time limit for an actor to end. In this time, the actor waits up to a second for its posts in
@@ -108,9 +111,9 @@ pub enum EndpointError {
 
 /// The webhook endpoints of all accounts.
 #[derive(Clone)]
-pub struct Endpoints(Arc<EndpointsInner>);
+pub struct Webhooks(Arc<WebhooksInner>);
 
-struct EndpointsInner {
+struct WebhooksInner {
     context: Arc<EndpointContext>,
     actors: OwnedActors<EndpointKind>,
     shard_router: ShardRouter,
@@ -124,31 +127,32 @@ struct EndpointsInner {
     list_locks: ShardLocks,
 }
 
-impl fmt::Debug for Endpoints {
+impl fmt::Debug for Webhooks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Endpoints")
+        f.debug_struct("Webhooks")
             .field("running", &self.0.actors.len())
             .finish_non_exhaustive()
     }
 }
 
-impl Endpoints {
-    /// Must be called within the Tokio runtime. `query_store` also reads data that other nodes own.
-    pub(crate) fn new(
-        node: Arc<NodeContext>,
-        query_store: Arc<dyn Store>,
-        shard_router: ShardRouter,
-        ids: IdGenerator,
-    ) -> Self {
+impl Webhooks {
+    /// Must be called within the Tokio runtime.
+    pub(crate) fn new(node: Arc<NodeContext>, directory: Directory, media: MediaLibrary) -> Self {
+        let (shard_router, ids) = (
+            node.shard_router.clone(),
+            IdGenerator::new(node.clocks.clone()),
+        );
         let tasks = node.tasks.clone();
         let context = Arc::new(EndpointContext {
             node,
-            query_store,
+            channels: directory.channels().clone(),
+            directory,
+            media,
             ports: OnceLock::new(),
             slots: PostSlots::default(),
             metrics: EndpointMetrics::new(),
         });
-        Self(Arc::new(EndpointsInner {
+        Self(Arc::new(WebhooksInner {
             actors: OwnedActors::start(EndpointKind(Arc::clone(&context)), tasks),
             context,
             shard_router,
@@ -160,7 +164,7 @@ impl Endpoints {
     }
 
     /// Starts to post events. Later calls change nothing.
-    pub(crate) fn start(&self, ports: EndpointPorts) {
+    pub fn start(&self, ports: EndpointPorts) {
         let context = &self.0.context;
         if context.ports.set(ports).is_ok() {
             let stop = context.node.stop.clone();

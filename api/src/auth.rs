@@ -269,7 +269,7 @@ async fn authenticate_key(
         return with_quota_headers(ApiError::RateLimited(wait).into_response(), &quota);
     }
     if access.accepts
-        && let Err(error) = state.engine.may_accept(Some(key.account))
+        && let Err(error) = state.engine.acceptor().may_accept(Some(key.account))
     {
         // The node is overloaded, so refuse the request without parsing its body.
         limits::discard(request.into_body()).await;

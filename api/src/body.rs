@@ -13,7 +13,7 @@ use http::HeaderMap;
 use http::header::{CONTENT_LENGTH, CONTENT_TYPE};
 use hyper::body::Body as HttpBody;
 use tokio::time::Instant;
-use zajil_actors::time_limit::LazyTimer;
+use zajil_actors::runtime::time_limit::LazyTimer;
 
 use crate::error::ApiError;
 use crate::limits::{BodyBudget, BodyPermit};

@@ -1,4 +1,4 @@
-//! Routes that receive webhooks from channels such as WhatsApp.
+//! Routes that receive callbacks from channels such as WhatsApp.
 //!
 //! Any node accepts them. They need no API key, because the channel signs them.
 
@@ -9,7 +9,7 @@ use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use tokio::time::timeout;
-use zajil_actors::engine::webhooks::WebhookError;
+use zajil_actors::callbacks::CallbackError;
 use zajil_model::instance::TransportKind;
 
 use crate::body;
@@ -17,52 +17,56 @@ use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::state::ApiState;
 
-/// Maximum size of a webhook in bytes. Meta sends up to 3 MB.
+/// Maximum size of a callback in bytes. Meta sends up to 3 MB.
 const MAX_BODY: usize = 4 << 20;
 
-/// Time limit for storing the events of a webhook. Channels expect a response within a second, and
-/// otherwise send the webhook again.
+/// Time limit for storing the events of a callback. Channels expect a response within a second, and
+/// otherwise send the callback again.
 const STORE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Answers the challenge with which a channel verifies that this URL belongs to the owner of the
 /// app.
-pub(crate) async fn verify_webhook(
+pub(crate) async fn verify_callback(
     State(api): State<ApiState>,
     Path((channel, app)): Path<(String, String)>,
     Query(query): Query<Vec<(String, String)>>,
 ) -> Result<Response, ApiError> {
     let kind = parse_kind(&channel)?;
-    let answer = api.engine.answer_challenge(kind, &app, &query).await;
+    let answer = api
+        .engine
+        .callbacks()
+        .answer_challenge(kind, &app, &query)
+        .await;
     match answer.map_err(ApiError::from)? {
         Some(text) => {
             let plain = HeaderValue::from_static("text/plain; charset=utf-8");
             Ok(([(CONTENT_TYPE, plain)], text).into_response())
         }
-        None => Err(ApiError::WebhookRefused),
+        None => Err(ApiError::CallbackRefused),
     }
 }
 
 /// Stores the events of a channel. A 200 response means that they are stored durably.
-pub(crate) async fn receive_webhook(
+pub(crate) async fn receive_callback(
     State(api): State<ApiState>,
     Path((channel, app)): Path<(String, String)>,
     request: Request,
 ) -> HandlerResult {
     let kind = parse_kind(&channel)?;
-    let _slot = api.webhooks.try_acquire().map_err(|_| too_busy())?;
+    let _slot = api.callbacks.try_acquire().map_err(|_| too_busy())?;
     let (parts, stream) = request.into_parts();
     let body = body::read_all(&parts.headers, stream, MAX_BODY, &api.bodies).await?;
     let header = |name| {
         let value = parts.headers.get(name)?.to_str().ok()?;
         Some(value.to_owned())
     };
-    let processed = api.engine.process_webhook(kind, &app, header, &body);
+    let processed = api.engine.callbacks().process(kind, &app, header, &body);
     match timeout(STORE_TIMEOUT, processed).await {
         Ok(Ok(())) => envelope::message_only("Events stored")
             .status(StatusCode::OK)
             .answer(),
         Ok(Err(error)) => Err(error.into()),
-        Err(_) => Err(WebhookError::NotStored.into()),
+        Err(_) => Err(CallbackError::NotStored.into()),
     }
 }
 
@@ -74,15 +78,15 @@ fn too_busy() -> ApiError {
     ApiError::unavailable("too many webhooks are being stored")
 }
 
-impl From<WebhookError> for ApiError {
-    fn from(error: WebhookError) -> Self {
+impl From<CallbackError> for ApiError {
+    fn from(error: CallbackError) -> Self {
         match error {
-            WebhookError::NotFound => Self::NotFound,
-            WebhookError::WrongSignature => Self::WebhookRefused,
-            WebhookError::Malformed(reason) => {
+            CallbackError::NotFound => Self::NotFound,
+            CallbackError::WrongSignature => Self::CallbackRefused,
+            CallbackError::Malformed(reason) => {
                 Self::Malformed(format!("The events cannot be read: {reason}."))
             }
-            WebhookError::NotStored => Self::unavailable("the events are not stored yet"),
+            CallbackError::NotStored => Self::unavailable("the events are not stored yet"),
         }
     }
 }

@@ -6,12 +6,14 @@ use axum::response::{IntoResponse, Response};
 use http::header::{HeaderValue, RETRY_AFTER};
 use http::{HeaderName, StatusCode};
 use serde::Serialize;
+use zajil_actors::accept::AcceptError;
 use zajil_actors::batch::BatchError;
+use zajil_actors::channel_management::ChannelError;
 use zajil_actors::directory::DirectoryError;
 use zajil_actors::engine::StoreError;
-use zajil_actors::engine::instance_changes::ChangeError;
-use zajil_actors::engine::management::ChannelError;
-use zajil_actors::requests::{AcceptError, CancelError, EngineError};
+use zajil_actors::instance::CancelError;
+use zajil_actors::instance::ChangeError;
+use zajil_actors::runtime::EngineError;
 use zajil_transport::ManagementError;
 
 use crate::envelope;

@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use http::Uri;
 use serde::Serialize;
-use zajil_actors::endpoints::{EventDetails, EventFormat};
-use zajil_actors::events::AccountEvent;
+use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::feed::{FeedCursor, FeedEvent};
-use zajil_model::endpoint::EventKind;
+use zajil_actors::webhooks::{EventDetails, EventFormat};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::EventKind;
 
 use crate::api_time::ApiTime;
 use crate::request::RequestUrl;

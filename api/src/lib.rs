@@ -14,6 +14,7 @@ mod account;
 mod api_time;
 mod auth;
 mod body;
+mod callbacks;
 mod config;
 mod dashboard;
 mod docs;
@@ -34,7 +35,6 @@ pub mod schema;
 mod server;
 mod state;
 mod validate;
-mod webhooks;
 
 pub use config::{ApiConfig, OperatorToken, ServerLimits};
 pub use event_format::ApiEventFormat;
@@ -64,7 +64,7 @@ pub fn integration_router(state: ApiState) -> Middleware {
     let table = RouteTable::new(declared);
     let mut router = router.merge(docs::router()).route(
         WEBHOOKS,
-        get(webhooks::verify_webhook).post(webhooks::receive_webhook),
+        get(callbacks::verify_callback).post(callbacks::receive_callback),
     );
     for (path, json) in documents {
         let json: Arc<str> = json.into();

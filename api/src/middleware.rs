@@ -16,7 +16,7 @@ use futures_util::FutureExt;
 use http::header::CONNECTION;
 use http::{HeaderName, HeaderValue, Method};
 use tower::Service;
-use zajil_actors::time_limit::TimeLimit;
+use zajil_actors::runtime::time_limit::TimeLimit;
 
 use crate::auth::{self, AuthScheme, RouteAccess};
 use crate::error::{ApiError, ErrorCode};
@@ -179,7 +179,7 @@ impl Middleware {
     fn acquire_slot(&self, route: &RoutePolicy) -> Result<RequestSlot, ApiError> {
         let state = &self.0.state;
         if route.accepts {
-            state.engine.may_accept(None)?;
+            state.engine.acceptor().may_accept(None)?;
             if !state.refusals.admits(state.engine.clock().mono()) {
                 return Err(ApiError::unavailable("too many requests are waiting"));
             }

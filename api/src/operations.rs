@@ -210,7 +210,12 @@ async fn instances(State(ops): State<OpsState>, url: RequestUrl) -> Result<Respo
         )
     })?;
     let limit = usize::try_from(limit.unwrap_or(MAX_INSTANCES)).unwrap_or(1);
-    let figures = ops.api.engine.figures(only, state.as_deref(), limit).await;
+    let figures = ops
+        .api
+        .engine
+        .instances()
+        .figures(only, state.as_deref(), limit)
+        .await;
     Ok(text(EXPOSITION, instance_metrics::exposition(&figures)))
 }
 
@@ -229,10 +234,12 @@ async fn keys(State(ops): State<OpsState>) -> HandlerResult {
 async fn cluster(State(ops): State<OpsState>) -> HandlerResult {
     let engine = &ops.api.engine;
     let status = match engine.cluster() {
-        Some(cluster) => {
-            cluster::multi_node(&cluster.status(), engine.running(), ops.is_draining())
-        }
-        None => cluster::single_node(engine.running(), ops.is_draining()),
+        Some(cluster) => cluster::multi_node(
+            &cluster.status(),
+            engine.instances().running(),
+            ops.is_draining(),
+        ),
+        None => cluster::single_node(engine.instances().running(), ops.is_draining()),
     };
     envelope::data(status).answer()
 }
@@ -301,7 +308,7 @@ async fn release(
     };
     let warnings = report.into_warnings()?;
     let resend = body.resend.unwrap_or_default();
-    let settled = ops.api.engine.release(resend).await?;
+    let settled = ops.api.engine.instances().release_hold(resend).await?;
     envelope::data(json!({ "settled": settled, "resend": resend }))
         .message("Released")
         .warnings(warnings)

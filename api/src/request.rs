@@ -9,6 +9,7 @@ use http::header::HOST;
 use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
 use serde::de::DeserializeOwned;
+use zajil_actors::accept::KeyedError;
 use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
 
 use crate::auth::Caller;
@@ -237,7 +238,7 @@ impl WriteRequest {
 }
 
 /// Releases an idempotency key after a request that did nothing.
-pub(crate) async fn release_ticket(ticket: Ticket) {
+async fn release_ticket(ticket: Ticket) {
     if let Err(error) = ticket.release().await {
         tracing::warn!(%error, "cannot release an idempotency key");
     }
@@ -245,7 +246,7 @@ pub(crate) async fn release_ticket(ticket: Ticket) {
 
 /// Stores the response for repeated requests. A failure is only logged, because the request was
 /// carried out and its client needs the response.
-pub(crate) async fn store_response(ticket: Ticket, status: StatusCode, body: &[u8]) {
+async fn store_response(ticket: Ticket, status: StatusCode, body: &[u8]) {
     if let Err(error) = ticket.complete(status.as_u16(), body).await {
         tracing::warn!(%error, "cannot store the response of an idempotency key");
     }
@@ -272,6 +273,15 @@ fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
         _ => Err(ApiError::Malformed(
             "The Idempotency-Key must be 1 to 255 visible ASCII characters.".to_owned(),
         )),
+    }
+}
+
+impl From<KeyedError> for ApiError {
+    fn from(error: KeyedError) -> Self {
+        match error {
+            KeyedError::Accept(error) => error.into(),
+            KeyedError::Key(error) => error.into(),
+        }
     }
 }
 

@@ -8,16 +8,16 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 use crate::auth::AuthScheme;
 use crate::dashboard::{api_keys, audit, instances as own_instances, login, pacing};
 use crate::integration::batches::{create, preview};
-use crate::integration::endpoints::{
-    create as new_endpoint, deliveries, resend, secret, test_event, update as endpoint_update,
-};
 use crate::integration::instances::commands as instance_commands;
 use crate::integration::media::{self, content, upload as media_upload};
 use crate::integration::sends::{media as send_media, rich, template};
 use crate::integration::upload::{self, downloads, refusals};
+use crate::integration::webhooks::{
+    create as new_webhook, deliveries, resend, secret, test_event, update as webhook_update,
+};
 use crate::integration::{
-    batches, bulk, changes, channel_templates, contacts, endpoints, inbound, instances, me,
-    message_statuses, messages, sends, stats, suppressions, templates,
+    batches, bulk, changes, channel_templates, contacts, inbound, instances, me, message_statuses,
+    messages, sends, stats, suppressions, templates, webhooks,
 };
 use crate::middleware::RouteClass::{self, AcceptsMessages, NoTimeout};
 use crate::openapi::{self, ApiSide};
@@ -210,11 +210,11 @@ fn batch_routes() -> Vec<Route> {
 
 fn endpoint_routes() -> Vec<Route> {
     vec![
-        route!(endpoints::list_webhooks, new_endpoint::create_webhook),
+        route!(webhooks::list_webhooks, new_webhook::create_webhook),
         route!(
-            endpoints::get_webhook,
-            endpoint_update::update_webhook,
-            endpoints::delete_webhook
+            webhooks::get_webhook,
+            webhook_update::update_webhook,
+            webhooks::delete_webhook
         ),
         route!(secret::rotate_webhook_secret),
         route!(test_event::test_webhook),

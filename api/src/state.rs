@@ -8,7 +8,7 @@ use http::Extensions;
 use http::HeaderMap;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use zajil_actors::engine::Engine;
-use zajil_actors::time_limit::TimeLimit;
+use zajil_actors::runtime::time_limit::TimeLimit;
 use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
@@ -32,14 +32,14 @@ pub struct ApiStateInner {
     pub(crate) bodies: BodyBudget,
     pub(crate) auth_failures: AuthFailureLimiter,
     pub(crate) refusals: RefusalDelayer,
-    pub(crate) webhooks: Semaphore,
+    pub(crate) callbacks: Semaphore,
     whole_files: Arc<Semaphore>,
 }
 
-/// Maximum number of webhooks that are stored at the same time. Each may hold a body of 4 MiB. The
-/// limit is rarely reached: if 3,000 webhooks arrive per second and each takes 50 ms, only 150 are
+/// Maximum number of callbacks that are stored at the same time. Each may hold a body of 4 MiB. The
+/// limit is rarely reached: if 3,000 callbacks arrive per second and each takes 50 ms, only 150 are
 /// in progress.
-const MAX_CONCURRENT_WEBHOOKS: usize = 512;
+const MAX_CONCURRENT_CALLBACKS: usize = 512;
 
 /// Maximum number of workbooks and previews that are read at the same time. Each uses a processor
 /// for seconds, and up to 200 MiB for the texts of a workbook.
@@ -57,7 +57,7 @@ impl ApiState {
             bodies: BodyBudget::new(config.max_body_bytes),
             auth_failures: AuthFailureLimiter::new(),
             refusals: RefusalDelayer::default(),
-            webhooks: Semaphore::new(MAX_CONCURRENT_WEBHOOKS),
+            callbacks: Semaphore::new(MAX_CONCURRENT_CALLBACKS),
             whole_files: Arc::new(Semaphore::new(MAX_WHOLE_FILES)),
             config,
         }))

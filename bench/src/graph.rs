@@ -60,7 +60,7 @@ impl GraphPlan {
         GraphConfig {
             ledger: self.ledger,
             numbers: self.numbers,
-            // Set no address for webhooks: any default address may belong to another program.
+            // Set no address for callbacks: any default address may belong to another program.
             webhook: None,
             script: GraphScript {
                 limits,
@@ -84,7 +84,7 @@ pub(crate) async fn run(plan: GraphPlan) -> Result<()> {
 
 impl Graph {
     /// Starts a simulator with this many phone numbers, without rate limits and 24-hour windows. It
-    /// sends no status webhooks until [`Self::post_statuses_to`] sets their address.
+    /// sends no status callbacks until [`Self::post_statuses_to`] sets their address.
     pub(crate) async fn start(folder: &Path, numbers: usize) -> Result<Self> {
         let plan = GraphPlan {
             ledger: folder.join("ledger.ndjson"),
@@ -102,7 +102,7 @@ impl Graph {
         })
     }
 
-    /// Sets the node that receives the status webhooks. Call this after the last instance (WhatsApp
+    /// Sets the node that receives the status callbacks. Call this after the last instance (WhatsApp
     /// number) was created, because each creation resets the address.
     pub(crate) async fn post_statuses_to(&self, node: SocketAddr) -> Result<()> {
         let receiver = json!({

@@ -13,10 +13,10 @@ use tokio::runtime::Runtime;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::directory::{NewInstance, NewKey, Permission};
 use zajil_actors::engine::{Engine, EnginePorts};
-use zajil_actors::requests::{AcceptError, AcceptRequest};
-use zajil_actors::shard_router::ClusterAccess;
+use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_api::{ApiConfig, ApiState, ServerLimits, ServerReport};
 use zajil_model::id::{AccountId, RequestId};
 use zajil_model::instance::Instance;
@@ -326,7 +326,7 @@ impl TestNode {
         let changed = directory
             .update_instance(self.account, instance.id, change)
             .await?;
-        let barrier = self.engine.apply_instance(changed).await?;
+        let barrier = self.engine.instances().apply_instance(changed).await?;
         if !barrier.is_confirmed() {
             bail!("{} did not confirm the change", instance.name);
         }
@@ -417,7 +417,7 @@ async fn submit(engine: &Engine, instance: &Arc<Instance>, messages: &[Message])
             request: RequestId(0),
             bytes: messages.iter().map(Message::size_bytes).sum(),
         };
-        match engine.send(submission, messages.len() > 1).await {
+        match engine.acceptor().send(submission, messages.len() > 1).await {
             Ok(_) => return Ok(()),
             Err(AcceptError::Unavailable(_) | AcceptError::AccountOverloaded) => {
                 tokio::time::sleep(RETRY_DELAY).await;

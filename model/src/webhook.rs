@@ -6,6 +6,7 @@
 
 mod delivery;
 mod delivery_queue;
+mod disabled_reason;
 mod event_kind;
 mod feed_window;
 mod health;
@@ -14,6 +15,7 @@ mod selection;
 
 pub use delivery::{Delivery, DeliveryId, DeliveryOutcome, ReceiverResponse};
 pub use delivery_queue::{DeliveryProgress, DeliveryQueue, MAX_RETRIES, RESEND_LIMIT};
+pub use disabled_reason::DisabledReason;
 pub use event_kind::EventKind;
 pub use feed_window::{MAX_NEW_EVENTS, PAGE_SIZE, QueuedEvent};
 pub use health::{

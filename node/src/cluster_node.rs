@@ -13,7 +13,8 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_actors::engine::Engine;
-use zajil_actors::shard_router::{ClusterAccess, OwnerRequestServer, StoredOwnership};
+use zajil_actors::engine::OwnerRequestServer;
+use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
 use zajil_cluster::config::gossip::GossipConfig;
 use zajil_cluster::link::{
     AddressBook, CredentialFiles, Credentials, Identity, LinkSettings, LinkTimeouts, TcpLink,

@@ -13,7 +13,6 @@ pub mod command;
 pub mod config;
 pub mod data_dir;
 mod egress;
-mod endpoints;
 pub mod exit;
 pub mod first_run;
 pub mod gossip_service;
@@ -27,6 +26,7 @@ pub mod secret;
 pub mod secret_keys;
 pub mod signals;
 pub mod telemetry;
+mod webhooks;
 
 pub use config::Config;
 pub use node::{Node, ProcessHooks};

@@ -10,10 +10,10 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use zajil_actors::engine::DrainReport;
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::media::MediaSettings;
-use zajil_actors::requests::DrainReport;
-use zajil_actors::shard_router::ClusterAccess;
+use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_api::{MetricsRecorder, OperatorToken};
 use zajil_cloud::CloudFactory;
 use zajil_egress::Egress;
@@ -28,7 +28,7 @@ use crate::cluster_node::{ClusterNode, ClusterSetup};
 use crate::config::{Config, FirstRun};
 use crate::data_dir::{self, NodeEndpoints};
 use crate::first_run::{FirstRunReport, log_missing_account};
-use crate::{egress, endpoints, maintenance, secret, secret_keys};
+use crate::{egress, maintenance, secret, secret_keys, webhooks};
 
 /// Exit code after a permanent store failure, such as a failed sync. The last writes may be lost,
 /// and only a restart can read what the disk holds.
@@ -163,7 +163,7 @@ impl Node {
             None => None,
         };
         let first_run_report = first_run(&config, &engine, addresses.api).await?;
-        endpoints::start(&config, &engine, egress, addresses.api);
+        webhooks::start(&config, &engine, egress, addresses.api);
         let endpoints = NodeEndpoints {
             pid: std::process::id(),
             api: addresses.api,

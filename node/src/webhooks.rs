@@ -3,8 +3,8 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
-use zajil_actors::endpoints::EndpointPorts;
 use zajil_actors::engine::Engine;
+use zajil_actors::webhooks::EndpointPorts;
 use zajil_api::ApiEventFormat;
 use zajil_egress::Egress;
 
@@ -14,7 +14,7 @@ use crate::data_dir;
 /// Starts to deliver events for the shards that this node owns. `api` is the address of the API.
 pub(crate) fn start(config: &Config, engine: &Engine, egress: Egress, api: SocketAddr) {
     let format = Arc::new(ApiEventFormat::new(origin(config, api)));
-    engine.start_endpoints(EndpointPorts { egress, format });
+    engine.webhooks().start(EndpointPorts { egress, format });
 }
 
 /// Returns the base URL of the API, for links to files in events.

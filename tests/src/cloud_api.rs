@@ -1,7 +1,7 @@
 //! Simulator process for Meta's Graph API (WhatsApp Cloud API), and instances that use it.
 //!
-//! Requests and webhooks pass through [proxies](TcpProxy), which a scenario can disconnect. The
-//! address of a proxy never changes, so webhooks also reach a node that restarted on another port.
+//! Requests and callbacks pass through [proxies](TcpProxy), which a scenario can disconnect. The
+//! address of a proxy never changes, so callbacks also reach a node that restarted on another port.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -69,7 +69,7 @@ impl CloudApi {
         format!("http://{}", self.graph_proxy.address())
     }
 
-    /// Adds a node that receives webhooks.
+    /// Adds a node that receives callbacks.
     pub fn send_webhooks_to(&self, node: &NodeAddresses) {
         self.receivers.add(node);
     }
@@ -174,7 +174,7 @@ pub fn appointment_template() -> Value {
     json!({ "name": "appointment", "parameters": { "1": "Noura", "2": "Monday" } })
 }
 
-/// Posts webhook events to a node, signed with `secret`.
+/// Posts callback events to a node, signed with `secret`.
 ///
 /// # Panics
 /// The node does not run or does not respond.

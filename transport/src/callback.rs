@@ -1,4 +1,4 @@
-//! Trait for webhooks: HTTP requests with which a messaging service (channel) reports events.
+//! Trait for callbacks: HTTP requests with which a messaging service (channel) reports events.
 //!
 //! Any node accepts these requests. It verifies the signature over the raw bytes and parses the
 //! events. Then the node passes the events only to instances whose own secret verified the
@@ -8,9 +8,9 @@ use std::fmt;
 
 use crate::{Secrets, TransportEvent};
 
-/// Identifies the instance that an event of a webhook is for.
+/// Identifies the instance that an event of a callback is for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WebhookRoute {
+pub struct CallbackRoute {
     /// Part of the URL that identifies the app. All its instances share one URL.
     pub app: Box<str>,
     /// Id of the business account. Events about all its numbers contain only this id.
@@ -19,7 +19,7 @@ pub struct WebhookRoute {
     pub number: Box<str>,
 }
 
-/// Events of one webhook request about one number, or about all numbers of an account.
+/// Events of one callback request about one number, or about all numbers of an account.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Notice {
     pub account: Box<str>,
@@ -29,14 +29,14 @@ pub struct Notice {
     pub events: Vec<TransportEvent>,
 }
 
-/// Verifies and parses the webhook requests of a channel.
+/// Verifies and parses the callback requests of a channel.
 #[warn(missing_docs)]
-pub trait Webhook: Send + Sync + fmt::Debug {
+pub trait Callback: Send + Sync + fmt::Debug {
     /// Returns the response to the channel's request that verifies the URL. `None` if the token in
     /// the query differs from the token in `secrets`.
     fn answer_challenge(&self, query: &[(String, String)], secrets: &Secrets) -> Option<String>;
 
-    /// Returns the secret that signs webhook requests, if it is set.
+    /// Returns the secret that signs callback requests, if it is set.
     fn signing_secret<'s>(&self, secrets: &'s Secrets) -> Option<&'s str>;
 
     /// Returns the name of the header with the signature, in lower case.
@@ -48,6 +48,6 @@ pub trait Webhook: Send + Sync + fmt::Debug {
     /// Parses the events of a verified request and skips unknown kinds.
     ///
     /// # Errors
-    /// The body is not a webhook of this channel.
+    /// The body is not a callback of this channel.
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String>;
 }

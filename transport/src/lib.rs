@@ -24,6 +24,7 @@ use zajil_model::suppression::Cleared;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
+pub mod callback;
 pub mod event_queue;
 pub mod fields;
 pub mod management;
@@ -31,13 +32,12 @@ pub mod media;
 pub mod metrics;
 pub mod secrets;
 pub mod sink;
-pub mod webhook;
 
+pub use callback::{Callback, CallbackRoute, Notice};
 pub use fields::{Field, FieldFault, Unfit};
 pub use management::{Check, Management, ManagementError};
 pub use media::{MediaBytes, MediaIdError, MediaIds, NoMedia, UploadedMedia};
 pub use secrets::{Secrets, SecretsError};
-pub use webhook::{Notice, Webhook, WebhookRoute};
 
 pub use sink::{EventBatch, EventSink, SinkClosed, TryPushError};
 
@@ -323,8 +323,8 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
         None
     }
 
-    /// Where webhooks for an instance arrive. `None` if the channel has no webhooks.
-    fn webhook_route(&self, _settings: &TransportSettings) -> Option<WebhookRoute> {
+    /// Where callbacks for an instance arrive. `None` if the channel has no callbacks.
+    fn callback_route(&self, _settings: &TransportSettings) -> Option<CallbackRoute> {
         None
     }
 
@@ -333,8 +333,8 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
         None
     }
 
-    /// The parser for webhooks, if the channel has them.
-    fn webhook(&self) -> Option<&dyn Webhook> {
+    /// The parser for callbacks, if the channel has them.
+    fn callback(&self) -> Option<&dyn Callback> {
         None
     }
 

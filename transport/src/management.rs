@@ -1,4 +1,4 @@
-//! Trait for management functions of a messaging service (channel): connection checks, webhook
+//! Trait for management functions of a messaging service (channel): connection checks, callback
 //! subscription, read marks, templates and files. Any node can call them, not only the owner of the
 //! instance.
 
@@ -46,7 +46,7 @@ pub trait Management: Send + Sync + fmt::Debug {
     /// Checks everything that an instance needs to send and to receive.
     async fn diagnose(&self, settings: &TransportSettings, secrets: &Secrets) -> Vec<Check>;
 
-    /// Subscribes the app to the webhooks of the business account.
+    /// Subscribes the app to the callbacks of the business account.
     async fn subscribe(
         &self,
         settings: &TransportSettings,

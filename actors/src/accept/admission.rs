@@ -15,9 +15,9 @@ use zajil_model::id::AccountId;
 use zajil_model::message::Chunk;
 use zajil_model::time::{Clock, Mono};
 
+use crate::accept::{ACCEPT_DEADLINE, AcceptError};
 use crate::metrics::AcceptedMetrics;
-use crate::requests::{ACCEPT_DEADLINE, AcceptError};
-use crate::time_limit::TimeLimit;
+use crate::runtime::time_limit::TimeLimit;
 
 /// Maximum size of all request bodies in flight: eight of the largest bulk requests.
 pub const NODE_BYTES: usize = 64 << 20;

@@ -10,9 +10,9 @@ use tokio::sync::{OnceCell, oneshot};
 use tokio_util::task::TaskTracker;
 use zajil_model::id::RequestId;
 
-use crate::directory::Cache;
-use crate::engine::Engine;
-use crate::requests::{AcceptError, ReservedIds};
+use crate::accept::AcceptError;
+use crate::runtime::cache::Cache;
+use crate::runtime::ids::ReservedIds;
 
 /// Maximum number of cached responses. At least the newest half of them is always kept. Nodes
 /// repeat a request for up to 10 s, so this half is enough for 13,000 requests per second.
@@ -20,7 +20,7 @@ const CACHE_CAPACITY: usize = 262_144;
 
 type DedupReply = Result<ReservedIds, AcceptError>;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct RequestDedup(Arc<Mutex<Cache<RequestId, Arc<OnceCell<DedupReply>>>>>);
 
 impl Default for RequestDedup {
@@ -63,17 +63,5 @@ impl RequestDedup {
             drop(reply.send(done));
         });
         answer.await.unwrap_or(Err(AcceptError::OutcomeUnknown))
-    }
-}
-
-impl Engine {
-    /// Runs `work` once for all repetitions of a request.
-    pub(super) async fn once(
-        &self,
-        request: RequestId,
-        work: impl Future<Output = DedupReply> + Send + 'static,
-    ) -> DedupReply {
-        let tasks = &self.0.context.tasks;
-        self.0.dedup.once(tasks, request, work).await
     }
 }

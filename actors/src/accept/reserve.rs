@@ -5,9 +5,10 @@ use zajil_cluster::link::Method;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 
-use crate::engine::Engine;
-use crate::requests::{AcceptError, ReservedIds};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::accept::AcceptError;
+use crate::accept::Acceptor;
+use crate::runtime::ids::ReservedIds;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReserveIds {
@@ -21,18 +22,18 @@ impl OwnerRequest for ReserveIds {
     const METHOD: Method = Method(2);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     type Response = Result<ReservedIds, AcceptError>;
-    type Owner = Engine;
+    type Owner = Acceptor;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, acceptor: &Acceptor) -> Self::Response {
         let (shard, count, bulk) = (self.instance.shard(), self.count, self.bulk);
         let ticks = u64::from(count) + u64::from(bulk);
-        let (tick, epoch) = engine.0.context.clocks.allocate(shard, ticks).await?;
+        let (tick, epoch) = acceptor.node.clocks.allocate(shard, ticks).await?;
         // If the lease has ended, the next owner may already have assigned higher ids. `Moved`
         // makes the caller send the request to that owner.
-        if !engine.may_answer(shard, epoch) {
+        if !acceptor.may_answer(shard, epoch) {
             return Err(AcceptError::Moved);
         }
-        Ok(engine.reserved_ids((tick, epoch), shard, count, bulk))
+        Ok(acceptor.reserved_ids((tick, epoch), shard, count, bulk))
     }
 
     fn is_redirect(response: &Self::Response) -> bool {
@@ -40,7 +41,7 @@ impl OwnerRequest for ReserveIds {
     }
 }
 
-impl Engine {
+impl Acceptor {
     /// Reserves ids for messages. This is for callers that must store the ids before the messages
     /// are accepted. The reserved ids expire after 30 s.
     ///
@@ -57,7 +58,7 @@ impl Engine {
             count,
             bulk,
         };
-        let shard_router = &self.0.shard_router;
+        let shard_router = &self.node.shard_router;
         shard_router
             .execute(instance.id.shard(), request, self)
             .await?

@@ -6,11 +6,12 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 
 use super::{AcceptRoute, AdmittedRequest, MAX_ATTEMPTS, MOVING, NotifyMode};
-use crate::engine::Engine;
+use crate::accept::Acceptor;
+use crate::accept::{AcceptError, AcceptRequest};
 use crate::idempotency::ReservationOutcome;
 use crate::idempotency::reservation::CheckReservation;
-use crate::requests::{AcceptError, AcceptRequest, ReservedIds};
-use crate::shard_router::{OwnerRequest, RetryPolicy, Routed, traffic_class_of};
+use crate::runtime::ids::ReservedIds;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, Routed, traffic_class_of};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct AcceptReserved {
@@ -22,10 +23,10 @@ impl OwnerRequest for AcceptReserved {
     const METHOD: Method = Method(3);
     const RETRY: RetryPolicy = RetryPolicy::SameOwner;
     type Response = Result<ReservedIds, AcceptError>;
-    type Owner = Engine;
+    type Owner = Acceptor;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
-        let (request, owner) = (self.submission.request, engine.clone());
+    async fn execute(self, acceptor: &Acceptor) -> Self::Response {
+        let (request, owner) = (self.submission.request, acceptor.clone());
         let accept = async move {
             match owner.admit(self.submission)? {
                 AcceptRoute::Local(admitted) => {
@@ -34,7 +35,10 @@ impl OwnerRequest for AcceptReserved {
                 AcceptRoute::Remote(_) => Err(AcceptError::Moved),
             }
         };
-        engine.once(request, accept).await
+        acceptor
+            .dedup
+            .once(&acceptor.node.tasks, request, accept)
+            .await
     }
 
     fn traffic_class(&self) -> TrafficClass {
@@ -46,14 +50,14 @@ impl OwnerRequest for AcceptReserved {
     }
 }
 
-impl Engine {
+impl Acceptor {
     /// Accepts messages under reserved ids. They are durable when this returns.
     ///
     /// # Errors
     /// After [`AcceptError::Sealed`], reserve new ids: the shard has another owner now, or the
     /// reserved ids have expired. After [`AcceptError::OutcomeUnknown`], the messages may have been
     /// accepted.
-    pub async fn accept(
+    pub async fn send_reserved(
         &self,
         reserved: ReservedIds,
         submission: AcceptRequest,
@@ -61,7 +65,7 @@ impl Engine {
         let shard = submission.instance.id.shard();
         let mut submission = submission;
         for _ in 0..MAX_ATTEMPTS {
-            if self.ownership().owns(shard) {
+            if self.node.ownership.owns(shard) {
                 match self.admit(submission)? {
                     AcceptRoute::Local(admitted) => {
                         return self.accept_admitted(reserved, *admitted).await;
@@ -73,7 +77,7 @@ impl Engine {
                 reserved,
                 submission,
             };
-            match self.0.shard_router.call(shard, request).await? {
+            match self.node.shard_router.call(shard, request).await? {
                 Routed::Remote(answer) => return answer,
                 Routed::Local(request) => submission = request.submission,
             }
@@ -86,13 +90,12 @@ impl Engine {
         reserved: ReservedIds,
         admitted: AdmittedRequest,
     ) -> Result<ReservedIds, AcceptError> {
-        let (clocks, handle) = (&self.0.context.clocks, Arc::clone(&admitted.guard));
-        let reservation = CheckReservation::of(&reserved);
+        let (clocks, handle) = (&self.node.clocks, Arc::clone(&admitted.guard));
         // Other requests hold the lock of the instance from the assignment of their ids until the
         // append. Hold it here, too. Otherwise one of them could append lower ids after this
         // append, and the actor could skip them because it already knows higher ones.
         let begun = handle.append_ordered(|| {
-            clocks.run_if_reserved(reservation, || {
+            clocks.run_if_reserved(&reserved, || {
                 self.append(reserved, admitted, NotifyMode::OutOfOrder)
             })
         });
@@ -105,7 +108,7 @@ impl Engine {
     /// Finds out whether messages were accepted under reserved ids that can no longer be used.
     async fn accepted_before(&self, reserved: ReservedIds) -> Result<ReservedIds, AcceptError> {
         let reservation = CheckReservation::of(&reserved);
-        match reservation.execute(self.idempotency()).await? {
+        match reservation.execute(&self.idempotency).await? {
             ReservationOutcome::Kept => Ok(reserved),
             ReservationOutcome::Void => Err(AcceptError::Sealed),
             ReservationOutcome::Open => Err(AcceptError::OutcomeUnknown),

@@ -6,9 +6,10 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 
 use super::{AcceptRoute, AdmittedRequest, AppendReply, MAX_ATTEMPTS, MOVING, NotifyMode};
-use crate::engine::Engine;
-use crate::requests::{AcceptError, AcceptRequest, ReservedIds};
-use crate::shard_router::{OwnerRequest, RetryPolicy, Routed, traffic_class_of};
+use crate::accept::Acceptor;
+use crate::accept::{AcceptError, AcceptRequest};
+use crate::runtime::ids::ReservedIds;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, Routed, traffic_class_of};
 
 /// Maximum number of attempts to assign ids. An attempt fails if concurrent requests have used up
 /// the ids that the store has reserved for the shard.
@@ -25,17 +26,20 @@ impl OwnerRequest for SendMessages {
     const METHOD: Method = Method(1);
     const RETRY: RetryPolicy = RetryPolicy::SameOwner;
     type Response = Result<ReservedIds, AcceptError>;
-    type Owner = Engine;
+    type Owner = Acceptor;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
-        let (request, owner) = (self.submission.request, engine.clone());
+    async fn execute(self, acceptor: &Acceptor) -> Self::Response {
+        let (request, owner) = (self.submission.request, acceptor.clone());
         let send = async move {
             match owner.admit(self.submission)? {
                 AcceptRoute::Local(admitted) => owner.send_admitted(admitted, self.bulk).await,
                 AcceptRoute::Remote(_) => Err(AcceptError::Moved),
             }
         };
-        engine.once(request, send).await
+        acceptor
+            .dedup
+            .once(&acceptor.node.tasks, request, send)
+            .await
     }
 
     fn traffic_class(&self) -> TrafficClass {
@@ -47,7 +51,7 @@ impl OwnerRequest for SendMessages {
     }
 }
 
-impl Engine {
+impl Acceptor {
     /// Accepts messages. They are durable when this returns. `bulk` assigns a `batch_id` as well.
     ///
     /// # Errors
@@ -61,7 +65,7 @@ impl Engine {
         let shard = submission.instance.id.shard();
         let mut submission = submission;
         for _ in 0..MAX_ATTEMPTS {
-            if self.ownership().owns(shard) {
+            if self.node.ownership.owns(shard) {
                 match self.admit(submission)? {
                     AcceptRoute::Local(admitted) => {
                         return self.send_admitted(admitted, bulk).await;
@@ -70,7 +74,7 @@ impl Engine {
                 }
             }
             let request = SendMessages { submission, bulk };
-            match self.0.shard_router.call(shard, request).await? {
+            match self.node.shard_router.call(shard, request).await? {
                 Routed::Remote(answer) => return answer,
                 Routed::Local(request) => submission = request.submission,
             }
@@ -90,7 +94,7 @@ impl Engine {
                 Ok((reserved, answer)) => return self.wait_durable(answer, reserved).await,
                 Err(again) => admitted = again,
             }
-            self.0.context.clocks.ensure_available(shard, ticks).await?;
+            self.node.clocks.ensure_available(shard, ticks).await?;
         }
         Err(AcceptError::Unavailable("too many messages at once"))
     }
@@ -105,9 +109,9 @@ impl Engine {
         bulk: bool,
     ) -> Result<(ReservedIds, AppendReply), Box<AdmittedRequest>> {
         let handle = Arc::clone(&admitted.guard);
-        let (shard, now) = (handle.shard(), self.clock().now());
+        let (shard, now) = (handle.shard(), self.node.clock.now());
         handle.append_ordered(|| {
-            let Some(allocated) = self.0.context.clocks.try_allocate(shard, ticks, now) else {
+            let Some(allocated) = self.node.clocks.try_allocate(shard, ticks, now) else {
                 return Err(admitted);
             };
             let count = admitted.submission.messages.len() as u32;

@@ -21,8 +21,8 @@ use super::record::BatchRecord;
 use super::reports::{self, BatchReports};
 use super::{BatchError, BatchPorts, BatchShared, notify, rate, store};
 use crate::directory::rows::decode;
-use crate::events;
-use crate::requests::Barrier;
+use crate::feed::events;
+use crate::runtime::Barrier;
 
 /// Maximum number of waiting commands: people repeat a command a few times, not more.
 const MAX_QUEUED_COMMANDS: usize = 32;

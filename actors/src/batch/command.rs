@@ -10,7 +10,7 @@ use zajil_model::id::{AccountId, BatchId};
 
 use super::actor::BatchMsg;
 use super::{BatchError, BatchUpdate, Batches, store};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// How long a caller waits for earlier commands and for the confirmations of all instances.
 /// Instances have 3 s to confirm.

@@ -5,7 +5,7 @@ use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, BatchId};
 
 use super::{BatchError, BatchShared, BatchView, Batches, rate};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct GetBatch {

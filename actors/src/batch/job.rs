@@ -4,7 +4,7 @@ use tokio::sync::oneshot;
 use zajil_model::batch::BatchCommand;
 
 use super::BatchError;
-use crate::requests::Barrier;
+use crate::runtime::Barrier;
 
 pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
 

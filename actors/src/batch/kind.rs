@@ -13,7 +13,9 @@ use zajil_storage::{Store, StoreError};
 use super::actor::{BatchActor, BatchMsg};
 use super::record::{BatchRecord, Progress};
 use super::{BatchError, BatchHandle, BatchPorts, BatchShared, store};
-use crate::owned_actors::{ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn};
+use crate::runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
 
 /// Interval of ticks, and so the maximum delay before a batch starts or finishes.
 const REVIEW_INTERVAL: Duration = Duration::from_secs(1);

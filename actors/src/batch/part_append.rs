@@ -21,7 +21,7 @@ use zajil_storage::{Append, Entry, Store, StoreError};
 use super::record::BatchRecord;
 use super::upload::{chunk, chunks};
 use super::{BatchError, BatchPorts, Batches, store};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Appends rows of a batch to the part of an instance.
 #[derive(Debug, Serialize, Deserialize)]

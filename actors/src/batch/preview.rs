@@ -15,7 +15,7 @@ use super::source::UploadRow;
 use super::upload::channels;
 use super::wording::Wording;
 use super::{BatchError, Batches, NewBatch, SHOWN_REFUSALS};
-use crate::directory::SuppressionSet;
+use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of messages in a preview.
 const SAMPLES: usize = 10;
@@ -55,7 +55,7 @@ impl Batches {
                 .map(|sender| (sender.instance, sender.weight))
                 .collect(),
             channels: channels(&ports.directory, &record),
-            suppressed: ports.directory.suppressions(account).await?,
+            suppressed: ports.opt_outs.suppressions(account).await?,
             record,
             recipients: FxHashSet::default(),
             progress: Progress::default(),

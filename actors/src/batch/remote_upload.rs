@@ -11,7 +11,7 @@ use super::row_conversion::{NewRow, RowErrors};
 use super::source::{RowSource, UploadRow};
 use super::upload::{LocalUpload, UploadProgress};
 use super::{BatchError, Batches, SHOWN_REFUSALS};
-use crate::shard_router::{OwnerRequest, RetryPolicy, Routed, ShardRouter};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, Routed, ShardRouter};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct AppendBatchRows {

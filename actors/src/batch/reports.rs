@@ -8,7 +8,7 @@ use zajil_storage::StatusCounts;
 
 use super::BatchPorts;
 use super::record::BatchRecord;
-use crate::events::{self, AccountEvent, BatchReport};
+use crate::feed::events::{self, AccountEvent, BatchReport};
 
 /// Minimum interval between two events about the progress of a batch.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);

@@ -18,7 +18,7 @@ use super::record::{BatchRecord, Duplicates, Progress, RefusedRow};
 use super::source::UploadRow;
 use super::types::BatchError;
 use super::wording::{self, Filler, Wording};
-use crate::directory::SuppressionSet;
+use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of columns that an error names.
 const SHOWN_COLUMNS: usize = 30;

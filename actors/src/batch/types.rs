@@ -16,10 +16,11 @@ use zajil_storage::{StatusCounts, Store, StoreError};
 use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use crate::directory::Directory;
-use crate::ids::{IdGenerator, ShardClocks};
 use crate::metrics::AcceptedMetrics;
-use crate::requests::{Barrier, StaticText, deserialize_static};
-use crate::shard_router::{OwnerError, ShardRouter};
+use crate::opt_outs::OptOutList;
+use crate::runtime::ids::{IdGenerator, ShardClocks};
+use crate::runtime::shard_router::{OwnerError, ShardRouter};
+use crate::runtime::{Barrier, StaticText, deserialize_static};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {
@@ -144,6 +145,7 @@ pub struct BatchPorts {
     /// Issues the ids of batches.
     pub ids: IdGenerator,
     pub directory: Directory,
+    pub opt_outs: OptOutList,
     pub instances: Arc<dyn BatchInstances>,
     pub shard_router: ShardRouter,
     pub tracker: TaskTracker,

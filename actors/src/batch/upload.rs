@@ -260,7 +260,7 @@ impl LocalUpload {
     ) -> Result<ConvertedRows, BatchError> {
         let suppressed = self
             .ports
-            .directory
+            .opt_outs
             .suppressions(self.record.account)
             .await?;
         let converter = RowConverter {

@@ -1,4 +1,4 @@
-//! Stores the events that a channel reported for an instance (a WhatsApp number).
+//! Stores the events that a channel reported for an instance.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,19 +11,19 @@ use zajil_model::instance::Instance;
 use zajil_storage::RowWrite;
 use zajil_transport::TransportEvent;
 
-use crate::channel_ids;
-use crate::context::Report;
-use crate::engine::Engine;
-use crate::engine::instances::call_actor;
-use crate::engine::suppressions::to_engine_error;
-use crate::events::{self, AccountEvent};
+use crate::callbacks::Callbacks;
+use crate::channel;
+use crate::directory::to_engine_error;
+use crate::feed::events::{self, AccountEvent};
 use crate::inbound::{self, InboundRecord};
-use crate::instance::InstanceMsg;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::call_actor;
+use crate::instance::context::Report;
 use crate::media::download_row;
-use crate::requests::EngineError;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
-/// Maximum number of attempts to store an event that did not arrive through a webhook. The channel
+/// Maximum number of attempts to store an event that did not arrive through a callback. The channel
 /// does not repeat such events.
 const REPORT_ATTEMPTS: usize = 10;
 
@@ -41,12 +41,12 @@ impl OwnerRequest for ReportEvents {
     const METHOD: Method = Method(13);
     /// Channels may report any event more than once.
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// The channel waits for the response, and repeats the webhook if it is late.
+    /// The channel waits for the response, and repeats the callback if it is late.
     const TIMEOUT: Duration = Duration::from_secs(1);
     type Response = Result<(), EngineError>;
-    type Owner = Engine;
+    type Owner = Callbacks;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, callbacks: &Callbacks) -> Self::Response {
         let Self { instance, events } = self;
         let (to_store, for_actor): (Vec<_>, Vec<_>) = events.into_iter().partition(|event| {
             matches!(
@@ -57,11 +57,11 @@ impl OwnerRequest for ReportEvents {
                     | TransportEvent::Preference { .. }
             )
         });
-        engine.store_events(&instance, to_store).await?;
+        callbacks.store_events(&instance, to_store).await?;
         if for_actor.is_empty() {
             return Ok(());
         }
-        let guard = engine.0.registry.acquire(&instance);
+        let guard = callbacks.instances.guard(&instance);
         let msg = |reply| InstanceMsg::Reported(for_actor.clone(), reply);
         let stored = call_actor(&guard, msg).await;
         stored.ok_or(EngineError::Unavailable("the events are not stored yet"))
@@ -72,9 +72,9 @@ impl OwnerRequest for ReportEvents {
     }
 }
 
-/// Data of all events of a webhook, which is written together at the end. The channel repeats a
-/// webhook if there is no response within a second. With separate writes for each event, a long
-/// webhook would never be finished in time.
+/// Data of all events of a callback, which is written together at the end. The channel repeats a
+/// callback if there is no response within a second. With separate writes for each event, a long
+/// callback would never be finished in time.
 #[derive(Default)]
 struct Deferred {
     rows: Vec<RowWrite>,
@@ -83,15 +83,15 @@ struct Deferred {
     received: Vec<AccountEvent>,
 }
 
-impl Engine {
-    /// Stores the events that transports report outside of webhooks, until the node stops.
-    pub(in crate::engine) fn store_reports(&self, mut reports: mpsc::Receiver<Report>) {
-        let (engine, stop) = (self.clone(), self.0.context.stop.clone());
-        self.0.context.tasks.spawn(async move {
+impl Callbacks {
+    /// Stores the events that transports report outside of callbacks, until the node stops.
+    pub(crate) fn store_reports(&self, mut reports: mpsc::Receiver<Report>) {
+        let (callbacks, stop) = (self.clone(), self.node.stop.clone());
+        self.node.tasks.spawn(async move {
             while let Some(Some((instance, event))) = stop.run_until_cancelled(reports.recv()).await
             {
                 for _ in 0..REPORT_ATTEMPTS {
-                    let stored = engine.store_events(&instance, vec![event.clone()]).await;
+                    let stored = callbacks.store_events(&instance, vec![event.clone()]).await;
                     let Err(error) = stored else { break };
                     tracing::warn!(instance = %instance.id, %error, "an event is not stored yet");
                     tokio::time::sleep(REPORT_RETRY_DELAY).await;
@@ -114,15 +114,15 @@ impl Engine {
                 at,
             } = event
             {
-                if let Some(id) = self.0.context.wa_key.message_id(wa_id) {
+                if let Some(id) = self.node.wa_key.message_id(wa_id) {
                     let day = at.day();
-                    deferred.rows.push(channel_ids::put_message_id(
+                    deferred.rows.push(channel::ids::put_message_id(
                         instance.id,
                         day,
                         &channel_id,
                         id,
                     ));
-                    deferred.rows.push(channel_ids::put_channel_id(
+                    deferred.rows.push(channel::ids::put_channel_id(
                         instance.id,
                         day,
                         &channel_id,
@@ -133,12 +133,12 @@ impl Engine {
                 self.store_event(instance, event, &mut deferred).await?;
             }
         }
-        let (store, clock) = (&self.0.context.store, self.clock());
+        let (store, clock) = (&self.node.store, &self.node.clock);
         if !deferred.rows.is_empty() {
             store.write(deferred.rows).await?;
         }
         for message in deferred.files {
-            self.media().download_soon(message);
+            self.media.download_soon(message);
         }
         if !deferred.received.is_empty() {
             let (account, received) = (instance.account, &deferred.received);
@@ -157,8 +157,8 @@ impl Engine {
     ) -> Result<(), EngineError> {
         match event {
             TransportEvent::Inbound(message) => {
-                let (store, id) = (&self.0.context.store, instance.id);
-                let _in_turn = self.directory().lock_instance(id).await;
+                let (store, id) = (&self.node.store, instance.id);
+                let _in_turn = self.directory.lock_instance(id).await;
                 if let Some(stored_id) = inbound::stored_id(store.as_ref(), id, &message).await? {
                     // An earlier attempt stored the message. It may have failed before it stored
                     // the event and the row of the file, so store both again.
@@ -170,30 +170,34 @@ impl Engine {
                     deferred.received.push(event);
                     return Ok(());
                 }
-                self.apply_reply(instance, &message).await?;
-                self.keep_opt_outs(instance, &message).await?;
+                self.opt_outs.apply_reply(instance, &message).await?;
+                self.opt_outs.keep_opt_outs(instance, &message).await?;
                 let reply_to = match &message.reply_to {
                     Some(answered) => {
                         let day = message.at.day();
-                        channel_ids::message_id_of(store.as_ref(), id, day, answered).await?
+                        channel::ids::message_id_of(store.as_ref(), id, day, answered).await?
                     }
                     None => None,
                 };
                 if message.is_by_person() {
                     let sender = &message.sender;
-                    self.link_addresses(instance.account, sender).await?;
+                    self.opt_outs
+                        .link_addresses(instance.account, sender)
+                        .await?;
                 }
-                let (tick, _) = self.0.context.clocks.allocate(id.shard(), 1).await?;
+                let (tick, _) = self.node.clocks.allocate(id.shard(), 1).await?;
                 let record = InboundRecord {
                     id: MessageId::from_tick(tick, id.shard()),
                     instance: id,
-                    received_at: self.clock().now(),
+                    received_at: self.node.clock.now(),
                     message: *message,
                     reply_to,
                 };
-                let rows = inbound::rows_of(store.as_ref(), instance, &record).await?;
+                let mut rows = inbound::rows_of(store.as_ref(), instance, &record).await?;
+                let media = record.message.media.as_ref();
+                rows.extend(media.map(|_| download_row(instance, record.id)));
                 store.write(rows).await?;
-                self.0.context.metrics.inbound();
+                self.node.metrics.inbound();
                 if record.message.media.is_some() {
                     deferred.files.push(record.id);
                 }
@@ -206,7 +210,7 @@ impl Engine {
                 language,
                 status,
             } => {
-                let directory = self.directory();
+                let directory = &self.directory;
                 let changed =
                     directory.set_template_status(instance.id, (&name, &language), status);
                 changed.await.map_err(|error| {
@@ -218,10 +222,13 @@ impl Engine {
                 stop_marketing,
                 at,
             } => {
-                let _in_turn = self.directory().lock_instance(instance.id).await;
-                self.apply_preference(instance, &sender, stop_marketing, at)
+                let _in_turn = self.directory.lock_instance(instance.id).await;
+                self.opt_outs
+                    .apply_preference(instance, &sender, stop_marketing, at)
                     .await?;
-                self.link_addresses(instance.account, &sender).await
+                self.opt_outs
+                    .link_addresses(instance.account, &sender)
+                    .await
             }
             _ => Ok(()),
         }

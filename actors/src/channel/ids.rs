@@ -13,6 +13,10 @@ use zajil_storage::{RowKey, RowWrite, Store, StoreError, Table};
 /// replies arrive within that time.
 pub(crate) const RETENTION_DAYS: i32 = 8;
 
+/// Number of expired days that are searched for data. If all nodes are stopped for longer than
+/// this, the oldest expired data is never deleted.
+pub(crate) const SEARCHED_DAYS: i32 = 7;
+
 /// Length of the hash that replaces a channel's id in the key, because the length of these ids is
 /// not limited.
 const HASH_BYTES: usize = 16;

@@ -6,9 +6,8 @@ use zajil_model::barrier::Confirmations;
 use zajil_model::instance::TransportKind;
 use zajil_transport::SecretsError;
 
-use super::SUPPORT_TIMEOUT;
-use crate::engine::Engine;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::channel_management::ChannelManagement;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SupportsChannel {
@@ -23,14 +22,14 @@ pub struct Support {
 }
 
 impl OwnerRequest for SupportsChannel {
-    /// Nodes of the first release do not know this request and refuse it.
+    /// Nodes of version 0.1 do not know this request and refuse it.
     const METHOD: Method = Method(112);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     type Response = Support;
-    type Owner = Engine;
+    type Owner = ChannelManagement;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
-        let channels = engine.channels();
+    async fn execute(self, management: &ChannelManagement) -> Self::Response {
+        let channels = &management.channels;
         Support {
             has_channel: channels.get(self.kind).is_some(),
             key: channels.key_id().map(|id| id.to_string()),
@@ -38,7 +37,7 @@ impl OwnerRequest for SupportsChannel {
     }
 }
 
-impl Engine {
+impl ChannelManagement {
     /// Checks that every live node has a channel, and the same key for secrets. Any node may become
     /// the owner of the instance. A node that cannot read the row of the instance would also fail
     /// all requests that list the instances of the account.
@@ -46,28 +45,32 @@ impl Engine {
     /// # Errors
     /// The reason, as a sentence for users.
     pub async fn supported_everywhere(&self, kind: TransportKind) -> Result<(), String> {
-        let Some(factory) = self.channels().get(kind) else {
+        let Some(factory) = self.channels.get(kind) else {
             return Err(format!("This node has no channel {kind}."));
         };
         let has_secrets = factory.fields().iter().any(|field| field.secret);
-        let own_key = self.channels().key_id().map(|id| id.to_string());
+        let own_key = self.channels.key_id().map(|id| id.to_string());
         if has_secrets && own_key.is_none() {
             return Err(SecretsError::NoKey.to_string());
         }
-        if kind == TransportKind::SIMULATOR || self.ownership().is_alone() {
+        if kind == TransportKind::SIMULATOR || self.node.ownership.is_alone() {
             return Ok(());
         }
-        let rows = self.lease_rows().await.map_err(|error| error.to_string())?;
-        let me = self.ownership().node();
+        let rows = self
+            .node
+            .lease_rows()
+            .await
+            .map_err(|error| error.to_string())?;
+        let me = self.node.ownership.node();
         for (node, _) in Confirmations::required(&rows)
             .missing()
             .filter(|(node, _)| *node != me)
         {
             let request = SupportsChannel { kind };
             let support = self
-                .0
+                .node
                 .shard_router
-                .call_node(node, &request, SUPPORT_TIMEOUT)
+                .call_node(node, &request, READ_TIMEOUT)
                 .await;
             match support {
                 Ok(Support {

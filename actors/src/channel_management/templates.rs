@@ -10,9 +10,10 @@ use zajil_model::instance::Instance;
 use zajil_model::time::Mono;
 use zajil_transport::ManagementError;
 
-use crate::directory::{Cache, DirectoryError};
-use crate::engine::Engine;
-use crate::engine::management::ChannelError;
+use crate::channel_management::ChannelError;
+use crate::channel_management::ChannelManagement;
+use crate::directory::DirectoryError;
+use crate::runtime::cache::Cache;
 
 /// Minimum time between two reads of an instance's templates, if messages need one that is missing
 /// or not approved. An application may name such a template in every message, and Meta allows 200
@@ -72,7 +73,7 @@ impl TemplateReads {
     }
 }
 
-impl Engine {
+impl ChannelManagement {
     /// Returns the templates with this name, and this language if one is given. If none of them can
     /// be sent, reads the templates from the channel again: at most once a minute, or every 20
     /// seconds while reads fail.
@@ -90,9 +91,9 @@ impl Engine {
             self.refresh_templates(instance);
             return Ok(stored);
         }
-        let last_read = self.0.template_reads.of(instance.id);
+        let last_read = self.template_reads.of(instance.id);
         let mut last_read = last_read.lock().await;
-        let now = self.clock().mono();
+        let now = self.node.clock.mono();
         if !last_read.as_ref().is_some_and(|read| read.is_recent(now)) {
             let error = match self.sync_templates(instance).await {
                 Ok(_) => None,
@@ -100,7 +101,7 @@ impl Engine {
                 Err(error) if stored.is_empty() => return Err(error),
                 Err(_) => return Ok(stored),
             };
-            let at = self.clock().mono();
+            let at = self.node.clock.mono();
             *last_read = Some(TemplateRead { at, error });
         }
         let stored = self.stored_templates(instance, name, language).await?;
@@ -116,7 +117,7 @@ impl Engine {
         name: &str,
         language: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, DirectoryError> {
-        let mut templates = self.directory().channel_templates(instance.id).await?;
+        let mut templates = self.directory.channel_templates(instance.id).await?;
         templates.retain(|template| {
             let is_in_language = language.is_none_or(|language| *template.language == *language);
             *template.name == *name && is_in_language
@@ -127,10 +128,10 @@ impl Engine {
     /// Reads old templates again in the background, so that no message waits for the channel.
     fn refresh_templates(&self, instance: &Instance) {
         // If the lock is taken, another task is reading the templates.
-        let Ok(mut last_read) = self.0.template_reads.of(instance.id).try_lock_owned() else {
+        let Ok(mut last_read) = self.template_reads.of(instance.id).try_lock_owned() else {
             return;
         };
-        let now = self.clock().mono();
+        let now = self.node.clock.mono();
         if last_read
             .as_ref()
             .is_some_and(|read| now.since(read.at) < MAX_AGE)
@@ -142,12 +143,12 @@ impl Engine {
             at: now,
             error: None,
         });
-        let (engine, instance) = (self.clone(), instance.clone());
-        self.0.context.tasks.spawn(async move {
+        let (management, instance) = (self.clone(), instance.clone());
+        self.node.tasks.spawn(async move {
             let _being_read = last_read;
-            let stop = &engine.0.context.stop;
+            let stop = &management.node.stop;
             let read = tokio::select! {
-                read = engine.sync_templates(&instance) => read,
+                read = management.sync_templates(&instance) => read,
                 () = stop.cancelled() => return,
             };
             if let Err(error) = read {

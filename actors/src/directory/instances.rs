@@ -8,14 +8,14 @@ use zajil_model::instance::{DesiredSession, Instance, SealedSecrets};
 use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult};
 use zajil_transport::{Secrets, SecretsError};
 
-use super::cache::Cache;
 use super::instance_count::InstanceCount;
 use super::requests::NewInstance;
 use super::rows::{
     decode, decode_number, encode, encode_number, entity_row_key, load, unique_name_row_key,
 };
 use super::{Directory, DirectoryError, MAX_UPDATE_ATTEMPTS, check_length};
-use crate::shard_locks::ShardLocks;
+use crate::runtime::cache::Cache;
+use crate::runtime::shard_locks::ShardLocks;
 
 /// Maximum number of cached instances, of about 500 bytes each.
 const CACHE_CAPACITY: usize = 200_000;

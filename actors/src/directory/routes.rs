@@ -1,4 +1,4 @@
-//! Index of instances (WhatsApp numbers) by the ids that a channel uses in its webhook events.
+//! Index of instances (WhatsApp numbers) by the ids that a channel uses in its callback events.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +7,7 @@ use sha2::{Digest, Sha256};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table};
-use zajil_transport::WebhookRoute;
+use zajil_transport::CallbackRoute;
 
 use super::Directory;
 use super::rows::{SCAN_ROWS, decode, encode, encode_number, load_all, unique_name_row_key};
@@ -15,8 +15,8 @@ use super::rows::{SCAN_ROWS, decode, encode, encode_number, load_all, unique_nam
 /// Identifies a signing secret without revealing it.
 pub type SignerId = [u8; 8];
 
-/// An instance that gets events through the webhook of an app. An app is registered at the channel,
-/// and all its instances share one webhook URL.
+/// An instance that gets events through the callback of an app. An app is registered at the channel,
+/// and all its instances share one callback URL.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Route {
     pub instance: InstanceId,
@@ -33,7 +33,7 @@ fn partition(kind: TransportKind, app: &str) -> Vec<u8> {
     [kind.label().as_bytes(), &[0], app.as_bytes()].concat()
 }
 
-fn route_row_key(instance: &Instance, route: &WebhookRoute) -> RowKey {
+fn route_row_key(instance: &Instance, route: &CallbackRoute) -> RowKey {
     let sort = [
         route.number.as_bytes(),
         &[0],
@@ -56,7 +56,7 @@ pub fn signer_id(secret: &str) -> SignerId {
 }
 
 impl Directory {
-    /// Returns the writes of two rows: one assigns webhook events to the instance, and the other
+    /// Returns the writes of two rows: one assigns callback events to the instance, and the other
     /// keeps its number unique in the account.
     pub(super) fn put_routes(&self, instance: &Instance) -> Vec<RowWrite> {
         let reserve = |key| {
@@ -124,9 +124,9 @@ impl Directory {
     fn signer_of(&self, instance: &Instance) -> SignerId {
         let channels = &self.inner.channels;
         let factory = channels.get(instance.transport);
-        let webhook = factory.and_then(|factory| factory.webhook());
+        let callback = factory.and_then(|factory| factory.callback());
         let secrets = channels.secrets_of(instance).unwrap_or_default();
-        let secret = webhook.and_then(|webhook| webhook.signing_secret(&secrets));
+        let secret = callback.and_then(|callback| callback.signing_secret(&secrets));
         signer_id(secret.unwrap_or_default())
     }
 
@@ -166,7 +166,7 @@ impl Directory {
         Ok(u32::try_from(numbers.len()).unwrap_or(u32::MAX).max(1))
     }
 
-    /// Returns the instances that get events through the webhook of an app.
+    /// Returns the instances that get events through the callback of an app.
     ///
     /// # Errors
     /// An error of the store.

@@ -12,10 +12,10 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowKey, RowWrite, StoreError, Table};
 
 use super::accounts::{EMAIL, MAX_EMAIL, MAX_PASSWORD, normal_email};
-use super::cache::Cache;
 use super::requests::{Login, SessionUser};
 use super::rows::{decode_number, encode, encode_number, load, unique_name_row_key};
 use super::{Directory, DirectoryError, LoginError, secret};
+use crate::runtime::cache::Cache;
 
 /// Duration of a session: a working day.
 const SESSION_LENGTH: Duration = Duration::from_secs(12 * 3_600);

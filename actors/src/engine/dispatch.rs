@@ -8,8 +8,8 @@
 use bytes::Bytes;
 use zajil_cluster::link::{Method, Reply};
 
-use super::{OwnerRequest, encode};
-use crate::engine::Engine;
+use super::Engine;
+use crate::runtime::shard_router::{OwnerRequest, encode};
 
 macro_rules! requests {
     ($($($path:ident)::+),* $(,)?) => {
@@ -30,41 +30,41 @@ macro_rules! requests {
 }
 
 requests! {
+    accept::reserve::ReserveIds,
+    accept::reserved::AcceptReserved,
+    accept::send::SendMessages,
     batch::command::RunBatchCommand,
     batch::get::GetBatch,
     batch::part_append::AppendPartRows,
     batch::remote_upload::AppendBatchRows,
-    endpoints::current_progress::GetProgress,
-    endpoints::refresh::RefreshEndpoint,
-    endpoints::resend::ResendEvents,
-    engine::accept::reserve::ReserveIds,
-    engine::accept::reserved::AcceptReserved,
-    engine::accept::send::SendMessages,
-    engine::instances::part_appended::PartAppended,
-    engine::instances::part_state::SetPartState,
-    engine::requests::apply::ApplyInstance,
-    engine::requests::cancel::CancelMessage,
-    engine::requests::channel_support::SupportsChannel,
-    engine::requests::connect::ConnectInstance,
-    engine::requests::purge::PurgeInstance,
-    engine::requests::remove::RemoveInstance,
-    engine::requests::session_status::GetSessionStatus,
-    engine::requests::stored_format::GetStoredFormat,
-    engine::requests::view::GetInstanceView,
-    engine::requests::wait_reason::GetWaitReason,
+    callbacks::report::ReportEvents,
+    channel_management::support::SupportsChannel,
     engine::shards::accept_shard::AcceptShard,
-    engine::suppressions::apply::ApplySuppression,
-    engine::webhooks::report::ReportEvents,
     idempotency::read::ReadStoredResponses,
     idempotency::replace::ReplaceStoredResponse,
     idempotency::reservation::CheckReservation,
+    instance::commands::apply::ApplyInstance,
+    instance::commands::cancel::CancelMessage,
+    instance::commands::connect::ConnectInstance,
+    instance::commands::part_appended::PartAppended,
+    instance::commands::part_state::SetPartState,
+    instance::commands::purge::PurgeInstance,
+    instance::commands::remove::RemoveInstance,
+    instance::commands::session_status::GetSessionStatus,
+    instance::commands::view::GetInstanceView,
+    instance::commands::wait_reason::GetWaitReason,
     key_quota::check::CheckQuota,
     media::upload_ahead::UploadAhead,
-    shard_router::routed_store::feed::ReadChanges,
-    shard_router::routed_store::lists::ReadList,
-    shard_router::routed_store::message::ReadMessage,
-    shard_router::routed_store::recipients::ReadRecipients,
-    shard_router::routed_store::totals::ReadTotals,
+    opt_outs::apply::ApplySuppression,
+    runtime::shard_router::routed_store::feed::ReadChanges,
+    runtime::shard_router::routed_store::lists::ReadList,
+    runtime::shard_router::routed_store::message::ReadMessage,
+    runtime::shard_router::routed_store::recipients::ReadRecipients,
+    runtime::shard_router::routed_store::totals::ReadTotals,
+    runtime::stored_format::GetStoredFormat,
+    webhooks::current_progress::GetProgress,
+    webhooks::refresh::RefreshEndpoint,
+    webhooks::resend::ResendEvents,
 }
 
 async fn execute_as<Q: OwnerRequest>(engine: &Engine, body: &Bytes) -> Reply

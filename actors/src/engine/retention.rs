@@ -3,18 +3,16 @@
 use std::time::Duration;
 
 use zajil_model::id::AccountId;
-use zajil_model::instance::Instance;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{FEED_RETENTION, Table};
 
 use super::Engine;
+use crate::channel;
+use crate::channel::ids::SEARCHED_DAYS;
 use crate::directory::DirectoryError;
-use crate::directory::rows::{delete_partition, encode_number};
-use crate::{channel_ids, events, inbound};
-
-/// Number of expired days that are searched for data. If all nodes are stopped for longer than
-/// this, the oldest expired data is never deleted.
-const SEARCHED_DAYS: i32 = 7;
+use crate::directory::rows::delete_partition;
+use crate::feed::events;
+use crate::inbound;
 
 const INSTANCE_BATCH_SIZE: usize = 1_000;
 
@@ -53,11 +51,11 @@ impl Engine {
         now: Timestamp,
         retention: Duration,
     ) -> Result<(), DirectoryError> {
-        let oldest_id = Day(now.day().0 - channel_ids::RETENTION_DAYS);
+        let oldest_id = Day(now.day().0 - channel::ids::RETENTION_DAYS);
         self.delete_old_ids(account, oldest_id).await?;
         // The remaining data belongs to the account and not to an instance, so only the owner of
         // the account's shard deletes it.
-        if !self.0.context.ownership.owns(account.shard()) {
+        if !self.0.node.ownership.owns(account.shard()) {
             return Ok(());
         }
         let store = &**self.store();
@@ -66,39 +64,13 @@ impl Engine {
             let partition = events::partition(account, *day);
             delete_partition(store, Table::Events, &partition).await?;
         }
-        self.endpoints().delete_log(account, &days).await?;
+        self.webhooks().delete_log(account, &days).await?;
         for day in days_before((now - retention).day()) {
             let partition = inbound::list_partition(account, day);
             delete_partition(store, Table::Inbound, &partition).await?;
         }
         self.media().delete_expired(account).await?;
         Ok(())
-    }
-
-    /// Deletes the channel ids of a deleted instance in the background: a busy number has millions.
-    pub(super) fn delete_channel_ids(&self, instance: &Instance) {
-        if self.directory().channels().route_of(instance).is_none() {
-            return;
-        }
-        let (engine, id) = (self.clone(), instance.id);
-        self.0.context.tasks.spawn(async move {
-            let store = &**engine.store();
-            let tomorrow = engine.0.context.clock.now().day().0 + 1;
-            let first = tomorrow - channel_ids::RETENTION_DAYS - SEARCHED_DAYS;
-            for day in (first..=tomorrow).map(Day) {
-                let partition = channel_ids::partition(id, day);
-                if let Err(error) = delete_partition(store, Table::ChannelIds, &partition).await {
-                    tracing::warn!(%error, instance = %id, "cannot delete the channel ids of an instance");
-                    return;
-                }
-            }
-            // Delete the channel's ids of files here, because the regular deletion only reads
-            // existing instances.
-            let files = encode_number(id.get());
-            if let Err(error) = delete_partition(store, Table::ChannelMedia, &files).await {
-                tracing::warn!(%error, instance = %id, "cannot delete the ids of an instance's files");
-            }
-        });
     }
 
     /// Deletes old channel ids of the instances that this node owns.
@@ -114,12 +86,12 @@ impl Engine {
             };
             after = Some(last.id);
             for instance in instances {
-                let is_ours = self.0.context.ownership.owns(instance.id.shard());
+                let is_ours = self.0.node.ownership.owns(instance.id.shard());
                 if !is_ours || directory.channels().route_of(&instance).is_none() {
                     continue;
                 }
                 for day in days_before(oldest) {
-                    let partition = channel_ids::partition(instance.id, day);
+                    let partition = channel::ids::partition(instance.id, day);
                     delete_partition(store, Table::ChannelIds, &partition).await?;
                 }
                 self.media().delete_expired_ids(instance.id).await?;

@@ -10,8 +10,8 @@ use zajil_cluster::ShardLocation;
 use zajil_cluster::link::{CallHandler, IncomingCall, Reply};
 use zajil_model::lease::NodeId;
 
-use super::{CALL_RETRY_DELAY, requests};
-use crate::engine::Engine;
+use super::{Engine, dispatch};
+use crate::runtime::shard_router::CALL_RETRY_DELAY;
 
 /// Maximum time for which a request waits for a shard that this node is acquiring. Most shards
 /// arrive within this time.
@@ -46,7 +46,7 @@ impl CallHandler for OwnerRequestServer {
         if let Some(refusal) = ownership_error(engine, &call) {
             return refusal;
         }
-        requests::execute(engine, call.method, &call.body).await
+        dispatch::execute(engine, call.method, &call.body).await
     }
 }
 
@@ -58,7 +58,13 @@ async fn wait_for_shard(engine: &Engine, call: &IncomingCall) {
     if location == ShardLocation::Moving {
         let within = ARRIVAL_TIMEOUT.min(call.time_left / 2);
         // After the time limit, the caller retries.
-        drop(timeout(within, engine.shard_router().wait_moved(shard, location)).await);
+        drop(
+            timeout(
+                within,
+                engine.0.node.shard_router.wait_moved(shard, location),
+            )
+            .await,
+        );
     }
 }
 

@@ -1,6 +1,6 @@
-//! Creates the parts of an engine, and the state that its actors share.
+//! Creates the features of an engine, each after those that it uses.
 
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 
 use rand::TryRngCore;
@@ -13,139 +13,160 @@ use zajil_model::wa_id::WaIdKey;
 use zajil_storage::transfer::wa_key_row_key;
 use zajil_storage::{Condition, RowWrite, Store, StoreError, WriteResult};
 
-use super::batch_starts::BatchStarts;
-use super::channel_templates::TemplateReads;
-use super::dedup::RequestDedup;
-use super::instances::InstanceClient;
-use super::webhooks::Apps;
-use super::{EngineInner, EnginePorts, StartError, restore_hold};
-use crate::admission::AdmissionControl;
+use super::features::Features;
+use super::{EnginePorts, StartError};
+use crate::accept::Acceptor;
 use crate::batch::{BatchPorts, Batches};
-use crate::channels::Channels;
-use crate::context::{NodeContext, NodeContextParts, Report, Runtimes};
+use crate::callbacks::{Callbacks, MAX_REPORTS};
+use crate::channel::Channels;
+use crate::channel_management::ChannelManagement;
 use crate::directory::Directory;
-use crate::endpoints::Endpoints;
 use crate::idempotency::Idempotency;
-use crate::ids::{IdGenerator, OpenMode, ShardClocks};
-use crate::instance_registry::{InstanceKind, InstanceRegistry};
+use crate::instance::context::InstanceContext;
+use crate::instance::{Instances, restore_hold};
 use crate::key_quota::KeyQuotas;
 use crate::media::{MediaLibrary, MediaPorts};
-use crate::shard_router::{RoutedStore, ShardRouter};
+use crate::metrics::Metrics;
+use crate::opt_outs::{OptOutList, OptOuts};
+use crate::runtime::context::{NodeContext, Runtimes};
+use crate::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
+use crate::runtime::shard_router::{RoutedStore, ShardRouter};
+use crate::webhooks::Webhooks;
 
-impl EngineInner {
-    /// Creates the parts of the engine, and opens the batches that are running or have a start
-    /// time.
-    pub(super) async fn start(
-        context: Arc<NodeContext>,
-        shard_router: ShardRouter,
-        opening: OpenMode,
-    ) -> Self {
-        let (store, clock) = (context.store.clone(), context.clock.clone());
-        let (clocks, tasks) = (context.clocks.clone(), context.tasks.clone());
-        let query_store: Arc<dyn Store> = match opening {
-            OpenMode::OnDemand => store.clone(),
-            OpenMode::ByOwner => {
-                let (store, shard_router) = (store.clone(), shard_router.clone());
-                Arc::new(RoutedStore::new(store, shard_router, clock.clone()))
-            }
-        };
-        let registry = InstanceRegistry::start(InstanceKind(context.clone()), tasks.clone());
-        let instances =
-            InstanceClient::new(context.clone(), registry.clone(), shard_router.clone());
-        let batches = Batches::start(BatchPorts {
-            store: query_store.clone(),
-            clock: clock.clone(),
-            clocks: clocks.clone(),
-            ids: IdGenerator::new(clocks.clone()),
-            directory: context.directory.clone(),
-            instances: Arc::new(instances.clone()),
-            shard_router: shard_router.clone(),
-            tracker: tasks.clone(),
-            accepted: context.metrics.accepted.clone(),
-        })
-        .await;
-        let endpoints = Endpoints::new(
-            context.clone(),
-            query_store.clone(),
-            shard_router.clone(),
-            IdGenerator::new(clocks.clone()),
+impl Features {
+    /// Creates the features, and starts their work in the background.
+    pub(super) async fn start(ports: EnginePorts, sending: Handle) -> Result<Self, StartError> {
+        let node = Arc::new(create_context(&ports, sending).await?);
+        let directory = Directory::new(
+            node.store.clone(),
+            node.clock.clone(),
+            IdGenerator::new(node.clocks.clone()),
+            node.tasks.clone(),
+            Channels::new(ports.transports, ports.secrets),
         );
-        Self {
-            endpoints,
-            admission: AdmissionControl::new(clock.clone(), context.metrics.accepted.clone()),
-            key_quotas: KeyQuotas::start(
-                store.clone(),
-                clock.clone(),
-                tasks.clone(),
-                shard_router.clone(),
-            ),
-            idempotency: Idempotency::new(store, clock, tasks, clocks, shard_router.clone()),
-            dedup: RequestDedup::default(),
-            apps: Apps::default(),
-            template_reads: TemplateReads::default(),
-            batch_starts: BatchStarts::default(),
-            cluster: OnceLock::new(),
-            query_store,
-            shard_router,
+        let media = create_media(&node, &directory);
+        let channel_management = ChannelManagement::new(node.clone(), directory.clone());
+        let list = OptOutList::new(node.store.clone());
+        let (reports, reported) = mpsc::channel(MAX_REPORTS);
+        let context = InstanceContext::new(
+            node.clone(),
+            directory.clone(),
+            media.clone(),
+            list.clone(),
+            reports,
+        );
+        let instances = Instances::new(context, channel_management.clone());
+        let batches = start_batches(&node, &directory, &list, &instances).await;
+        let opt_outs = OptOuts::new(
+            node.clone(),
+            directory.clone(),
+            list,
+            Arc::new(instances.clone()),
+        );
+        let callbacks = Callbacks::new(
+            node.clone(),
+            directory.clone(),
+            instances.clone(),
+            opt_outs.clone(),
+            media.clone(),
+        );
+        let webhooks = Webhooks::new(node.clone(), directory.clone(), media.clone());
+        let key_quotas = KeyQuotas::start(
+            node.store.clone(),
+            node.clock.clone(),
+            node.tasks.clone(),
+            node.shard_router.clone(),
+        );
+        let idempotency = Idempotency::new(
+            node.store.clone(),
+            node.clock.clone(),
+            node.tasks.clone(),
+            node.clocks.clone(),
+            node.shard_router.clone(),
+        );
+        let acceptor = Acceptor::new(node.clone(), instances.clone(), idempotency.clone());
+        callbacks.store_reports(reported);
+        media.start_downloads();
+        instances.start();
+        Ok(Self {
+            node,
+            acceptor,
             batches,
+            callbacks,
+            channel_management,
+            directory,
+            idempotency,
             instances,
-            registry,
-            context,
-        }
+            key_quotas,
+            media,
+            opt_outs,
+            webhooks,
+        })
     }
 }
 
-/// Creates the state that the actors of this node share.
-pub(super) async fn create_context(
-    ports: EnginePorts,
-    sending: Handle,
-    shard_router: &ShardRouter,
-    reports: mpsc::Sender<Report>,
-) -> Result<Arc<NodeContext>, StartError> {
-    let (store, clock) = (ports.store, ports.clock);
-    let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-    let opening = ports.cluster_access.opening();
-    let clocks = ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening);
-    let channels = Channels::new(ports.transports, ports.secrets);
-    let directory = Directory::new(
-        store.clone(),
-        clock.clone(),
-        IdGenerator::new(clocks.clone()),
-        tasks.clone(),
-        channels.clone(),
-    );
-    let media = MediaLibrary::new(MediaPorts {
-        store: store.clone(),
-        clock: clock.clone(),
-        ids: IdGenerator::new(clocks.clone()),
-        directory: directory.clone(),
-        ownership: shard_router.ownership().clone(),
-        tasks: tasks.clone(),
-        stop: stop.clone(),
-    });
-    let wa_key = wa_key(store.as_ref()).await?;
-    let runtimes = Runtimes {
-        sending,
-        main: Handle::current(),
+async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeContext, StartError> {
+    let (store, clock) = (ports.store.clone(), ports.clock.clone());
+    let (tasks, opening) = (TaskTracker::new(), ports.cluster_access.opening());
+    let shard_router = ShardRouter::new(ports.cluster_access.clone());
+    let query_store: Arc<dyn Store> = match opening {
+        OpenMode::OnDemand => store.clone(),
+        OpenMode::ByOwner => {
+            let (store, shard_router) = (store.clone(), shard_router.clone());
+            Arc::new(RoutedStore::new(store, shard_router, clock.clone()))
+        }
     };
-    let context = NodeContext::new(NodeContextParts {
-        runtimes,
-        wa_key,
+    let main = Handle::current();
+    Ok(NodeContext {
+        runtimes: Runtimes { sending, main },
+        clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
+        wa_key: wa_key(store.as_ref()).await?,
+        sending_held: AtomicBool::new(restore_hold::is_restored(store.as_ref()).await?),
         ownership: shard_router.ownership().clone(),
-        seed: ports.seed,
+        cluster: OnceLock::new(),
+        stop: CancellationToken::new(),
+        metrics: Metrics::new(),
+        seed: AtomicU64::new(ports.seed),
         store,
+        query_store,
         clock,
-        channels,
-        directory,
-        media,
-        clocks,
+        shard_router,
         tasks,
-        stop,
-        reports,
-    });
-    let is_restored = restore_hold::is_restored(context.store.as_ref()).await?;
-    context.sending_held.store(is_restored, Ordering::Release);
-    Ok(Arc::new(context))
+    })
+}
+
+fn create_media(node: &NodeContext, directory: &Directory) -> MediaLibrary {
+    MediaLibrary::new(MediaPorts {
+        store: node.store.clone(),
+        clock: node.clock.clone(),
+        ids: IdGenerator::new(node.clocks.clone()),
+        directory: directory.clone(),
+        ownership: node.ownership.clone(),
+        tasks: node.tasks.clone(),
+        stop: node.stop.clone(),
+    })
+}
+
+/// Also opens the batches that are running or have a start time.
+async fn start_batches(
+    node: &NodeContext,
+    directory: &Directory,
+    opt_outs: &OptOutList,
+    instances: &Instances,
+) -> Batches {
+    let ports = BatchPorts {
+        store: node.query_store.clone(),
+        clock: node.clock.clone(),
+        clocks: node.clocks.clone(),
+        ids: IdGenerator::new(node.clocks.clone()),
+        directory: directory.clone(),
+        opt_outs: opt_outs.clone(),
+        instances: Arc::new(instances.clone()),
+        shard_router: node.shard_router.clone(),
+        tracker: node.tasks.clone(),
+        accepted: node.metrics.accepted.clone(),
+    };
+    Batches::start(ports).await
 }
 
 /// Returns the secret key from which the WhatsApp ids of messages are computed. The first start

@@ -1,42 +1,29 @@
-//! Creation of webhook endpoints, and of API keys that may manage them.
-//!
-//! Nodes of the first release know neither webhook endpoints nor the permission to manage them. So
-//! both are refused while such a node is live.
+//! Changes that have to wait until every live node can read them.
 
 use std::sync::Arc;
 
 use zajil_model::id::AccountId;
+use zajil_storage::StoredFormat;
 
 use super::Engine;
 use crate::directory::{ApiKey, DirectoryError, KeySecret, NewKey, Permission};
-use crate::endpoints::{
-    EndpointError, EndpointPorts, EndpointRecord, EndpointSecret, Endpoints, NewEndpoint,
-};
+use crate::runtime::EngineError;
 
 impl Engine {
-    pub fn endpoints(&self) -> &Endpoints {
-        &self.0.endpoints
-    }
-
-    /// Starts to post events to the webhook endpoints. Later calls change nothing.
-    pub fn start_endpoints(&self, ports: EndpointPorts) {
-        self.endpoints().start(ports);
-    }
-
-    /// Creates a webhook endpoint, which gets all events from now on, and returns its secret.
+    /// Lets the store write the newest format if every live node can read it. Returns `false` if a
+    /// node cannot.
     ///
     /// # Errors
-    /// `Field` if a value is invalid or the URL may not be used, `EarlierRelease` while a node of
-    /// the first release is live.
-    pub async fn create_endpoint(
-        &self,
-        account: AccountId,
-        new: NewEndpoint,
-    ) -> Result<(EndpointRecord, EndpointSecret), EndpointError> {
-        if !self.is_upgraded().await {
-            return Err(EndpointError::EarlierRelease);
+    /// The store failed. The call can be repeated.
+    pub async fn allow_newest_format(&self) -> Result<bool, EngineError> {
+        if !self.0.node.is_newest_format_readable().await? {
+            return Ok(false);
         }
-        self.endpoints().create(account, new).await
+        self.store().allow_format(StoredFormat::NEWEST);
+        if !self.ownership().is_alone() {
+            self.0.idempotency.let_owners_decide().await?;
+        }
+        Ok(true)
     }
 
     /// Creates an API key. Its secret text is only returned here: the store has a hash of it.
@@ -50,7 +37,7 @@ impl Engine {
         new: NewKey,
     ) -> Result<(Arc<ApiKey>, KeySecret), DirectoryError> {
         let is_new = new.permissions.contains(&Permission::ManageWebhooks);
-        if is_new && !self.is_upgraded().await {
+        if is_new && !self.0.node.all_have_webhooks().await {
             let message = "The permission manage_webhooks needs this version on all nodes.";
             return Err(DirectoryError::Field {
                 field: "permissions",
@@ -58,11 +45,5 @@ impl Engine {
             });
         }
         self.directory().create_key(account, new).await
-    }
-
-    /// Whether all live nodes support webhook endpoints. A node supports them if it can read the
-    /// newest stored format.
-    async fn is_upgraded(&self) -> bool {
-        matches!(self.is_newest_format_readable().await, Ok(true))
     }
 }

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
 use zajil_storage::Cursor;
 
-use crate::events::EventCursor;
+use crate::feed::events::EventCursor;
 
 /// A field is `None` if nothing of its kind was read yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

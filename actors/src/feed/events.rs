@@ -20,18 +20,18 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
-use zajil_model::endpoint::EventKind;
 use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, BatchId, EndpointId, InstanceId, MessageId};
 use zajil_model::instance::CloseReason;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::{Clock, Day, Mono, Timestamp};
+use zajil_model::webhook::EventKind;
 use zajil_storage::{
     FEED_RETENTION, RowKey, RowWrite, StatusCounts, Store, StoreError, Table, WriteResult,
 };
 
 use crate::directory::rows::{SCAN_ROWS, decode, encode};
-use crate::endpoints::DisabledReason;
+use zajil_model::webhook::DisabledReason;
 
 /// Time by which readers stay behind the slowest known clock. It covers the duration of a write,
 /// and the clock of a node that does not respond, which may be even slower.

@@ -14,7 +14,7 @@ use zajil_storage::idempotency::{KeyHash, owners_decide_row_key};
 use zajil_storage::{Condition, Row, RowWrite, StoreError, Table};
 
 use super::{Idempotency, IdempotencyError};
-use crate::shard_router::{CALL_RETRY_DELAY, CALL_TIMEOUT, OwnerError, OwnerRequest};
+use crate::runtime::shard_router::{CALL_RETRY_DELAY, CALL_TIMEOUT, OwnerError, OwnerRequest};
 
 /// Number of locks that all keys share: enough that requests in flight rarely collide.
 const LOCKS: usize = 4_096;

@@ -6,7 +6,7 @@ use zajil_storage::StoreError;
 use zajil_storage::idempotency::KeyHash;
 
 use super::{Idempotency, IdempotencyError};
-use crate::shard_router::{OwnerError, OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy};
 
 /// Reads the responses under a key, newest first. An empty response means that the key was
 /// released.

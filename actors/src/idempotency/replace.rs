@@ -10,7 +10,7 @@ use zajil_storage::idempotency::{KeyHash, day_entry, owner_row_key, shared_row_k
 use zajil_storage::{Condition, Row, RowWrite, StoreError, WriteResult};
 
 use super::{Idempotency, IdempotencyError};
-use crate::shard_router::{OwnerError, OwnerRequest, RetryPolicy, traffic_class_of};
+use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy, traffic_class_of};
 
 /// Stores a response under a key if `before` is still the newest response.
 #[derive(Clone, Debug, Serialize, Deserialize)]

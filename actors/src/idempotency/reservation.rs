@@ -11,8 +11,8 @@ use zajil_model::time::Mono;
 use zajil_storage::{Append, Entry, StoreError};
 
 use super::{DUPLICATE_WAIT, Idempotency, IdempotencyError};
-use crate::requests::ReservedIds;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::ids::ReservedIds;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Time limit for pending appends to be written. It equals the time for which a duplicate request
 /// waits for the first one.
@@ -60,7 +60,9 @@ impl OwnerRequest for CheckReservation {
         // Get the epoch first. It is only available once this node has read the log of all earlier
         // epochs.
         let epoch = inner.clocks.ensure_available(shard, 1).await?;
-        let state = inner.clocks.reservation_state(self);
+        let state = inner
+            .clocks
+            .reservation_state(shard, self.epoch, self.reserved_at);
         let mut is_final = match state {
             ReservationState::Open | ReservationState::Expired => false,
             // `Later` means that the ids are from a later epoch than the current one. Either they

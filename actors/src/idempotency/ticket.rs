@@ -8,7 +8,7 @@ use super::replace::ReplaceStoredResponse;
 use super::reservation::CheckReservation;
 use super::{Idempotency, IdempotencyError, KeyLock, StoredResponse};
 use crate::directory::rows::encode;
-use crate::requests::ReservedIds;
+use crate::runtime::ids::ReservedIds;
 
 /// Unlocks the key when dropped. If no response was stored until then, because the request failed
 /// or its client disconnected, the next request with the key is executed.

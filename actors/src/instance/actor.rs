@@ -1,4 +1,4 @@
-//! Actor of one instance (a WhatsApp number): owns its send queues, its pacing and its session.
+//! Actor of one instance: owns its send queues, its pacing and its session.
 //!
 //! Its handler never waits for the store or the network: their results arrive in the mailbox. In
 //! one *turn*, the actor processes one mailbox message, and then does all other work that is
@@ -28,34 +28,34 @@ use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::time::Timestamp;
 
-use crate::context::NodeContext;
-use crate::crash_tracker::SharedCrashTracker;
-use crate::instance::actor_context::ActorContext;
-use crate::instance::arrived_events::ArrivedEvents;
-use crate::instance::cancel_marks::CancelMarks;
-use crate::instance::claims::OpenClaims;
-use crate::instance::corruption::CorruptionTracker;
-pub use crate::instance::daily_cap::CapReservationWritten;
-use crate::instance::daily_cap::CapReservations;
-use crate::instance::expiry_scan::ExpiryScan;
-pub use crate::instance::expiry_scan::ScannedPage;
-use crate::instance::handle::InstanceHandle;
-use crate::instance::handover::ReceivedHandover;
-use crate::instance::holds::ActiveHolds;
-use crate::instance::housekeeping::Housekeeping;
-use crate::instance::inbox::Inbox;
-pub use crate::instance::inbox::LoadedChunks;
-pub use crate::instance::message::InstanceMsg;
-use crate::instance::message_window::MessageWindow;
-use crate::instance::opt_outs::OptOuts;
-use crate::instance::outbox::Outbox;
-use crate::instance::outcome_buffer::OutcomeBuffer;
-use crate::instance::queue_checks::QueueChecks;
-use crate::instance::queue_reader::ChunkOrder;
-use crate::instance::read_tracker::ReadTracker;
-pub use crate::instance::schedule::DueMessages;
-use crate::instance::schedule::ScheduleReader;
-use crate::instance::session::SessionManager;
+use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::arrived_events::ArrivedEvents;
+use crate::instance::actor::cancel_marks::CancelMarks;
+use crate::instance::actor::claims::OpenClaims;
+use crate::instance::actor::corruption::CorruptionTracker;
+pub use crate::instance::actor::daily_cap::CapReservationWritten;
+use crate::instance::actor::daily_cap::CapReservations;
+use crate::instance::actor::expiry_scan::ExpiryScan;
+pub use crate::instance::actor::expiry_scan::ScannedPage;
+use crate::instance::actor::handle::InstanceHandle;
+use crate::instance::actor::handover::ReceivedHandover;
+use crate::instance::actor::holds::ActiveHolds;
+use crate::instance::actor::housekeeping::Housekeeping;
+use crate::instance::actor::inbox::Inbox;
+pub use crate::instance::actor::inbox::LoadedChunks;
+pub use crate::instance::actor::message::InstanceMsg;
+use crate::instance::actor::message_window::MessageWindow;
+use crate::instance::actor::opt_outs::OptOuts;
+use crate::instance::actor::outbox::Outbox;
+use crate::instance::actor::outcome_buffer::OutcomeBuffer;
+use crate::instance::actor::queue_checks::QueueChecks;
+use crate::instance::actor::queue_reader::ChunkOrder;
+use crate::instance::actor::read_tracker::ReadTracker;
+pub use crate::instance::actor::schedule::DueMessages;
+use crate::instance::actor::schedule::ScheduleReader;
+use crate::instance::actor::session::SessionManager;
+use crate::instance::context::InstanceContext;
+use crate::instance::crash_tracker::SharedCrashTracker;
 
 mod actor_context;
 mod appender;
@@ -112,7 +112,7 @@ pub struct InstanceArgs {
 
 #[derive(Debug)]
 pub struct InstanceActor {
-    pub context: Arc<NodeContext>,
+    pub context: Arc<InstanceContext>,
     /// Locked while an actor starts, so that the instances of a shard do not all read the store at
     /// the same time.
     pub starts: Arc<Mutex<()>>,
@@ -165,11 +165,12 @@ impl Actor for InstanceActor {
         args.handle.set_actor(Some(myself.clone()));
         // This call opens the shard. A read before that could miss changes of earlier owners.
         let epoch = context
+            .node
             .clocks
             .ensure_available(args.handle.shard(), 1)
             .await?;
         let instance = up_to_date(&context, args.instance).await?;
-        let store = context.store.as_ref();
+        let store = context.node.store.as_ref();
         let (saved, purged, cap) = try_join3(
             checkpoint::read(&context, instance.id),
             purge::read(store, instance.id),
@@ -184,9 +185,9 @@ impl Actor for InstanceActor {
         inbox.count_unseen(store, instance.id).await?;
         let arrived = context.handovers.take(instance.id, Some(epoch));
         let me = ActorContext {
-            now: context.clock.now(),
-            mono: context.clock.mono(),
-            random: context.random(instance.id),
+            now: context.node.clock.now(),
+            mono: context.node.clock.mono(),
+            random: context.node.random(instance.id),
             totals: context.totals.of(instance.id),
             context,
             handle: args.handle,
@@ -206,7 +207,7 @@ impl Actor for InstanceActor {
             outbox: Outbox::new(&me.instance.pace, &saved.pace, mono),
             opt_outs: OptOuts::default(),
             cap,
-            claims: OpenClaims::new(me.context.metrics.claims.clone()),
+            claims: OpenClaims::new(me.context.node.metrics.claims.clone()),
             awaited_reports: VecDeque::new(),
             outcomes: OutcomeBuffer::new(&me, epoch),
             reads: ReadTracker::default(),
@@ -219,7 +220,7 @@ impl Actor for InstanceActor {
         if let Some(ReceivedHandover { handed, at, .. }) = arrived {
             state.outbox.resume(&handed.pace, at);
         }
-        let _main = self.context.runtimes.main.enter();
+        let _main = self.context.node.runtimes.main.enter();
         state.start(parts);
         Ok(state)
     }
@@ -231,7 +232,7 @@ impl Actor for InstanceActor {
         state: &mut InstanceState,
     ) -> Result<(), ActorProcessingErr> {
         // Tasks that this turn starts run on the main runtime.
-        let _main = self.context.runtimes.main.enter();
+        let _main = self.context.node.runtimes.main.enter();
         let idle_may_end = matches!(msg, InstanceMsg::Due);
         state.me.begin_turn();
         state.outcomes.begin_turn();
@@ -259,7 +260,7 @@ impl Actor for InstanceActor {
 /// instance may have been paused since. If the instance was deleted, returns `given`, but marks it
 /// as disconnected, so that the actor opens no session.
 async fn up_to_date(
-    context: &NodeContext,
+    context: &InstanceContext,
     given: Arc<Instance>,
 ) -> Result<Arc<Instance>, ActorProcessingErr> {
     let current = context.directory.instance_by_id(given.id).await?;
@@ -391,7 +392,7 @@ impl InstanceState {
             && !self.housekeeping.is_draining()
             && !self.me.instance.paused
             && !self.me.instance.held
-            && !self.me.context.is_sending_held()
+            && !self.me.context.node.is_sending_held()
             && self.is_online(now)
             && self.holds.all_until(now).is_none()
             && self.opt_outs.are_known()

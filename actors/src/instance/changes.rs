@@ -1,4 +1,4 @@
-//! Creates, changes and deletes instances (WhatsApp numbers). Changes are stored, then applied.
+//! Creates, changes and deletes instances. Changes are stored, then applied.
 
 use std::sync::Arc;
 
@@ -6,10 +6,10 @@ use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_transport::Secrets;
 
+use crate::channel_management::ChannelError;
 use crate::directory::{DirectoryError, NewInstance};
-use crate::engine::Engine;
-use crate::engine::management::ChannelError;
-use crate::requests::{Barrier, EngineError};
+use crate::instance::Instances;
+use crate::runtime::{Barrier, EngineError};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChangeError {
@@ -39,7 +39,7 @@ pub struct CreatedInstance {
     pub subscribed: Result<(), ChannelError>,
 }
 
-impl Engine {
+impl Instances {
     /// Creates an instance, connects it, and subscribes to its events.
     ///
     /// # Errors
@@ -49,16 +49,20 @@ impl Engine {
         account: AccountId,
         new: NewInstance,
     ) -> Result<CreatedInstance, ChangeError> {
-        let engine = self.clone();
+        let instances = self.clone();
         let create = async move {
-            let instance = engine.directory().create_instance(account, new).await?;
+            let instance = instances
+                .context
+                .directory
+                .create_instance(account, new)
+                .await?;
             Ok::<_, ChangeError>(CreatedInstance {
-                connected: engine.connect(&instance).await,
-                subscribed: engine.subscribe(&instance).await,
+                connected: instances.connect(&instance).await,
+                subscribed: instances.management.subscribe(&instance).await,
                 instance,
             })
         };
-        self.run_to_end(create).await?
+        self.node.run_to_end(create).await?
     }
 
     /// Changes the settings of an instance.
@@ -86,16 +90,16 @@ impl Engine {
         change: impl Fn(&mut Instance) + Send + Sync + 'static,
         secrets: Option<Secrets>,
     ) -> Result<ChangedInstance, ChangeError> {
-        let engine = self.clone();
+        let instances = self.clone();
         let store_and_apply = async move {
-            let directory = engine.directory();
+            let directory = &instances.context.directory;
             let instance = directory
                 .update_instance_and_secrets(account, id, change, secrets)
                 .await?;
-            let barrier = engine.apply_instance(Arc::clone(&instance)).await?;
+            let barrier = instances.apply_instance(Arc::clone(&instance)).await?;
             Ok::<_, ChangeError>(ChangedInstance { instance, barrier })
         };
-        self.run_to_end(store_and_apply).await?
+        self.node.run_to_end(store_and_apply).await?
     }
 
     /// Sets the session state that an instance should have. For `Connected`, also opens the
@@ -110,17 +114,17 @@ impl Engine {
         id: InstanceId,
         desired: DesiredSession,
     ) -> Result<(ChangedInstance, Result<(), EngineError>), ChangeError> {
-        let engine = self.clone();
+        let instances = self.clone();
         let change_and_connect = async move {
             let set = move |instance: &mut Instance| instance.wanted = desired;
-            let changed = engine.change_instance(account, id, set).await?;
+            let changed = instances.change_instance(account, id, set).await?;
             let connected = match desired {
-                DesiredSession::Connected => engine.connect(&changed.instance).await,
+                DesiredSession::Connected => instances.connect(&changed.instance).await,
                 DesiredSession::Disconnected | DesiredSession::LoggedOut => Ok(()),
             };
             Ok::<_, ChangeError>((changed, connected))
         };
-        self.run_to_end(change_and_connect).await?
+        self.node.run_to_end(change_and_connect).await?
     }
 
     /// Deletes an instance, and cancels its unsettled messages.
@@ -132,12 +136,16 @@ impl Engine {
         account: AccountId,
         id: InstanceId,
     ) -> Result<ChangedInstance, ChangeError> {
-        let engine = self.clone();
+        let instances = self.clone();
         let delete = async move {
-            let instance = engine.directory().delete_instance(account, id).await?;
-            let barrier = engine.remove_instance(&instance).await?;
+            let instance = instances
+                .context
+                .directory
+                .delete_instance(account, id)
+                .await?;
+            let barrier = instances.remove_instance(&instance).await?;
             Ok::<_, ChangeError>(ChangedInstance { instance, barrier })
         };
-        self.run_to_end(delete).await?
+        self.node.run_to_end(delete).await?
     }
 }

@@ -1,4 +1,4 @@
-//! Crash history of an instance (a WhatsApp number): finds the message that crashes its actor.
+//! Crash history of an instance: finds the message that crashes its actor.
 //!
 //! The history outlives the crashed actors. Otherwise, the same message could crash each new actor
 //! of the instance.

@@ -1,4 +1,4 @@
-//! Metrics of single instances (WhatsApp numbers): session state, queue length, sent messages.
+//! Metrics of single instances: session state, queue length, sent messages.
 
 use std::sync::Arc;
 
@@ -8,19 +8,19 @@ use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_storage::QueueBacklog;
 
-use crate::engine::Engine;
-use crate::engine::gauges::has_due_messages;
-use crate::engine::instances::call_actor;
-use crate::instance::InstanceMsg;
-use crate::instance::handle::InstanceHandle;
-use crate::metrics::InstanceTotals;
-use crate::requests::InstanceFigures;
+use crate::instance::InstanceFigures;
+use crate::instance::Instances;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::handle::InstanceHandle;
+use crate::instance::call_actor;
+use crate::instance::gauges::has_due_messages;
+use crate::instance::totals::InstanceTotals;
 
 /// Maximum number of queues whose oldest message is read for one scrape, because each needs a read
 /// of the store. The queues that may have waited longest come first.
 const MAX_AGES: usize = 100;
 
-impl Engine {
+impl Instances {
     /// Returns the figures of up to `limit` instances that this node owns and that have run since
     /// the node started. `only` selects one instance, and `state` selects by
     /// [state](InstanceFigures::state). Instances with an actor come first.
@@ -32,20 +32,20 @@ impl Engine {
     ) -> Vec<InstanceFigures> {
         let mut figures = self.running_figures(only, state, limit).await;
         let room = limit.saturating_sub(figures.len());
-        let others = self.0.context.totals.all().into_iter();
+        let others = self.context.totals.all().into_iter();
         let stopped = others
             .filter(|(instance, _)| only.is_none_or(|only| only == *instance))
             .filter_map(|(instance, totals)| self.stopped_figures(instance, &totals))
             .filter(|figures| state.is_none_or(|state| figures.state() == state));
         figures.extend(stopped.take(room));
-        match self.store().backlogs().await {
+        match self.node.store.backlogs().await {
             Ok(work) => {
                 add_depths(&mut figures, &work);
                 self.add_ages(&mut figures, work).await;
             }
             Err(error) => tracing::warn!(%error, "cannot read the depth of instances"),
         }
-        let now = self.clock().now();
+        let now = self.node.clock.now();
         for figures in &mut figures {
             figures.daily_cap = figures.daily_cap.map(|usage| usage.at(now));
         }
@@ -65,7 +65,7 @@ impl Engine {
             let known = oldest.entry(one.instance).or_insert(since);
             *known = since.min(*known);
         }
-        let now = self.clock().now();
+        let now = self.node.clock.now();
         for figures in figures {
             let since = oldest.get(&figures.instance);
             figures.oldest_age = since.map(|since| now.since(*since));
@@ -81,10 +81,10 @@ impl Engine {
         limit: usize,
     ) -> Vec<InstanceFigures> {
         let mut handles: Vec<Arc<InstanceHandle>> = match only {
-            Some(instance) => self.0.registry.running(instance).into_iter().collect(),
-            None => self.0.registry.all(),
+            Some(instance) => self.registry.running(instance).into_iter().collect(),
+            None => self.registry.all(),
         };
-        let totals = &self.0.context.totals;
+        let totals = &self.context.totals;
         handles.retain(|handle| {
             let is_stopped = handle.actor().is_none() && totals.has_stopped(handle.instance());
             !is_stopped && state.is_none_or(|state| handle.status().session.label() == state)
@@ -106,9 +106,9 @@ impl Engine {
         instance: InstanceId,
         totals: &InstanceTotals,
     ) -> Option<InstanceFigures> {
-        let handle = self.0.registry.running(instance);
+        let handle = self.registry.running(instance);
         let actor = handle.as_ref().and_then(|handle| handle.actor());
-        if actor.is_some() || !self.ownership().owns(instance.shard()) {
+        if actor.is_some() || !self.node.ownership.owns(instance.shard()) {
             return None;
         }
         let last = totals.last()?;

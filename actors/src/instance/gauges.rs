@@ -1,4 +1,4 @@
-//! Updates the gauges of a node before each scrape of its metrics.
+//! Updates the gauges of instances and their backlog before each scrape of its metrics.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::{QueueBacklog, QueuedChunk};
 
-use super::Engine;
+use crate::instance::Instances;
 use crate::metrics::{Backlog, LocalGauges};
 
 /// Maximum number of queues whose oldest message is read for one scrape, because each needs a read
@@ -26,13 +26,13 @@ const COUNT_INTERVAL: Duration = Duration::from_secs(300);
 /// it.
 const COUNT_RETRY_DELAY: Duration = Duration::from_secs(5);
 
-impl Engine {
+impl Instances {
     /// Updates the gauges. Call this before each scrape.
-    pub async fn observe_gauges(&self) {
-        let context = &self.0.context;
+    pub(crate) async fn observe_gauges(&self) {
+        let context = &self.context;
         let (mut sessions, mut damaged) = ([0; 3], 0);
-        let (mut restricted, now) = ([0; HoldScope::ALL.len()], context.clock.now());
-        for handle in self.0.registry.all() {
+        let (mut restricted, now) = ([0; HoldScope::ALL.len()], context.node.clock.now());
+        for handle in self.registry.all() {
             let status = handle.status();
             for (count, scope) in restricted.iter_mut().zip(HoldScope::ALL) {
                 let holds = status.holds.iter().filter(|hold| hold.until > now);
@@ -46,34 +46,37 @@ impl Engine {
             sessions[index] += 1;
             damaged += usize::from(handle.is_damaged());
         }
-        context.metrics.gauges.set_local(LocalGauges {
+        context.node.metrics.gauges.set_local(LocalGauges {
             sessions,
             instances: context.directory.instance_count(),
             damaged,
             restricted,
             window_bytes: self.window_bytes(),
             wake_ups: self.wake_ups(),
-            shards: context.ownership.owned(),
+            shards: context.node.ownership.owned(),
         });
-        self.endpoints().observe_gauges();
-        match self.store().backlogs().await {
-            Ok(work) => context.metrics.gauges.set_backlog(self.backlog(work).await),
+        match self.node.store.backlogs().await {
+            Ok(work) => context
+                .node
+                .metrics
+                .gauges
+                .set_backlog(self.backlog(work).await),
             Err(error) => tracing::warn!(%error, "cannot read the backlog"),
         }
     }
 
     /// Returns the number of running instances with corrupt stored messages.
     pub fn damaged(&self) -> usize {
-        let handles = self.0.registry.all();
+        let handles = self.registry.all();
         handles.iter().filter(|handle| handle.is_damaged()).count()
     }
 
     /// Counts the instances of this node, now and periodically.
     pub(super) fn count_instances(&self) {
-        let (context, stop) = (self.0.context.clone(), self.0.context.stop.clone());
+        let (context, stop) = (self.context.clone(), self.node.stop.clone());
         let counting = async move {
             loop {
-                let owns = |shard| context.ownership.owns(shard);
+                let owns = |shard| context.node.ownership.owns(shard);
                 let wait = match context.directory.count_instances(owns).await {
                     Ok(true) => COUNT_INTERVAL,
                     Ok(false) => COUNT_RETRY_DELAY,
@@ -86,14 +89,14 @@ impl Engine {
             }
         };
         let counting = stop.run_until_cancelled_owned(counting);
-        self.0.context.tasks.spawn(counting);
+        self.node.tasks.spawn(counting);
     }
 
     /// Removes the queues of drafts (batches that were not started), because these do not count as
     /// backlog. Returns the number of their messages. Messages of a started batch wait only from
     /// its start. So an earlier `since` is replaced by the time of the start.
     pub(super) async fn remove_drafts(&self, work: &mut Vec<QueueBacklog>) -> u64 {
-        let starts = self.0.batch_starts.read(&**self.store(), work).await;
+        let starts = self.batch_starts.read(&*self.node.store, work).await;
         let mut drafts = 0;
         work.retain_mut(|one| {
             let Queue::Part(batch) = one.queue else {
@@ -127,7 +130,7 @@ impl Engine {
             let since = self.waits_since(one).await;
             oldest = Some(oldest.map_or(since, |oldest| oldest.min(since)));
         }
-        let now = self.clock().now();
+        let now = self.node.clock.now();
         Backlog {
             messages,
             drafts,
@@ -139,14 +142,15 @@ impl Engine {
     pub(super) async fn waits_since(&self, work: &QueueBacklog) -> Timestamp {
         let (instance, queue) = (work.instance, work.queue);
         match self
-            .store()
+            .node
+            .store
             .queued_chunks(instance, queue, None, 1, 1)
             .await
         {
             Ok((chunks, _)) => {
                 let first = chunks.iter().find_map(first_waiting);
                 // The message may have been settled meanwhile.
-                let since = first.unwrap_or_else(|| self.clock().now());
+                let since = first.unwrap_or_else(|| self.node.clock.now());
                 since.max(work.since)
             }
             Err(error) => {

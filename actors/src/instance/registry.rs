@@ -14,12 +14,14 @@ use zajil_model::instance::{CloseReason, Instance, SessionState};
 use zajil_model::retry::{RestartDecision, restart_wait};
 use zajil_storage::StoreError;
 
-use crate::context::NodeContext;
-use crate::crash_tracker::SharedCrashTracker;
 use crate::directory::DirectoryError;
-use crate::instance::handle::{InstanceGuard, InstanceHandle};
-use crate::instance::{InstanceActor, InstanceArgs, InstanceMsg};
-use crate::owned_actors::{ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn};
+use crate::instance::actor::handle::{InstanceGuard, InstanceHandle};
+use crate::instance::actor::{InstanceActor, InstanceArgs, InstanceMsg};
+use crate::instance::context::InstanceContext;
+use crate::instance::crash_tracker::SharedCrashTracker;
+use crate::runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
 
 /// Time limit for killed actors to end. They end at their next await.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,7 +32,7 @@ const STORE_RETRY_FAILURES: u32 = 5;
 
 pub(crate) type InstanceRegistry = OwnedActors<InstanceKind>;
 
-pub(crate) struct InstanceKind(pub(crate) Arc<NodeContext>);
+pub(crate) struct InstanceKind(pub(crate) Arc<InstanceContext>);
 
 impl InstanceRegistry {
     /// Returns a guard that keeps the actor of an instance from stopping. Starts the actor if
@@ -115,7 +117,7 @@ impl ActorKind for InstanceKind {
     }
 
     fn runtime(&self) -> Handle {
-        self.0.runtimes.sending.clone()
+        self.0.node.runtimes.sending.clone()
     }
 
     fn start(
@@ -152,29 +154,29 @@ impl ActorKind for InstanceKind {
             return AfterEnd::Forget;
         };
         tracing::error!(%instance, %error, "an instance actor failed");
-        if !context.ownership.owns(instance.shard()) {
+        if !context.node.ownership.owns(instance.shard()) {
             // The next owner of the shard starts the instances with work.
             return AfterEnd::Forget;
         }
-        let (random, start) = (context.chance(), for_restart(running));
+        let (random, start) = (context.node.chance(), for_restart(running));
         if is_store_unavailable(error) {
             // An unavailable store does not count as a failure of the instance.
             return AfterEnd::Restart(restart_wait(STORE_RETRY_FAILURES, random), start);
         }
-        let now = context.clock.mono();
+        let now = context.node.clock.mono();
         let decision = running.crashes.lock().record_crash(now, random);
         match decision {
             RestartDecision::After(wait) => {
-                context.metrics.restarted();
+                context.node.metrics.restarted();
                 AfterEnd::Restart(wait, start)
             }
             RestartDecision::Quarantine => {
-                context.metrics.quarantined();
+                context.node.metrics.quarantined();
                 running.handle.update_status(|status| {
                     status.session = SessionState::Closed {
                         reason: CloseReason::Quarantined,
                     };
-                    status.since = context.clock.now();
+                    status.since = context.node.clock.now();
                 });
                 context.status_reports.add(&running.handle);
                 tracing::error!(%instance, "instance actor quarantined after repeated failures");
@@ -192,7 +194,7 @@ impl ActorKind for InstanceKind {
     ) -> AfterEnd<InstanceArgs> {
         running.handle.set_actor(None);
         running.crashes.lock().current = None;
-        AfterEnd::Restart(restart_wait(1, self.0.chance()), for_restart(running))
+        AfterEnd::Restart(restart_wait(1, self.0.node.chance()), for_restart(running))
     }
 }
 

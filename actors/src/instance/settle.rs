@@ -5,8 +5,8 @@ use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Append, Entry, QueueBacklog, StoreError};
 
-use crate::engine::Engine;
-use crate::requests::EngineError;
+use crate::instance::Instances;
+use crate::runtime::EngineError;
 
 /// Maximum number of messages that one append settles.
 const SETTLE_BATCH_SIZE: usize = 1_000;
@@ -19,7 +19,7 @@ const END_OF_TIME: Timestamp = Timestamp::from_micros(i64::MAX);
 /// Chooses the final event of a message by its current status.
 type SettleEvent = fn(Status) -> MessageEvent;
 
-impl Engine {
+impl Instances {
     /// Settles all messages of a deleted instance. The transport may have sent those in flight, so
     /// their outcome is unknown.
     pub(super) async fn settle_deleted_instance(
@@ -44,7 +44,7 @@ impl Engine {
         end: SettleEvent,
     ) -> Result<u64, EngineError> {
         let mut settled = 0;
-        for work in self.store().backlogs().await? {
+        for work in self.node.store.backlogs().await? {
             if only.is_none_or(|only| only == work.instance) {
                 settled += self.settle_queue(work, before, end).await?;
                 settled += self.settle_schedule(work.instance, before, end).await?;
@@ -62,7 +62,8 @@ impl Engine {
         let (mut settled, mut after) = (0, None);
         loop {
             let (chunks, next) = self
-                .store()
+                .node
+                .store
                 .queued_chunks(
                     work.instance,
                     work.queue,
@@ -96,7 +97,11 @@ impl Engine {
     ) -> Result<u64, EngineError> {
         let (mut settled, mut limit) = (0, SETTLE_BATCH_SIZE);
         loop {
-            let (due, _) = self.store().scheduled(instance, END_OF_TIME, limit).await?;
+            let (due, _) = self
+                .node
+                .store
+                .scheduled(instance, END_OF_TIME, limit)
+                .await?;
             let old = due.iter().filter(|record| record.chunk.created_at < before);
             let ends: Vec<_> = old
                 .map(|record| (record.id(), end(record.state.status)))
@@ -122,8 +127,8 @@ impl Engine {
         if ends.is_empty() {
             return Ok(0);
         }
-        let (shard, at) = (instance.shard(), self.clock().now());
-        let epoch = self.0.context.clocks.ensure_available(shard, 1).await?;
+        let (shard, at) = (instance.shard(), self.node.clock.now());
+        let epoch = self.node.clocks.ensure_available(shard, 1).await?;
         let settled = ends.len() as u64;
         let outcomes = ends
             .into_iter()
@@ -136,7 +141,8 @@ impl Engine {
             entries,
         };
         // An error means that the caller has stopped waiting. The messages are settled in any case.
-        self.store()
+        self.node
+            .store
             .append(append, Box::new(move |result| drop(reply.send(result))));
         answer.await.map_err(|_| StoreError::Closed)??;
         Ok(settled)

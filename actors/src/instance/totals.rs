@@ -1,4 +1,4 @@
-//! Numbers of sent and failed messages of each instance (a WhatsApp number) since the node started.
+//! Numbers of sent and failed messages of each instance since the node started.
 //!
 //! An actor stops when it is idle, but its numbers are kept. So no number restarts at 0 while the
 //! node runs.
@@ -13,7 +13,7 @@ use zajil_model::instance::{Instance, SessionState};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::pace::CapUsage;
 
-use crate::requests::InstanceFigures;
+use crate::instance::InstanceFigures;
 
 /// Totals of every instance that ran on this node: about 250 bytes for each.
 #[derive(Debug, Default)]

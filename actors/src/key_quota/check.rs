@@ -11,7 +11,7 @@ use zajil_model::id::KeyId;
 use super::actor::QuotaMsg;
 use super::{KeyQuotas, Quota, QuotaError, QuotaOperation, QuotaRequest};
 use crate::directory::ApiKey;
-use crate::shard_router::{OwnerRequest, RetryPolicy, Routed};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, Routed};
 
 /// Time limit of a quota check. After that, the API responds with 503.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(3);

@@ -15,7 +15,9 @@ use zajil_model::time::Mono;
 
 use super::QuotaHandle;
 use super::actor::{QuotaActor, QuotaMsg, QuotaPorts};
-use crate::owned_actors::{ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn};
+use crate::runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
 
 /// Time without requests after which an actor is stopped.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);

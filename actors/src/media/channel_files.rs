@@ -16,8 +16,8 @@ use zajil_storage::{RowKey, RowWrite, StoreError, Table};
 use zajil_transport::{MediaIdError, MediaIds};
 
 use super::MediaLibrary;
-use crate::directory::Cache;
 use crate::directory::rows::{encode, encode_number, load};
+use crate::runtime::cache::Cache;
 
 mod upload;
 

@@ -12,9 +12,9 @@ use zajil_storage::{MemoryStore, Row, RowWrite, Table};
 use super::draft::Draft;
 use super::rows::{PART_BYTES, day_list, file_key, part_key};
 use super::*;
-use crate::channels::Channels;
+use crate::channel::Channels;
 use crate::directory::rows::decode_number;
-use crate::ids::{OpenMode, ShardClocks};
+use crate::runtime::ids::{OpenMode, ShardClocks};
 
 mod links;
 

@@ -7,8 +7,7 @@ use zajil_model::message::MediaFile;
 use zajil_transport::MediaIds as _;
 
 use super::MediaLibrary;
-use crate::context::NodeContext;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Request to upload a file to the channel of an instance. It goes to the node that owns the
 /// instance, because that node also sends the messages. So a message that is due during the upload
@@ -25,10 +24,10 @@ impl OwnerRequest for UploadAhead {
     /// Optional, because without this request, the first message uploads the file.
     const IS_OPTIONAL: bool = true;
     type Response = ();
-    type Owner = NodeContext;
+    type Owner = MediaLibrary;
 
-    async fn execute(self, context: &NodeContext) {
-        context.media.upload_ahead(self.instance, self.file);
+    async fn execute(self, media: &MediaLibrary) {
+        media.upload_ahead(self.instance, self.file);
     }
 }
 

@@ -6,11 +6,9 @@ use zajil_model::address::Address;
 use zajil_model::barrier::{BarrierStatus, Confirmations};
 use zajil_model::id::AccountId;
 
-use crate::engine::Engine;
-use crate::engine::instances::{CONFIRM_TIMEOUT, call_actor};
-use crate::instance::InstanceMsg;
-use crate::requests::{Barrier, EngineError};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::opt_outs::OptOuts;
+use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerRequest, RetryPolicy};
+use crate::runtime::{Barrier, EngineError};
 
 /// Applies an opt-out or opt-in that is already durable.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -25,38 +23,20 @@ impl OwnerRequest for ApplySuppression {
     const RETRY: RetryPolicy = RetryPolicy::Always;
     /// Instances that have not confirmed the change yet.
     type Response = Vec<String>;
-    type Owner = Engine;
+    type Owner = OptOuts;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, opt_outs: &OptOuts) -> Self::Response {
         let Self { account, recipient } = self;
-        let directory = engine.directory();
-        if let Err(error) = directory.on_suppression_changed(account, &recipient).await {
+        let list = &opt_outs.list;
+        if let Err(error) = list.on_suppression_changed(account, &recipient).await {
             tracing::error!(%account, %error, "cannot apply an opt-out on this node");
-            return vec![format!("node {}", engine.ownership().node().0)];
+            return vec![format!("node {}", opt_outs.node.ownership.node().0)];
         }
-        let running = engine.0.registry.all();
-        let of_account = running
-            .into_iter()
-            .filter(|handle| handle.account() == account);
-        let calls = of_account.map(|handle| async move {
-            // An instance without an actor submits nothing. Its next actor reads the opt-outs when
-            // it starts.
-            let confirmed = handle.actor().is_none()
-                || call_actor(&handle, InstanceMsg::Barrier).await.is_some();
-            (handle, confirmed)
-        });
-        let replies = futures_util::future::join_all(calls).await;
-        let mut missing = Vec::new();
-        for (handle, _) in replies.into_iter().filter(|(_, confirmed)| !confirmed) {
-            let id = handle.instance();
-            let instance = engine.instance(id).await.ok().flatten();
-            missing.push(instance.map_or_else(|| id.to_string(), |instance| instance.name.clone()));
-        }
-        missing
+        opt_outs.senders.confirm(account).await
     }
 }
 
-impl Engine {
+impl OptOuts {
     /// Notifies every node that may send of a changed opt-out. Each node confirms that it has
     /// submitted or dropped all messages that it had checked before the change.
     pub(super) async fn apply_suppression(
@@ -65,8 +45,8 @@ impl Engine {
         recipient: Address,
     ) -> Result<Barrier, EngineError> {
         let request = ApplySuppression { account, recipient };
-        let me = self.ownership().node();
-        let mut confirmations = Confirmations::required(&self.lease_rows().await?);
+        let me = self.node.ownership.node();
+        let mut confirmations = Confirmations::required(&self.node.lease_rows().await?);
         let required: Vec<_> = confirmations.missing().collect();
         let request = &request;
         let others = required.into_iter().map(|(node, incarnation)| async move {
@@ -75,7 +55,7 @@ impl Engine {
                 return (node, incarnation, Some(Vec::new()));
             }
             let reply = self
-                .0
+                .node
                 .shard_router
                 .call_node(node, request, CONFIRM_TIMEOUT)
                 .await;
@@ -91,7 +71,7 @@ impl Engine {
         }
         if confirmations.status() != BarrierStatus::Confirmed {
             // A node whose incarnation has ended by now need not confirm.
-            let rows = self.lease_rows().await.unwrap_or_default();
+            let rows = self.node.lease_rows().await.unwrap_or_default();
             rows.iter()
                 .for_each(|(node, row)| confirmations.observe(*node, row));
         }

@@ -11,11 +11,14 @@ use zajil_model::id::AccountId;
 use zajil_model::message::Purpose;
 use zajil_model::suppression::{Cleared, OptOutScope, Suppressions};
 use zajil_model::time::Timestamp;
-use zajil_storage::{Condition, RowKey, RowWrite, Table, WriteResult};
+use zajil_storage::{Condition, RowKey, RowWrite, Store, Table, WriteResult};
 
-use super::records::{BY_RECIPIENT, Page, PageRequest, Suppression};
-use super::rows::{SCAN_ROWS, decode, encode, load};
-use super::{Directory, DirectoryError, MAX_UPDATE_ATTEMPTS, check_at_most, check_length};
+use super::record::{BY_RECIPIENT, Suppression};
+use crate::directory::rows::{SCAN_ROWS, decode, encode, load};
+use crate::directory::{
+    DirectoryError, MAX_UPDATE_ATTEMPTS, Page, PageRequest, check_at_most, check_length,
+    newest_rows,
+};
 
 /// Number of cached sets above which unused ones are dropped. They are read again when needed.
 const KEPT_ACCOUNTS: usize = 10_000;
@@ -66,7 +69,7 @@ impl SuppressionSet {
 /// Cached sets of all accounts. A set that is in use stays cached. Otherwise its account would get
 /// a second set, and changes would reach only the second one.
 #[derive(Debug, Default)]
-pub(super) struct SuppressionCache {
+struct SuppressionCache {
     sets: Mutex<FxHashMap<AccountId, Arc<SuppressionSlot>>>,
 }
 
@@ -84,12 +87,6 @@ impl SuppressionSlot {
 }
 
 impl SuppressionCache {
-    /// Drops all sets. Callers that still hold a set must get a new one before they check more
-    /// messages.
-    pub(super) fn forget_all(&self) {
-        self.sets.lock().clear();
-    }
-
     fn slot(&self, account: AccountId) -> Arc<SuppressionSlot> {
         let mut sets = self.sets.lock();
         if sets.len() > KEPT_ACCOUNTS && !sets.contains_key(&account) {
@@ -100,7 +97,7 @@ impl SuppressionCache {
 }
 
 fn suppression_row_key(account: AccountId, recipient: &Address) -> RowKey {
-    let partition = super::rows::encode_number(account.get());
+    let partition = crate::directory::rows::encode_number(account.get());
     RowKey::new(Table::Suppressions, partition, recipient.sort_key())
 }
 
@@ -143,7 +140,30 @@ impl LiftedBy {
     }
 }
 
-impl Directory {
+/// The stored opt-outs of all accounts. A change here reaches only this node: use
+/// [`OptOuts`](super::OptOuts) to apply it everywhere.
+#[derive(Clone, Debug)]
+pub struct OptOutList {
+    store: Arc<dyn Store>,
+    cache: Arc<SuppressionCache>,
+}
+
+impl OptOutList {
+    pub fn new(store: Arc<dyn Store>) -> Self {
+        let cache = Arc::default();
+        Self { store, cache }
+    }
+
+    /// Drops all sets. Callers that still hold a set must get a new one before they check more
+    /// messages.
+    pub fn forget_all(&self) {
+        self.cache.sets.lock().clear();
+    }
+
+    pub(super) fn store(&self) -> &dyn Store {
+        &*self.store
+    }
+
     /// Returns the opt-outs of an account, as a set that all callers share.
     ///
     /// # Errors
@@ -152,7 +172,7 @@ impl Directory {
         &self,
         account: AccountId,
     ) -> Result<Arc<SuppressionSet>, DirectoryError> {
-        let slot = self.inner.suppressions.slot(account);
+        let slot = self.cache.slot(account);
         self.set_of(&slot, account).await
     }
 
@@ -172,7 +192,7 @@ impl Directory {
             MAX_REASON,
         )?;
         check_length("source", &entry.source, 1, MAX_SOURCE)?;
-        let slot = self.inner.suppressions.slot(account);
+        let slot = self.cache.slot(account);
         let _update_lock = slot.update_lock.lock().await;
         let set = self.set_of(&slot, account).await?;
         let row = suppression_row_key(account, &entry.recipient);
@@ -214,7 +234,7 @@ impl Directory {
         recipient: &Address,
         by: LiftedBy,
     ) -> Result<Lifted, DirectoryError> {
-        let slot = self.inner.suppressions.slot(account);
+        let slot = self.cache.slot(account);
         let _update_lock = slot.update_lock.lock().await;
         let set = self.set_of(&slot, account).await?;
         let mut lifted = Lifted::NotFound;
@@ -276,9 +296,14 @@ impl Directory {
         page: PageRequest,
     ) -> Result<Page<Suppression>, DirectoryError> {
         let total = self.suppressions(account).await?.len() as u64;
-        let items = self
-            .newest_rows(Table::Suppressions, "suppression", account, page)
-            .await?;
+        let items = newest_rows(
+            self.store(),
+            Table::Suppressions,
+            "suppression",
+            account,
+            page,
+        )
+        .await?;
         Ok(Page { items, total })
     }
 
@@ -292,7 +317,7 @@ impl Directory {
         account: AccountId,
         recipient: &Address,
     ) -> Result<(), DirectoryError> {
-        let slot = self.inner.suppressions.sets.lock().get(&account).cloned();
+        let slot = self.cache.sets.lock().get(&account).cloned();
         // Without a cached set, there is nothing to update: the next read finds the row, which is
         // durable.
         let Some(slot) = slot else { return Ok(()) };
@@ -322,7 +347,7 @@ impl Directory {
         &self,
         account: AccountId,
     ) -> Result<Arc<SuppressionSet>, DirectoryError> {
-        let partition = super::rows::encode_number(account.get());
+        let partition = crate::directory::rows::encode_number(account.get());
         let mut set = Suppressions::new();
         let mut after: Option<Vec<u8>> = None;
         loop {

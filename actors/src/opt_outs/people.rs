@@ -12,8 +12,8 @@ use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowKey, RowWrite, StoreError, Table};
 
-use super::Directory;
-use super::rows::{encode, load};
+use super::OptOutList;
+use crate::directory::rows::{encode, load};
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Person {
@@ -33,7 +33,7 @@ fn person_row_key(account: AccountId, address: &Address) -> RowKey {
     RowKey::new(Table::People, partition, [])
 }
 
-impl Directory {
+impl OptOutList {
     async fn person(&self, account: AccountId, address: &Address) -> Result<Person, StoreError> {
         let row = person_row_key(account, address);
         let person = load(self.store(), "person", &row).await?;
@@ -52,7 +52,7 @@ impl Directory {
     }
 
     /// Returns the user id of the person with this phone number, or the reverse, if it is known.
-    pub(crate) async fn other_address(
+    pub(super) async fn other_address(
         &self,
         account: AccountId,
         address: &Address,
@@ -71,7 +71,7 @@ impl Directory {
     }
 
     /// Whether it is known that both addresses belong to one person.
-    pub(crate) async fn are_linked(
+    pub(super) async fn are_linked(
         &self,
         account: AccountId,
         phone: &Address,
@@ -81,7 +81,7 @@ impl Directory {
     }
 
     /// Stores that both addresses belong to one person.
-    pub(crate) async fn link(
+    pub(super) async fn link(
         &self,
         account: AccountId,
         phone: &Address,
@@ -98,7 +98,7 @@ impl Directory {
     }
 
     /// Stores that a person opted in at this time.
-    pub(crate) async fn opt_in(
+    pub(super) async fn opt_in(
         &self,
         account: AccountId,
         addresses: &[Address],
@@ -118,7 +118,7 @@ impl Directory {
     }
 
     /// Whether a person has opted in again after `at`, the time of an opt-out.
-    pub(crate) async fn has_opted_in_after(
+    pub(super) async fn has_opted_in_after(
         &self,
         account: AccountId,
         addresses: &[Address],

@@ -1,41 +1,26 @@
-//! Dependencies and state that all instance actors of a node share.
-//!
-//! An instance is a WhatsApp number with its queues, settings and session.
+//! Dependencies and state that all features of a node share.
 
+use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use rand::rngs::SmallRng;
 use rand::{Rng, RngCore, SeedableRng};
 use tokio::runtime::Handle;
-use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use zajil_cluster::Ownership;
+use zajil_cluster::{Cluster, Ownership};
 use zajil_model::id::{InstanceId, Shard};
-use zajil_model::instance::Instance;
+use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::Store;
-use zajil_transport::TransportEvent;
 
-use crate::channels::Channels;
-use crate::directory::Directory;
-use crate::ids::ShardClocks;
-use crate::instance::handover::ReceivedHandovers;
-use crate::instance::status_reports::StatusReports;
-use crate::media::MediaLibrary;
-use crate::metrics::{Metrics, TotalsByInstance};
-use crate::timer::Timer;
-
-/// Maximum total size of the messages in the send windows of this node. A send window is the part
-/// of the queues that an instance keeps in memory (`docs/ARCHITECTURE.md#limits`).
-pub const WINDOW_BYTES: usize = 64 << 20;
-
-/// Maximum number of concurrent scans for expired messages. After a start, every instance with a
-/// backlog needs a scan. Too many reads at once would fill the memory and delay sending.
-pub const MAX_CONCURRENT_EXPIRY_SCANS: usize = 4;
+use super::EngineError;
+use super::ids::ShardClocks;
+use super::shard_router::ShardRouter;
+use crate::metrics::Metrics;
 
 /// Tokio runtimes of a node.
 #[derive(Clone, Debug)]
@@ -50,40 +35,25 @@ pub struct Runtimes {
 pub struct NodeContext {
     pub runtimes: Runtimes,
     pub store: Arc<dyn Store>,
+    /// Store for queries. It reads from the owner of a shard, which may be another node.
+    pub query_store: Arc<dyn Store>,
     pub clock: Arc<dyn Clock>,
-    pub timer: Timer,
-    /// Separate timer for delayed appends. Many appends are due at the same time. In `timer`, they
-    /// would delay the wake-ups of actors.
-    pub append_timer: Timer,
-    pub channels: Channels,
-    pub directory: Directory,
-    pub media: MediaLibrary,
     pub ownership: Ownership,
+    pub shard_router: ShardRouter,
+    /// Set when this node joins a cluster.
+    pub cluster: OnceLock<Cluster>,
     pub clocks: Arc<ShardClocks>,
     pub wa_key: WaIdKey,
     /// Background tasks, for which a drain waits.
     pub tasks: TaskTracker,
     /// Cancelled when the node stops, to end its background tasks.
     pub stop: CancellationToken,
-    /// State that former owners of shards handed over.
-    pub handovers: ReceivedHandovers,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
-    /// Size of the messages in all send windows, in bytes.
-    pub window_bytes: AtomicUsize,
-    /// Permits for scans that search for expired messages.
-    pub expiry_scans: Semaphore,
-    /// Transport events for the engine to store.
-    pub reports: mpsc::Sender<Report>,
-    pub(crate) status_reports: StatusReports,
     pub metrics: Metrics,
-    pub totals: TotalsByInstance,
-    seed: AtomicU64,
+    /// Seed of the next random choice.
+    pub(crate) seed: AtomicU64,
 }
-
-/// Event of a channel that the engine must store, with its instance: an inbound message, an
-/// opt-out, the status of a template, or the channel's id of a message.
-pub type Report = (Arc<Instance>, TransportEvent);
 
 impl fmt::Debug for NodeContext {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
@@ -91,61 +61,7 @@ impl fmt::Debug for NodeContext {
     }
 }
 
-pub struct NodeContextParts {
-    pub runtimes: Runtimes,
-    pub store: Arc<dyn Store>,
-    pub clock: Arc<dyn Clock>,
-    pub channels: Channels,
-    pub directory: Directory,
-    pub media: MediaLibrary,
-    pub ownership: Ownership,
-    pub clocks: Arc<ShardClocks>,
-    pub wa_key: WaIdKey,
-    pub tasks: TaskTracker,
-    pub stop: CancellationToken,
-    pub reports: mpsc::Sender<Report>,
-    pub seed: u64,
-}
-
-impl fmt::Debug for NodeContextParts {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("NodeContextParts").finish_non_exhaustive()
-    }
-}
-
 impl NodeContext {
-    pub fn new(parts: NodeContextParts) -> Self {
-        let start_timer = || {
-            let _sending = parts.runtimes.sending.enter();
-            Timer::start(parts.clock.clone(), &parts.tasks, parts.stop.clone())
-        };
-        let (timer, append_timer) = (start_timer(), start_timer());
-        Self {
-            runtimes: parts.runtimes,
-            store: parts.store,
-            clock: parts.clock,
-            timer,
-            append_timer,
-            channels: parts.channels,
-            directory: parts.directory,
-            media: parts.media,
-            ownership: parts.ownership,
-            clocks: parts.clocks,
-            wa_key: parts.wa_key,
-            tasks: parts.tasks,
-            stop: parts.stop,
-            handovers: ReceivedHandovers::default(),
-            sending_held: AtomicBool::new(false),
-            window_bytes: AtomicUsize::new(0),
-            reports: parts.reports,
-            status_reports: StatusReports::default(),
-            expiry_scans: Semaphore::new(MAX_CONCURRENT_EXPIRY_SCANS),
-            metrics: Metrics::new(),
-            totals: TotalsByInstance::default(),
-            seed: AtomicU64::new(parts.seed),
-        }
-    }
-
     /// Returns a random number generator for one actor.
     pub fn random(&self, instance: InstanceId) -> SmallRng {
         let turn = self.seed.fetch_add(1, Ordering::Relaxed);
@@ -172,7 +88,27 @@ impl NodeContext {
         self.sending_held.load(Ordering::Acquire)
     }
 
-    pub fn has_window_room(&self) -> bool {
-        self.window_bytes.load(Ordering::Relaxed) < WINDOW_BYTES
+    /// Runs a change in a separate task, which continues if the caller disconnects. Otherwise the
+    /// change could be stored and never applied: an instance that is shown as paused would continue
+    /// to send.
+    ///
+    /// # Errors
+    /// The task panicked.
+    pub(crate) fn run_to_end<T: Send + 'static>(
+        &self,
+        change: impl Future<Output = T> + Send + 'static,
+    ) -> impl Future<Output = Result<T, EngineError>> + Send {
+        let task = self.tasks.spawn(change);
+        async move { task.await.map_err(|_| EngineError::OutcomeUnknown) }
+    }
+
+    /// Reads the lease rows of all nodes, also of one that has just joined. Returns none if this
+    /// node is not part of a cluster.
+    pub(crate) async fn lease_rows(&self) -> Result<BTreeMap<NodeId, LeaseRow>, EngineError> {
+        let Some(cluster) = self.cluster.get() else {
+            return Ok(BTreeMap::new());
+        };
+        let unreadable = |_| EngineError::Unavailable("the leases of the nodes cannot be read");
+        cluster.lease_rows().await.map_err(unreadable)
     }
 }

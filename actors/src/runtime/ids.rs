@@ -14,16 +14,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
 use tokio_util::task::TaskTracker;
 use zajil_model::id::{
-    AccountId, BatchId, ContactId, EndpointId, Epoch, InstanceId, KeyId, MediaId, SHARDS, Shard,
-    ShardClock, TICKS_PER_BUCKET, TemplateId, Tick, UserId,
+    AccountId, BatchId, ContactId, EndpointId, Epoch, InstanceId, KeyId, MediaId, MessageId,
+    SHARDS, Shard, ShardClock, TICKS_PER_BUCKET, TemplateId, Tick, UserId,
 };
 use zajil_model::id_reservation::ReservationState;
-use zajil_model::time::{Clock, Timestamp};
+use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{Store, StoreError};
-
-use crate::idempotency::reservation::CheckReservation;
 
 /// Distance between the current time and a new limit. With a minute, a busy shard writes its limit
 /// every 40 s, and skips at most a minute of ids after a crash.
@@ -46,6 +45,30 @@ pub enum OpenMode {
     OnDemand,
     /// The node opens a shard when it acquires it. Until then, requests for its ids fail.
     ByOwner,
+}
+
+/// Message ids that are issued before the messages are accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReservedIds {
+    pub first: MessageId,
+    pub count: u32,
+    /// The `batch_id` of a bulk request: the id directly before `first`.
+    pub batch: Option<BatchId>,
+    /// By the wall clock.
+    pub created_at: Timestamp,
+    /// Epoch that issued the ids. Messages that are not accepted in this epoch never will be,
+    /// because the next owner ignores later records of this epoch.
+    pub epoch: Epoch,
+    /// Time of the reservation, by the monotonic clock of the owner in `epoch`.
+    #[serde(default, rename = "given_at")]
+    pub reserved_at: Mono,
+}
+
+impl ReservedIds {
+    pub fn ids(&self) -> impl Iterator<Item = MessageId> + use<> {
+        let first = self.first;
+        (0..u64::from(self.count)).map(move |n| first.plus(n))
+    }
 }
 
 pub struct ShardClocks {
@@ -165,11 +188,13 @@ impl ShardClocks {
     }
 
     /// Returns whether reserved ids may still be used.
-    pub fn reservation_state(&self, reservation: CheckReservation) -> ReservationState {
-        self.state_in(
-            &self.slot(reservation.first.issuing_shard()).open.lock(),
-            reservation,
-        )
+    pub fn reservation_state(
+        &self,
+        shard: Shard,
+        epoch: Epoch,
+        reserved_at: Mono,
+    ) -> ReservationState {
+        self.state_in(&self.slot(shard).open.lock(), epoch, reserved_at)
     }
 
     /// Runs `begin` if reserved ids may still be used. The clock of the shard is locked during the
@@ -180,11 +205,11 @@ impl ShardClocks {
     /// The reason why the ids may not be used; `begin` did not run.
     pub fn run_if_reserved<T>(
         &self,
-        reservation: CheckReservation,
+        reserved: &ReservedIds,
         begin: impl FnOnce() -> T,
     ) -> Result<T, ReservationState> {
-        let open = self.slot(reservation.first.issuing_shard()).open.lock();
-        match self.state_in(&open, reservation) {
+        let open = self.slot(reserved.first.issuing_shard()).open.lock();
+        match self.state_in(&open, reserved.epoch, reserved.reserved_at) {
             ReservationState::Open => Ok(begin()),
             state => Err(state),
         }
@@ -193,17 +218,13 @@ impl ShardClocks {
     fn state_in(
         &self,
         open: &Option<OpenClock>,
-        reservation: CheckReservation,
+        epoch: Epoch,
+        reserved_at: Mono,
     ) -> ReservationState {
         let current_epoch = open.as_ref().map(|open| open.epoch);
         // Read the clock under the lock: if the reservation has expired now, it has expired for all
         // later callers, too.
-        ReservationState::of(
-            reservation.epoch,
-            reservation.reserved_at,
-            current_epoch,
-            self.clock.mono(),
-        )
+        ReservationState::of(epoch, reserved_at, current_epoch, self.clock.mono())
     }
 
     /// Opens the shard if necessary, and raises its limit so that `n` ticks are available.

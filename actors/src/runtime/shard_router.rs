@@ -19,16 +19,13 @@ use zajil_cluster::{Ownership, ShardLocation};
 use zajil_model::id::Shard;
 use zajil_model::lease::NodeId;
 
-use crate::ids::OpenMode;
+use crate::runtime::ids::OpenMode;
 
 mod ownership_store;
-pub mod requests;
 pub(crate) mod routed_store;
-mod server;
 
 pub use ownership_store::{StoredOwnership, free_shards};
 pub use routed_store::RoutedStore;
-pub use server::OwnerRequestServer;
 
 /// Time limit of a request with all its attempts. A takeover after a crash takes about 9 s, so most
 /// requests succeed in spite of it.
@@ -38,6 +35,10 @@ pub const CALL_TIMEOUT: Duration = Duration::from_secs(10);
 /// random, so that waiting requests do not return all at once.
 pub(crate) const CALL_RETRY_DELAY: Duration = Duration::from_millis(50);
 
+/// Time limit for an owner to confirm a change. The actor only has to reach the change in its
+/// mailbox and store it.
+pub(crate) const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
+
 /// Time limit of a read. After that, the caller uses the stored state.
 pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -45,7 +46,8 @@ pub(crate) const READ_TIMEOUT: Duration = Duration::from_secs(2);
 /// others there.
 const MAX_SHORT_BYTES: usize = 256 << 10;
 
-/// A request to the owner of a shard, or to a given node. [`requests`] lists all types of requests.
+/// A request to the owner of a shard, or to a given node. `engine/dispatch.rs` lists
+/// all types of requests.
 pub trait OwnerRequest: Serialize + DeserializeOwned + Send + Sync {
     /// Number that identifies the request between nodes. Never use a number again.
     const METHOD: Method;

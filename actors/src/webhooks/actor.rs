@@ -1,6 +1,6 @@
 //! Actor of one webhook endpoint: reads the change feed, posts events and stores its progress.
 //!
-//! `zajil_model::endpoint::DeliveryQueue` decides which event is posted when. All reads, posts and
+//! `zajil_model::webhook::DeliveryQueue` decides which event is posted when. All reads, posts and
 //! writes run in background tasks, whose results arrive as messages. After each message, the actor
 //! starts the work that has become possible.
 
@@ -11,8 +11,8 @@ use std::time::Duration;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{Mutex, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
-use zajil_model::endpoint::{DeliveryQueue, QueuedEvent};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{DeliveryQueue, QueuedEvent};
 use zajil_storage::StoreError;
 
 use super::context::EndpointContext;
@@ -115,7 +115,7 @@ impl Actor for EndpointActor {
         progress.adapt(&record);
         let work = EndpointWork {
             ports: ports.clone(),
-            receiver: Receiver::open(&record, &node.channels)?,
+            receiver: Receiver::open(&record, &channels)?,
             slot: OwnSlot::default(),
             context: Arc::clone(context),
             record,

@@ -5,8 +5,8 @@
 //! limit.
 
 use serde::{Deserialize, Serialize};
-use zajil_model::endpoint::{DeliveryProgress, DeliveryQueue, EventKind, QueuedEvent};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{DeliveryProgress, DeliveryQueue, EventKind, QueuedEvent};
 use zajil_storage::StoreError;
 
 use super::context::EndpointContext;

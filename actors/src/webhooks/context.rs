@@ -10,13 +10,16 @@ use zajil_storage::{MessageRecord, Store, StoreError};
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::post_slots::PostSlots;
-use crate::context::NodeContext;
+use crate::channel::Channels;
+use crate::directory::Directory;
 use crate::directory::DirectoryError;
-use crate::events::AccountEvent;
+use crate::feed::events::AccountEvent;
 use crate::feed::{FeedCursor, FeedEvent};
 use crate::inbound::{self, InboundRecord};
+use crate::media::MediaLibrary;
 use crate::media::{InboundFile, MediaError};
-use crate::metrics::EndpointMetrics;
+use crate::runtime::context::NodeContext;
+use crate::webhooks::metrics::EndpointMetrics;
 
 /// HTTP client and body format for posting events.
 #[derive(Clone, Debug)]
@@ -27,8 +30,9 @@ pub struct EndpointPorts {
 
 pub(super) struct EndpointContext {
     pub(super) node: Arc<NodeContext>,
-    /// Store that also reads data that other nodes own.
-    pub(super) query_store: Arc<dyn Store>,
+    pub(super) channels: Channels,
+    pub(super) directory: Directory,
+    pub(super) media: MediaLibrary,
     /// Empty until the node can post events.
     pub(super) ports: OnceLock<EndpointPorts>,
     pub(super) slots: PostSlots,
@@ -41,7 +45,7 @@ impl EndpointContext {
     }
 
     pub(super) async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        or_missing(self.query_store.message(id).await)
+        or_missing(self.node.query_store.message(id).await)
     }
 
     /// Returns messages in the order of `ids`.
@@ -49,7 +53,7 @@ impl EndpointContext {
         &self,
         ids: &[MessageId],
     ) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        match self.query_store.messages(ids).await {
+        match self.node.query_store.messages(ids).await {
             Err(StoreError::Corrupt { .. }) => {}
             result => return result,
         }
@@ -66,7 +70,7 @@ impl EndpointContext {
         account: AccountId,
         id: MessageId,
     ) -> Result<Option<InboundRecord>, StoreError> {
-        or_missing(inbound::find(&*self.query_store, account, id).await)
+        or_missing(inbound::find(&*self.node.query_store, account, id).await)
     }
 
     async fn file(
@@ -74,7 +78,7 @@ impl EndpointContext {
         account: AccountId,
         record: &InboundRecord,
     ) -> Result<Option<InboundFile>, StoreError> {
-        match self.node.media.inbound_file(account, record).await {
+        match self.media.inbound_file(account, record).await {
             Ok(file) => Ok(file),
             Err(MediaError::Store(error)) => or_missing(Err(error)),
             // All other errors concern uploads, and cannot occur here.
@@ -118,7 +122,7 @@ impl EndpointContext {
         }
         let instance = event.instance.filter(|_| !event.kind.is_status());
         if let Some(id) = instance {
-            let instance = self.node.directory.instance_of(account, id).await;
+            let instance = self.directory.instance_of(account, id).await;
             details.instance = match instance {
                 Err(DirectoryError::Store(error)) => or_missing(Err(error))?,
                 instance => instance.unwrap_or_default(),

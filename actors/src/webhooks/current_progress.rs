@@ -14,7 +14,7 @@ use super::actor::{EndpointMsg, EndpointState};
 use super::backlog::Unanswered;
 use super::progress::EndpointProgress;
 use super::{EndpointRecord, Endpoints};
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 /// Requests the current progress of an endpoint from its owner.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -37,9 +37,9 @@ impl OwnerRequest for GetProgress {
     const IS_OPTIONAL: bool = true;
     /// `None` if the endpoint has no actor: it is starting, or was disabled.
     type Response = Option<CurrentProgress>;
-    type Owner = Endpoints;
+    type Owner = Webhooks;
 
-    async fn execute(self, endpoints: &Endpoints) -> Self::Response {
+    async fn execute(self, endpoints: &Webhooks) -> Self::Response {
         let actor = endpoints.0.actors.read(self.0, |it| it.actor.clone())?;
         let (reply, answer) = oneshot::channel();
         actor.send_message(EndpointMsg::GetProgress(reply)).ok()?;
@@ -65,7 +65,7 @@ impl EndpointState {
     }
 }
 
-impl Endpoints {
+impl Webhooks {
     /// Returns the progress of an endpoint. Reads it from the store if the endpoint has no actor,
     /// or if its owner does not respond. Returns `None` if the endpoint was deleted.
     pub(super) async fn current_progress(

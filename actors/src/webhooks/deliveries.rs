@@ -3,15 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_model::endpoint::{Delivery, DeliveryOutcome, ReceiverResponse};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::DisabledReason;
+use zajil_model::webhook::{Delivery, DeliveryOutcome, ReceiverResponse};
 
 use super::actor::{EndpointMsg, EndpointState, Phase};
 use super::delivery_log::LoggedDelivery;
 use super::event::EndpointEvent;
 use super::post::ResponseSummary;
 use super::progress::FailedAttempt;
-use super::record::DisabledReason;
 
 /// Delay before another attempt to disable an endpoint.
 const DISABLE_RETRY_DELAY: Duration = Duration::from_secs(1);

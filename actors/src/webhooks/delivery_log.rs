@@ -9,9 +9,9 @@ use std::str::FromStr;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::endpoint::DeliveryOutcome;
 use zajil_model::id::EndpointId;
 use zajil_model::time::{Day, Timestamp};
+use zajil_model::webhook::DeliveryOutcome;
 use zajil_storage::{FEED_RETENTION, Row, RowKey, RowWrite, Store, StoreError, Table};
 
 use super::event::EndpointEvent;
@@ -215,8 +215,8 @@ pub(super) mod tests {
     use zajil_storage::MemoryStore;
 
     use super::*;
-    use crate::events::{AccountEvent, EventCursor, InstanceEvent};
     use crate::feed::FeedEvent;
+    use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 
@@ -224,7 +224,7 @@ pub(super) mod tests {
         EndpointId::new(7).unwrap()
     }
 
-    pub(in crate::endpoints) fn attempt(serial: u64) -> LoggedDelivery {
+    pub(in crate::webhooks) fn attempt(serial: u64) -> LoggedDelivery {
         let instance = InstanceId::new(1).unwrap();
         let connected = AccountEvent::Instance {
             instance,

@@ -2,14 +2,15 @@
 
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::DisabledReason;
 use zajil_storage::{Condition, RowWrite, StoreError, WriteResult};
 
 use super::context::EndpointContext;
 use super::manage::MAX_WRITE_ATTEMPTS;
-use super::record::{DisabledReason, ENDPOINT, EndpointRecord, endpoint_row_key};
+use super::record::{ENDPOINT, EndpointRecord, endpoint_row_key};
 use crate::directory::AuditLine;
 use crate::directory::rows::{decode, encode};
-use crate::events::{self, AccountEvent};
+use crate::feed::events::{self, AccountEvent};
 
 impl EndpointContext {
     /// Disables an endpoint, unless somebody disabled or enabled it meanwhile. Reports the change
@@ -63,7 +64,7 @@ impl EndpointContext {
             address: None,
             detail: Some(reason.label().to_owned()),
         };
-        if let Err(error) = self.node.directory.audit(account, line).await {
+        if let Err(error) = self.directory.audit(account, line).await {
             tracing::warn!(endpoint = %id, %error, "cannot write to the audit log");
         }
     }

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
-use zajil_model::endpoint::EventKind;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
+use zajil_model::webhook::EventKind;
 use zajil_storage::MessageRecord;
 
-use crate::events::AccountEvent;
+use crate::feed::events::AccountEvent;
 use crate::feed::{FeedCursor, FeedEvent};
 use crate::inbound::InboundRecord;
 use crate::media::InboundFile;
@@ -107,7 +107,7 @@ mod tests {
     use zajil_storage::{Cursor, StatusChange};
 
     use super::*;
-    use crate::events::{EventCursor, InstanceEvent};
+    use crate::feed::events::{EventCursor, InstanceEvent};
 
     #[test]
     fn ids_follow_from_the_event_and_have_no_full_stop() {

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use zajil_model::endpoint::PAGE_SIZE;
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::PAGE_SIZE;
 
 use super::new_events::NewEvents;
-use crate::events::{EventCursor, SETTLES_AFTER};
+use crate::feed::events::{EventCursor, SETTLES_AFTER};
 use crate::feed::{FeedCursor, FeedType};
 
 /// Wait before the next read after a page with events. The wait causes most of the delay of an

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use zajil_egress::Target;
-use zajil_model::endpoint::{EventKind, Selection, StatusEvents};
 use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::webhook::{EventKind, Selection, StatusEvents};
 use zajil_transport::Secrets;
 
 use super::receiver::read_header;
@@ -117,7 +117,7 @@ impl EndpointChange {
     }
 }
 
-impl Endpoints {
+impl Webhooks {
     /// Checks whether this node may post to a URL. Does not connect to the server.
     ///
     /// # Errors
@@ -132,7 +132,7 @@ impl Endpoints {
         account: AccountId,
         instances: &BTreeSet<InstanceId>,
     ) -> Result<(), EndpointError> {
-        let directory = &self.0.context.node.directory;
+        let directory = &self.0.context.directory;
         for id in instances {
             match directory.instance_of(account, *id).await {
                 Ok(Some(_)) => {}

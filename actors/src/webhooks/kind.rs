@@ -10,7 +10,9 @@ use zajil_model::id::{EndpointId, Shard};
 use super::actor::{EndpointActor, EndpointMsg};
 use super::context::EndpointContext;
 use super::record::EndpointRecord;
-use crate::owned_actors::{ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn};
+use crate::runtime::owned_actors::{
+    ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
+};
 
 /// Interval of ticks, for actors without other messages. After each message, an actor does what is
 /// due, such as retries and writes of its progress.

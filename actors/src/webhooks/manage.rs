@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_model::endpoint::DeliveryProgress;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Day;
+use zajil_model::webhook::DeliveryProgress;
 use zajil_storage::{Condition, FEED_RETENTION, RowWrite, StoreError, WriteResult};
 
 use super::input::read_headers;
@@ -13,8 +13,8 @@ use super::list::EndpointList;
 use super::progress::{EndpointProgress, progress_row_key};
 use super::record::{ENDPOINT, FormerSecret, endpoint_row_key, shard_row_key};
 use super::{
-    DisabledReason, EndpointChange, EndpointError, EndpointRecord, EndpointSecret, Endpoints,
-    NewEndpoint, delivery_log,
+    DisabledReason, EndpointChange, EndpointError, EndpointRecord, EndpointSecret, NewEndpoint,
+    Webhooks, delivery_log,
 };
 use crate::directory::rows::{decode, encode, encode_number};
 use crate::feed;
@@ -29,14 +29,17 @@ pub(super) const MAX_WRITE_ATTEMPTS: usize = 16;
 /// Error if other requests caused a conflict in every attempt.
 const BUSY: EndpointError = EndpointError::Unavailable("others keep changing it");
 
-impl Endpoints {
+impl Webhooks {
     /// Creates an endpoint, which gets all events from now on. Also returns the secret that signs
     /// its posts.
-    pub(crate) async fn create(
+    pub async fn create(
         &self,
         account: AccountId,
         new: NewEndpoint,
     ) -> Result<(EndpointRecord, EndpointSecret), EndpointError> {
+        if !self.0.context.node.all_have_webhooks().await {
+            return Err(EndpointError::EarlierRelease);
+        }
         let headers = read_headers(&new.headers)?;
         let instances = &new.selection.instances;
         self.check_instances(account, instances).await?;
@@ -50,14 +53,14 @@ impl Endpoints {
             url: new.url,
             selection: new.selection,
             header_names: headers.iter().map(|(name, _)| name.to_owned()).collect(),
-            headers: node.channels.seal(id.get(), &headers)?,
-            secret: node.channels.seal(id.get(), &secret.secrets())?,
+            headers: channels.seal(id.get(), &headers)?,
+            secret: channels.seal(id.get(), &secret.secrets())?,
             former_secret: None,
             disabled_reason: (!new.enabled).then_some(DisabledReason::Requested),
             enabled_at: now,
             created_at: now,
         };
-        let end = feed::end(&*self.0.context.query_store, account, now).await?;
+        let end = feed::end(&*self.0.context.node.query_store, account, now).await?;
         let progress = EndpointProgress::new(&record, DeliveryProgress::new(end), None, None);
         self.add(&record, &progress).await?;
         self.notify_owner(account, id).await;
@@ -109,7 +112,7 @@ impl Endpoints {
             Some(headers) => {
                 let names = headers.iter().map(|(name, _)| name.to_owned());
                 let names: Vec<String> = names.collect();
-                let channels = &self.0.context.node.channels;
+                let channels = &self.0.context.channels;
                 Some((names, channels.seal(id.get(), &headers)?))
             }
             None => None,
@@ -142,7 +145,7 @@ impl Endpoints {
         account: AccountId,
         id: EndpointId,
     ) -> Result<(EndpointRecord, EndpointSecret), EndpointError> {
-        let (channels, secret) = (&self.0.context.node.channels, EndpointSecret::random()?);
+        let (channels, secret) = (&self.0.context.channels, EndpointSecret::random()?);
         let sealed = channels.seal(id.get(), &secret.secrets())?;
         let until = self.0.context.now() + ROTATION_OVERLAP;
         let changed = self.update(account, id, move |record| {

@@ -6,7 +6,7 @@ use metrics::{
     Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram,
     gauge, histogram,
 };
-use zajil_model::endpoint::DeliveryOutcome;
+use zajil_model::webhook::DeliveryOutcome;
 
 const DELIVERIES: &str = "zajil_webhook_deliveries_total";
 const DELAY: &str = "zajil_webhook_delay_seconds";

@@ -2,15 +2,15 @@
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::address::Address;
-use zajil_model::endpoint::{EventKind, QueuedEvent};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{EventKind, QueuedEvent};
 use zajil_storage::{MessageRecord, StoreError};
 
 use super::context::EndpointContext;
 use super::event::EndpointEvent;
 use super::record::EndpointRecord;
-use crate::events::AccountEvent;
+use crate::feed::events::AccountEvent;
 use crate::feed::{self, FeedCursor, FeedEvent, FeedRequest, FeedType};
 
 /// Maximum number of inbound messages that an endpoint reads at once.

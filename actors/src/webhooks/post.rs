@@ -7,8 +7,8 @@ use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use zajil_egress::{Egress, Limits, PostResponse};
-use zajil_model::endpoint::ReceiverResponse;
 use zajil_model::time::{Clock, Timestamp};
+use zajil_model::webhook::ReceiverResponse;
 
 use super::receiver::Receiver;
 

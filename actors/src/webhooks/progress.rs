@@ -6,9 +6,9 @@
 //! before a stored cursor was delivered or given up, or is in the stored retries.
 
 use serde::{Deserialize, Serialize};
-use zajil_model::endpoint::DeliveryProgress;
 use zajil_model::id::EndpointId;
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::DeliveryProgress;
 use zajil_storage::{RowKey, RowWrite, Store, StoreError, Table};
 
 use super::event::EndpointEvent;
@@ -91,16 +91,16 @@ mod tests {
     use std::time::Duration;
 
     use zajil_model::batch::BatchState;
-    use zajil_model::endpoint::{DeliveryQueue, EventKind, QueuedEvent, Selection};
     use zajil_model::id::{BatchId, MessageId};
     use zajil_model::lifecycle::Status;
+    use zajil_model::webhook::{DeliveryQueue, EventKind, QueuedEvent, Selection};
     use zajil_storage::{Cursor, StatusChange};
 
     use super::*;
     use crate::directory::rows::decode;
-    use crate::endpoints::record::example;
-    use crate::events::{AccountEvent, BatchReport, EventCursor};
     use crate::feed::FeedEvent;
+    use crate::feed::events::{AccountEvent, BatchReport, EventCursor};
+    use crate::webhooks::record::example;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use zajil_model::endpoint::PAGE_SIZE;
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::PAGE_SIZE;
 use zajil_storage::StoreError;
 
 use super::actor::{EndpointMsg, EndpointState};

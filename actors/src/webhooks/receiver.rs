@@ -19,7 +19,7 @@ use zajil_model::time::Timestamp;
 use zajil_transport::{Secrets, SecretsError};
 
 use super::record::EndpointRecord;
-use crate::channels::Channels;
+use crate::channel::Channels;
 
 /// Prefix of every secret, as the specification requires.
 const PREFIX: &str = "whsec_";

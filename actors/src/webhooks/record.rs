@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_egress::Target;
-use zajil_model::endpoint::Selection;
 use zajil_model::id::{AccountId, EndpointId, Shard};
 use zajil_model::instance::SealedSecrets;
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{DisabledReason, Selection};
 use zajil_storage::{RowKey, Table};
 
 use super::event::EndpointEvent;
@@ -37,35 +37,12 @@ pub struct EndpointRecord {
     pub created_at: Timestamp,
 }
 
-/// Why an endpoint gets no events.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DisabledReason {
-    /// A user disabled the endpoint.
-    Requested,
-    /// The endpoint answered with status 410.
-    Gone,
-    /// All deliveries failed for five days.
-    Failing,
-}
-
 /// The secret from before the last rotation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct FormerSecret {
     pub(super) secret: SealedSecrets,
     /// End of its validity.
     pub(super) until: Timestamp,
-}
-
-impl DisabledReason {
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Requested => "requested",
-            Self::Gone => "gone",
-            Self::Failing => "failing",
-        }
-    }
 }
 
 impl EndpointRecord {
@@ -80,7 +57,7 @@ impl EndpointRecord {
 }
 
 pub(super) fn endpoint_row_key(account: AccountId, id: EndpointId) -> RowKey {
-    entity_row_key(Table::Endpoints, account, id.get())
+    entity_row_key(Table::Webhooks, account, id.get())
 }
 
 pub(super) fn shard_partition(shard: Shard) -> [u8; 2] {

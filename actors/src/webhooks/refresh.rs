@@ -8,12 +8,12 @@ use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_storage::StoreError;
 
-use super::Endpoints;
+use super::Webhooks;
 use super::kind::EndpointKind;
 use super::record::{ENDPOINT, EndpointRecord, endpoint_row_key};
 use crate::directory::rows::load;
-use crate::owned_actors::ActorKind as _;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::owned_actors::ActorKind as _;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Notifies the owner of an endpoint that the endpoint was changed.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
@@ -31,14 +31,14 @@ impl OwnerRequest for RefreshEndpoint {
     /// the next owner reads the stored change.
     const IS_OPTIONAL: bool = true;
     type Response = Result<(), StoreError>;
-    type Owner = Endpoints;
+    type Owner = Webhooks;
 
-    async fn execute(self, endpoints: &Endpoints) -> Self::Response {
+    async fn execute(self, endpoints: &Webhooks) -> Self::Response {
         endpoints.refresh(self.account, self.id).await
     }
 }
 
-impl Endpoints {
+impl Webhooks {
     /// Notifies the owner of a changed endpoint. If that fails, the owner finds the change at its
     /// next search.
     pub(super) async fn notify_owner(&self, account: AccountId, id: EndpointId) {

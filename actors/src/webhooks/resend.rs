@@ -11,8 +11,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{FEED_RETENTION, StoreError};
 
 use super::actor::EndpointMsg;
-use super::{DeliveryRef, EndpointError, EndpointEvent, Endpoints, delivery_log};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use super::{DeliveryRef, EndpointError, EndpointEvent, Webhooks, delivery_log};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -47,9 +47,9 @@ impl OwnerRequest for ResendEvents {
     /// Optional, because nodes of the first release have no endpoints.
     const IS_OPTIONAL: bool = true;
     type Response = Result<ResendResponse, StoreError>;
-    type Owner = Endpoints;
+    type Owner = Webhooks;
 
-    async fn execute(self, endpoints: &Endpoints) -> Self::Response {
+    async fn execute(self, endpoints: &Webhooks) -> Self::Response {
         let running = endpoints.0.actors.read(self.id, Arc::clone);
         let running = running.filter(|running| running.record.account == self.account);
         let Some(running) = running else {
@@ -75,7 +75,7 @@ impl OwnerRequest for ResendEvents {
     }
 }
 
-impl Endpoints {
+impl Webhooks {
     /// Sends the event of a logged delivery again, under the same `webhook-id`.
     ///
     /// # Errors

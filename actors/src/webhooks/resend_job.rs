@@ -7,12 +7,12 @@
 use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::endpoint::{DeliveryQueue, QueuedEvent, RESEND_LIMIT};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{DeliveryQueue, QueuedEvent, RESEND_LIMIT};
 
 use super::event::EndpointEvent;
 use super::new_events::NewEvents;
-use crate::events::EventCursor;
+use crate::feed::events::EventCursor;
 use crate::feed::{FeedCursor, FeedEvent};
 
 /// Number of events that are read at a time: as many as can wait among the retries. Statuses have
@@ -128,7 +128,7 @@ impl Resending {
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::endpoint::DeliveryProgress;
+    use zajil_model::webhook::DeliveryProgress;
 
     use super::*;
 

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use zajil_model::endpoint::DeliveryOutcome;
 use zajil_model::time::Mono;
+use zajil_model::webhook::DeliveryOutcome;
 
 use super::delivery_log::{BLOCK_SIZE, LoggedDelivery};
 
@@ -112,7 +112,7 @@ mod tests {
     use zajil_model::time::Timestamp;
 
     use super::*;
-    use crate::endpoints::delivery_log::tests::attempt;
+    use crate::webhooks::delivery_log::tests::attempt;
 
     /// Returns the seconds after a write until attempts with these outcomes are written.
     fn wait(outcomes: &[DeliveryOutcome]) -> Option<u64> {

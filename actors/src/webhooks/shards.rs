@@ -9,7 +9,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use zajil_model::id::{AccountId, EndpointId, Shard};
 use zajil_storage::{StoreError, Table};
 
-use super::Endpoints;
+use super::Webhooks;
 use super::record::shard_partition;
 use crate::directory::rows::decode_number;
 
@@ -50,7 +50,7 @@ impl DueShards {
     }
 }
 
-impl Endpoints {
+impl Webhooks {
     /// Starts the endpoints of a shard that this node serves now.
     pub(crate) fn open_shard(&self, shard: Shard) {
         self.0.due.shards.lock().insert(shard);
@@ -137,14 +137,14 @@ impl Endpoints {
 #[cfg(test)]
 mod tests {
     use tokio::net::TcpListener;
-    use zajil_model::endpoint::Selection;
+    use zajil_model::webhook::Selection;
     use zajil_storage::RowWrite;
     use zajil_transport::Secrets;
 
     use super::*;
-    use crate::endpoints::NewEndpoint;
-    use crate::endpoints::record::{endpoint_row_key, shard_row_key};
-    use crate::endpoints::test_engine::engine;
+    use crate::webhooks::NewEndpoint;
+    use crate::webhooks::record::{endpoint_row_key, shard_row_key};
+    use crate::webhooks::test_engine::engine;
 
     /// The node that creates an endpoint may fail to notify the owner.
     #[test]
@@ -169,8 +169,8 @@ mod tests {
             headers: Secrets::default(),
             enabled: true,
         };
-        let (record, _) = engine.create_endpoint(account, new).await.unwrap();
-        let Endpoints(endpoints) = engine.endpoints();
+        let (record, _) = engine.webhooks().create(account, new).await.unwrap();
+        let Webhooks(endpoints) = engine.webhooks();
         assert_eq!(endpoints.actors.len(), 1);
 
         let rows = [

@@ -5,14 +5,14 @@ use std::sync::Arc;
 use bytes::Bytes;
 use tokio::time::Instant;
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
-use zajil_model::endpoint::EventKind;
 use zajil_model::time::{Clock, Mono, Timestamp};
+use zajil_model::webhook::EventKind;
 use zajil_storage::MemoryStore;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use super::{EndpointPorts, EventDetails, EventFormat};
 use crate::engine::{Engine, EnginePorts};
-use crate::shard_router::ClusterAccess;
+use crate::runtime::shard_router::ClusterAccess;
 
 /// Clock that follows Tokio's timers, which tests pause and advance.
 #[derive(Debug)]
@@ -56,7 +56,7 @@ pub(super) async fn engine() -> Engine {
         allow_networks: vec!["127.0.0.1".parse().unwrap()],
         own_listeners: Vec::new(),
     };
-    engine.start_endpoints(EndpointPorts {
+    engine.webhooks().start(EndpointPorts {
         egress: Egress::new(config, Arc::new(SystemResolver::default())).unwrap(),
         format: Arc::new(EmptyFormat),
     });

@@ -1,13 +1,13 @@
 //! Posts an example event to a webhook endpoint, so that people can test their receiver.
 
-use zajil_model::endpoint::EventKind;
 use zajil_model::id::{AccountId, EndpointId};
+use zajil_model::webhook::EventKind;
 
 use super::post::post;
 use super::receiver::Receiver;
-use super::{EndpointError, Endpoints, ResponseSummary};
+use super::{EndpointError, ResponseSummary, Webhooks};
 
-impl Endpoints {
+impl Webhooks {
     /// Posts an event of this kind with made-up data, and returns the response. Also works for
     /// disabled endpoints, and changes nothing.
     ///
@@ -21,7 +21,7 @@ impl Endpoints {
     ) -> Result<ResponseSummary, EndpointError> {
         let (context, ports) = (&self.0.context, self.ports()?);
         let record = self.record(account, id).await?;
-        let receiver = Receiver::open(&record, &context.node.channels)?;
+        let receiver = Receiver::open(&record, &context.channels)?;
         let (now, clock) = (context.now(), &*context.node.clock);
         let body = ports.format.example(kind, now);
         let webhook_id = format!("test-{}-{:x}", now.as_micros(), rand::random::<u32>());

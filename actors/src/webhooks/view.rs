@@ -1,16 +1,16 @@
 //! Queries about webhook endpoints: their state, their secrets and their logged deliveries.
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
-use zajil_model::endpoint::{DeliveryOutcome, DeliveryQueue};
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{DeliveryOutcome, DeliveryQueue};
 use zajil_storage::StoreError;
 
 use super::list::EndpointList;
 use super::record::{ENDPOINT, endpoint_row_key};
 use super::{
-    Backlog, DeliveryRef, EndpointError, EndpointRecord, EndpointSecret, Endpoints, FailedAttempt,
-    LoggedDelivery, delivery_log,
+    Backlog, DeliveryRef, EndpointError, EndpointRecord, EndpointSecret, FailedAttempt,
+    LoggedDelivery, Webhooks, delivery_log,
 };
 use crate::directory::rows::load;
 
@@ -55,7 +55,7 @@ impl EndpointView {
     }
 }
 
-impl Endpoints {
+impl Webhooks {
     /// Returns the endpoints of an account, oldest first.
     ///
     /// # Errors
@@ -88,7 +88,7 @@ impl Endpoints {
         id: EndpointId,
     ) -> Result<EndpointSecret, EndpointError> {
         let record = self.record(account, id).await?;
-        let channels = &self.0.context.node.channels;
+        let channels = &self.0.context.channels;
         Ok(EndpointSecret::open(id, &record.secret, channels)?)
     }
 

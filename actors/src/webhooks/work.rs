@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::FutureExt as _;
 use ractor::ActorRef;
 use tokio_util::sync::CancellationToken;
-use zajil_model::endpoint::{Delivery, ReceiverResponse};
+use zajil_model::webhook::{Delivery, ReceiverResponse};
 
 use super::actor::EndpointMsg;
 use super::context::{EndpointContext, EndpointPorts};

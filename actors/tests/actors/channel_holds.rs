@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use crate::support::{World, per_second, silent_once, text};
-use zajil_actors::requests::WaitReason;
+use zajil_actors::instance::WaitReason;
 use zajil_model::hold::HoldScope;
 use zajil_model::instance::DesiredSession;
 use zajil_model::lifecycle::Status;
@@ -71,7 +71,7 @@ async fn held_message_shows_the_end_of_its_hold() {
         .await;
 
     let record = world.store.message(accepted.first).await.unwrap().unwrap();
-    let waiting = world.engine.waiting_for(&record).await.unwrap();
+    let waiting = world.engine.instances().waiting_for(&record).await.unwrap();
 
     let almost_until = world.clock.now() + Duration::from_secs(5 * 3_600);
     assert_eq!(waiting.reason, WaitReason::Restricted);

@@ -27,6 +27,7 @@ impl World {
     async fn offer(&self) -> Option<(TemplateCategory, TemplateStatus)> {
         let found = self
             .engine
+            .channel_management()
             .channel_template(&self.instance, "offer", None)
             .await;
         let found = found.unwrap().pop()?;
@@ -60,9 +61,11 @@ async fn failing_channel_is_asked_for_templates_every_20_seconds() {
     world.whatsapp.files.fail_template_reads(error);
 
     for _ in 0..100 {
-        let found = world
-            .engine
-            .channel_template(&world.instance, "offer", None);
+        let found =
+            world
+                .engine
+                .channel_management()
+                .channel_template(&world.instance, "offer", None);
         let error = found.await.unwrap_err().to_string();
         assert!(error.contains("no route"), "{error}");
     }

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
-use zajil_actors::directory::{LiftedBy, NewKey, Permission};
+use zajil_actors::accept::AcceptError;
+use zajil_actors::directory::{NewKey, Permission};
 use zajil_actors::idempotency::{IdempotencyStatus, Scope};
-use zajil_actors::requests::AcceptError;
+use zajil_actors::opt_outs::LiftedBy;
 use zajil_model::lease::SEND_DURATION;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Purpose;
@@ -118,18 +119,30 @@ async fn ids_of_a_former_owner_are_used_at_most_once() {
     let engine = cluster.engine(other).clone();
     let mut reserved = Vec::new();
     for _ in 0..2 {
-        reserved.push(engine.reserve(&instance, 1, false).await.unwrap());
+        reserved.push(
+            engine
+                .acceptor()
+                .reserve(&instance, 1, false)
+                .await
+                .unwrap(),
+        );
     }
     let message = cluster.submission(&instance, vec![text(ANNA, "hello")]);
-    let accepted = engine.accept(reserved[0], message.clone()).await;
+    let accepted = engine
+        .acceptor()
+        .send_reserved(reserved[0], message.clone())
+        .await;
     assert_eq!(accepted, Ok(reserved[0]));
 
     cluster.kill(owner);
     cluster.wait_until_balanced().await;
 
-    let again = engine.accept(reserved[0], message.clone()).await;
+    let again = engine
+        .acceptor()
+        .send_reserved(reserved[0], message.clone())
+        .await;
     assert_eq!(again, Ok(reserved[0]), "it is in the log");
-    let late = engine.accept(reserved[1], message).await;
+    let late = engine.acceptor().send_reserved(reserved[1], message).await;
     assert_eq!(late, Err(AcceptError::Sealed));
     cluster
         .wait_for_status(reserved[0].first, Status::Sent)
@@ -154,7 +167,11 @@ async fn request_with_a_key_is_repeated_after_its_owner_died() {
     let IdempotencyStatus::Fresh(mut ticket) = first else {
         panic!("not the first: {first:?}")
     };
-    let reserved = engine.reserve(&instance, 1, false).await.unwrap();
+    let reserved = engine
+        .acceptor()
+        .reserve(&instance, 1, false)
+        .await
+        .unwrap();
     ticket.store_pending(&reserved, 201, b"{}").await.unwrap();
     drop(ticket);
     let duplicate = engine.idempotency().begin(scope, b"{}").await.unwrap();
@@ -179,7 +196,11 @@ async fn owner_without_a_lease_reserves_no_ids() {
     cluster.stop_lease_renewal(owner);
     tokio::time::sleep(SEND_DURATION).await;
 
-    let reserved = cluster.engine(owner).reserve(&instance, 1, false).await;
+    let reserved = cluster
+        .engine(owner)
+        .acceptor()
+        .reserve(&instance, 1, false)
+        .await;
     assert_eq!(reserved, Err(AcceptError::Moved));
 }
 
@@ -252,6 +273,7 @@ async fn confirmed_opt_out_applies_on_every_node() {
 
     let engine = cluster.engine(other);
     let out = engine
+        .opt_outs()
         .suppress(account, crate::support::opt_out(ANNA, cluster.clock.now()))
         .await;
     assert!(out.unwrap().is_confirmed());
@@ -287,6 +309,7 @@ async fn confirmed_pause_applies_to_the_next_owner() {
         .unwrap();
     assert!(
         engine
+            .instances()
             .apply_instance(paused.clone())
             .await
             .unwrap()

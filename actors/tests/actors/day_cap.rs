@@ -141,7 +141,11 @@ async fn idle_instance_keeps_its_unused_cap() {
             .send(vec![text(&format!("+9665{n:08}"), "hello")])
             .await;
         seconds(600).await;
-        assert_eq!(world.engine.running(), 0, "the actor has stopped");
+        assert_eq!(
+            world.engine.instances().running(),
+            0,
+            "the actor has stopped"
+        );
     }
     send_500_messages(&world).await;
     seconds(60).await;

@@ -39,7 +39,12 @@ async fn session_that_is_opened_twice_does_not_replace_itself() {
     world.send(vec![text(ANNA, "opens the session")]).await;
     tokio::time::sleep(Duration::from_millis(500)).await;
 
-    world.engine.connect(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .connect(&world.instance)
+        .await
+        .unwrap();
     // Long enough for the delayed session to open.
     seconds(2).await;
 
@@ -177,6 +182,7 @@ async fn opt_out_stops_messages_that_were_accepted_before() {
 
     let barrier = world
         .engine
+        .opt_outs()
         .suppress(world.account, opt_out(ANNA, world.clock.now()))
         .await
         .unwrap();
@@ -222,12 +228,18 @@ async fn only_waiting_messages_can_be_cancelled() {
     world.wait_for_status(accepted.first, Status::Sent).await;
 
     let late = accepted.first.plus(19);
-    let cancelled = world.engine.cancel(world.account, late).await.unwrap();
+    let cancelled = world
+        .engine
+        .instances()
+        .cancel(world.account, late)
+        .await
+        .unwrap();
 
     assert_eq!(cancelled.state.status, Status::Cancelled);
     assert!(
         world
             .engine
+            .instances()
             .cancel(world.account, accepted.first)
             .await
             .is_err()
@@ -370,7 +382,12 @@ async fn logged_out_instance_accepts_no_messages() {
             .is_err()
     );
 
-    world.engine.connect(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .connect(&world.instance)
+        .await
+        .unwrap();
     seconds(1).await;
     assert!(
         world

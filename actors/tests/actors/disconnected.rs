@@ -5,9 +5,9 @@ use std::time::Duration;
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::receiver::{Receiver, start_posting};
 use crate::support::{World, opt_out, per_second, text};
-use zajil_actors::directory::LiftedBy;
-use zajil_model::endpoint::EventKind;
+use zajil_actors::opt_outs::LiftedBy;
 use zajil_model::lifecycle::Status;
+use zajil_model::webhook::EventKind;
 use zajil_storage::RowWrite;
 use zajil_storage::transfer::held_row_key;
 
@@ -37,6 +37,7 @@ async fn paused_instance_sends_nothing() {
     let (account, id) = (world.account, world.instance.id);
     let pause = world
         .engine
+        .instances()
         .change_instance(account, id, |instance| instance.paused = true);
     cut(&faults, pause).await;
     let before = world.whatsapp.frames().len();
@@ -53,7 +54,11 @@ async fn messages_of_a_deleted_instance_are_cancelled() {
     let sent = world.send(vec![text(ANNA, "x"); 20]).await;
 
     let (account, id) = (world.account, world.instance.id);
-    cut(&faults, world.engine.delete_instance(account, id)).await;
+    cut(
+        &faults,
+        world.engine.instances().delete_instance(account, id),
+    )
+    .await;
 
     world
         .wait_for_status(sent.first.plus(19), Status::Cancelled)
@@ -66,9 +71,15 @@ async fn recipient_gets_messages_after_a_lifted_opt_out() {
     let world = World::on(store, per_second(10.0)).await;
     let entry = opt_out(ANNA, world.clock.now());
     let (engine, recipient) = (&world.engine, entry.recipient.clone());
-    engine.suppress(world.account, entry).await.unwrap();
+    engine
+        .opt_outs()
+        .suppress(world.account, entry)
+        .await
+        .unwrap();
 
-    let lift = engine.unsuppress(world.account, &recipient, LiftedBy::Account);
+    let lift = engine
+        .opt_outs()
+        .unsuppress(world.account, &recipient, LiftedBy::Account);
     cut(&faults, lift).await;
 
     let sent = world.send(vec![text(ANNA, "x")]).await;
@@ -83,7 +94,7 @@ async fn released_node_sends() {
     let world = World::on(store, per_second(10.0)).await;
     let sent = world.send(vec![text(ANNA, "x")]).await;
 
-    cut(&faults, world.engine.release(true)).await;
+    cut(&faults, world.engine.instances().release_hold(true)).await;
 
     world.wait_for_status(sent.first, Status::Sent).await;
 }
@@ -102,7 +113,7 @@ async fn deleted_webhook_gets_no_events() {
         .register(engine, account, &[EventKind::MessageSent])
         .await;
 
-    cut(&faults, engine.endpoints().delete(account, endpoint.id)).await;
+    cut(&faults, engine.webhooks().delete(account, endpoint.id)).await;
     world.send(vec![text(ANNA, "x")]).await;
     other.wait(200, 1).await;
     seconds(1).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second, text};
-use zajil_actors::requests::InstanceFigures;
+use zajil_actors::instance::InstanceFigures;
 use zajil_model::lifecycle::Status;
 use zajil_model::pace::PaceSpec;
 
@@ -17,7 +17,7 @@ async fn seconds(count: u64) {
 
 /// Returns the figures of the only instance.
 async fn figures(world: &World) -> InstanceFigures {
-    let mut all = world.engine.figures(None, None, 10).await;
+    let mut all = world.engine.instances().figures(None, None, 10).await;
     assert_eq!(all.len(), 1);
     all.remove(0)
 }
@@ -33,7 +33,11 @@ async fn counters_continue_after_idle_time() {
         assert_eq!((running.state(), running.sent), ("open", count));
 
         seconds(600).await;
-        assert_eq!(world.engine.running(), 0, "the actor has stopped");
+        assert_eq!(
+            world.engine.instances().running(),
+            0,
+            "the actor has stopped"
+        );
         let asleep = figures(&world).await;
         assert_eq!((asleep.state(), asleep.sent), ("asleep", count));
     }
@@ -92,7 +96,7 @@ async fn only_the_owner_shows_an_instance() {
     cluster.start(2).await;
     cluster.wait_until_balanced().await;
 
-    let all = cluster.engine(1).figures(None, None, 100).await;
+    let all = cluster.engine(1).instances().figures(None, None, 100).await;
     assert!((1..12).contains(&all.len()), "{} instances", all.len());
     for figures in all {
         assert_eq!(cluster.owner_of(figures.instance.shard()), 1);

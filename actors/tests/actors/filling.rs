@@ -12,7 +12,7 @@ use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
 use zajil_actors::batch::{BatchError, Progress, Upload};
 use zajil_actors::engine::Engine;
-use zajil_actors::shard_router::requests::AppendPartRows;
+use zajil_actors::engine::dispatch::AppendPartRows;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::instance::Instance;
@@ -108,7 +108,11 @@ async fn rows_of_an_ignored_append_are_stored_again_once() {
 
     // Simulate an append by a node that had already lost the shard: the record of the block was
     // written, but the messages of its rows were ignored.
-    let ignored = engine.reserve(&instance, 100, false).await.unwrap();
+    let ignored = engine
+        .acceptor()
+        .reserve(&instance, 100, false)
+        .await
+        .unwrap();
     let first = (0, ignored.first.tick().0);
     let stored = StoredBlock {
         upto: 100,

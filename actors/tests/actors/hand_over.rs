@@ -11,8 +11,8 @@ use crate::support::{per_second, text};
 use serde_json::json;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
+use zajil_actors::accept::AcceptRequest;
 use zajil_actors::engine::Engine;
-use zajil_actors::requests::AcceptRequest;
 use zajil_model::id::RequestId;
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
@@ -173,7 +173,7 @@ async fn keep_sending(
             request: RequestId((sender + 1) << 64 | n),
         };
         let began = Instant::now();
-        let taken = engine.send(submission, false).await;
+        let taken = engine.acceptor().send(submission, false).await;
         taken.unwrap_or_else(|error| panic!("sender {sender} got an error: {error}"));
         longest = longest.max(began.elapsed());
         tokio::time::sleep(Duration::from_millis(20)).await;

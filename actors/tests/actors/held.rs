@@ -7,8 +7,8 @@ use std::time::Duration;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{TokioClock, per_second, text};
 use zajil_actors::engine::{Engine, EnginePorts, StartError};
-use zajil_actors::requests::EngineError;
-use zajil_actors::shard_router::{ClusterAccess, StoredOwnership, free_shards};
+use zajil_actors::runtime::EngineError;
+use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership, free_shards};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
 use zajil_storage::transfer::{held_row_key, unfinished_row_key};
@@ -46,7 +46,10 @@ async fn store_with(key: RowKey, value: &str) -> Arc<dyn Store> {
 async fn release_on_one_node_applies_to_all() {
     let (cluster, waits) = two_nodes_held().await;
 
-    assert_eq!(cluster.engine(1).release(true).await, Ok(0));
+    assert_eq!(
+        cluster.engine(1).instances().release_hold(true).await,
+        Ok(0)
+    );
 
     cluster.wait_for_status(waits, Status::Sent).await;
     tokio::time::sleep(Duration::from_secs(10)).await;
@@ -58,10 +61,10 @@ async fn release_on_one_node_applies_to_all() {
 async fn only_the_owner_of_all_shards_settles_held_messages() {
     let (mut cluster, waits) = two_nodes_held().await;
 
-    let by_one_of_two = cluster.engine(1).release(false).await;
+    let by_one_of_two = cluster.engine(1).instances().release_hold(false).await;
     cluster.drain(2).await;
     cluster.wait_until_balanced().await;
-    let by_the_last = cluster.engine(1).release(false).await;
+    let by_the_last = cluster.engine(1).instances().release_hold(false).await;
 
     assert!(matches!(by_one_of_two, Err(EngineError::Unavailable(_))));
     assert_eq!(by_the_last, Ok(1));

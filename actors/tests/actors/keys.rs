@@ -127,6 +127,7 @@ async fn abandoned_request_releases_its_key() {
         let mut refused = fresh(&cluster, 1, account, "refused").await;
         let reserved = cluster
             .engine(1)
+            .acceptor()
             .reserve(&instance, 1, false)
             .await
             .unwrap();
@@ -150,6 +151,7 @@ async fn new_owner_executes_one_of_two_requests_after_a_refusal() {
         let mut refused = fresh(&cluster, 1, account, key).await;
         let reserved = cluster
             .engine(1)
+            .acceptor()
             .reserve(&instance, 1, false)
             .await
             .unwrap();

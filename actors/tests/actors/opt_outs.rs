@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::support::batches::send_request;
 use crate::support::{World, per_second, phone};
 use serde_json::json;
-use zajil_actors::shard_router::requests::ReportEvents;
+use zajil_actors::engine::dispatch::ReportEvents;
 use zajil_model::address::Address;
 use zajil_model::inbound::Sender;
 use zajil_model::message::Purpose;
@@ -47,7 +47,12 @@ impl World {
     }
 
     async fn suppresses(&self, recipient: &str) -> bool {
-        let opt_outs = self.engine.directory().suppressions(self.account).await;
+        let opt_outs = self
+            .engine
+            .opt_outs()
+            .list()
+            .suppressions(self.account)
+            .await;
         let recipient = Address::parse(recipient).unwrap();
         opt_outs.unwrap().suppresses(&recipient, Purpose::Service)
     }
@@ -85,7 +90,12 @@ async fn repeated_preference_does_not_undo_a_newer_one() {
         };
         world.report(preference).await;
     }
-    let opt_outs = world.engine.directory().suppressions(world.account).await;
+    let opt_outs = world
+        .engine
+        .opt_outs()
+        .list()
+        .suppressions(world.account)
+        .await;
 
     assert!(opt_outs.unwrap().is_empty());
 }

@@ -11,7 +11,7 @@ use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second, text};
 use serde_json::json;
 use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state};
-use zajil_actors::shard_router::requests::{AppendPartRows, RunBatchCommand, SetPartState};
+use zajil_actors::engine::dispatch::{AppendPartRows, RunBatchCommand, SetPartState};
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{BatchId, Epoch};
 use zajil_model::lease::{NodeId, SEND_DURATION};
@@ -133,7 +133,11 @@ async fn rows_of_an_instance_deleted_while_running_are_cancelled() {
     let directory = world.engine.directory();
     let deleted = directory.delete_instance(world.account, world.instance.id);
     deleted.await.unwrap();
-    let removed = world.engine.remove_instance(&world.instance).await;
+    let removed = world
+        .engine
+        .instances()
+        .remove_instance(&world.instance)
+        .await;
     assert!(removed.unwrap().is_confirmed());
 
     upload(&world, id, 5, 10).await;

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::support::{World, WrongClock, per_second, text};
+use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::idempotency::{IdempotencyStatus, Scope, Ticket};
-use zajil_actors::requests::{AcceptError, AcceptRequest, ReservedIds};
+use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::id::{Epoch, RequestId};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Lane;
@@ -40,7 +41,11 @@ async fn store_pending_and_crash(world: &World) -> ReservedIds {
 }
 
 async fn reserve_and_store_pending(world: &World, mut ticket: Ticket) -> ReservedIds {
-    let reserved = world.engine.reserve(&world.instance, 1, false).await;
+    let reserved = world
+        .engine
+        .acceptor()
+        .reserve(&world.instance, 1, false)
+        .await;
     let reserved = reserved.expect("the owner gives ids");
     let stored = ticket.store_pending(&reserved, 201, b"{}").await;
     stored.expect("nobody was faster");
@@ -55,7 +60,11 @@ async fn accept(world: &World, reserved: ReservedIds) -> Result<ReservedIds, Acc
         request: RequestId(1),
         bytes: 100,
     };
-    world.engine.accept(reserved, submission).await
+    world
+        .engine
+        .acceptor()
+        .send_reserved(reserved, submission)
+        .await
 }
 
 #[tokio::test(start_paused = true)]
@@ -126,7 +135,11 @@ async fn imported_response_counts_if_its_messages_exist() {
     let IdempotencyStatus::Fresh(mut ticket) = begin_request(&world).await else {
         panic!("it is the first");
     };
-    let unused = world.engine.reserve(&world.instance, 1, false).await;
+    let unused = world
+        .engine
+        .acceptor()
+        .reserve(&world.instance, 1, false)
+        .await;
     let unused = of_old_store(unused.unwrap());
     ticket.store_pending(&unused, 201, b"{}").await.unwrap();
     drop(ticket);

@@ -28,7 +28,14 @@ async fn failed_purge_cancels_nothing_and_loses_nothing() {
     world.wait_for_status(accepted.first, Status::Sent).await;
 
     faults.refuse_cancels(1);
-    assert!(world.engine.purge(&world.instance).await.is_err());
+    assert!(
+        world
+            .engine
+            .instances()
+            .purge(&world.instance)
+            .await
+            .is_err()
+    );
     seconds(60).await;
 
     for n in 0..20 {
@@ -56,7 +63,12 @@ async fn purge_after_a_crash_settles_messages_in_flight() {
     faults.delay_read_results(Duration::from_secs(1));
     world.crash_and_restart().await;
 
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     seconds(60).await;
 
     for id in in_flight {
@@ -72,7 +84,12 @@ async fn purge_works_long_after_the_last_accept() {
     let accepted = world.send(vec![text(ANNA, "x")]).await;
     seconds(600).await;
 
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
 
     assert_eq!(world.state(accepted.first).await.status, Status::Cancelled);
 }
@@ -88,7 +105,12 @@ async fn message_in_flight_at_a_purge_is_not_resent() {
     let accepted = world.send(vec![text(ANNA, "x")]).await;
     seconds(12).await;
     let before = world.whatsapp.frames().len();
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
 
     seconds(60).await;
 
@@ -107,7 +129,12 @@ async fn purge_settles_unanswered_messages_that_wait_for_a_retry() {
     seconds(10).await;
     assert_eq!(world.state(accepted.first).await.status, Status::Processing);
 
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     seconds(60).await;
 
     assert_eq!(world.state(accepted.first).await.status, Status::Unknown);
@@ -132,7 +159,12 @@ async fn purged_message_in_flight_is_not_resent_after_a_crash() {
     world.whatsapp.set_script(json!({ "missing_acks": silent }));
     let sent = world.send(vec![text(ANNA, "x")]).await.first;
     seconds(1).await;
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     assert_eq!(world.state(sent).await.status, Status::Processing);
 
     world.crash_and_restart().await;
@@ -167,7 +199,12 @@ async fn purge_after_a_crash_finds_all_messages_in_flight() {
     world.whatsapp.set_script(offline());
     world.crash_and_restart().await;
 
-    let purged = world.engine.purge(&world.instance).await.unwrap();
+    let purged = world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     seconds(60).await;
 
     assert!(purged.is_confirmed());
@@ -200,7 +237,12 @@ async fn purge_after_a_crash_settles_a_paused_batch() {
     let frames = world.whatsapp.frames();
     world.crash_and_restart().await;
 
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     seconds(60).await;
 
     assert_eq!(world.whatsapp.frames().len(), frames.len());
@@ -234,7 +276,12 @@ async fn slow_append_of_rows_is_not_skipped_after_a_purge() {
     while !faults.is_accept_blocked() {
         tokio::task::yield_now().await;
     }
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     held_up.join_next().await.unwrap().unwrap().unwrap();
     seconds(2).await;
 
@@ -272,7 +319,12 @@ async fn rows_durable_right_before_a_purge_are_not_sent() {
     wait_for_appends(&faults, 1).await;
     let purged = world.clone();
     under_way.spawn(async move {
-        purged.engine.purge(&purged.instance).await.unwrap();
+        purged
+            .engine
+            .instances()
+            .purge(&purged.instance)
+            .await
+            .unwrap();
     });
     wait_for_appends(&faults, 2).await;
     faults.write_one_append();
@@ -299,7 +351,12 @@ async fn purge_cancels_messages_that_are_not_being_sent() {
     }
     seconds(3).await;
 
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     let before = world.whatsapp.frames().len();
     seconds(30).await;
 
@@ -319,7 +376,12 @@ async fn confirmed_purge_holds_after_a_crash() {
     world.send(many.collect()).await;
     tokio::time::sleep(Duration::from_millis(2_050)).await;
 
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     let before = world.whatsapp.frames().len();
     world.crash_and_restart().await;
     seconds(30).await;
@@ -341,7 +403,12 @@ async fn nothing_is_sent_after_a_purge() {
     // Messages are 200 ms apart. Halfway between two of them, the next attempt is already recorded.
     tokio::time::sleep(Duration::from_millis(2_150)).await;
 
-    world.engine.purge(&world.instance).await.unwrap();
+    world
+        .engine
+        .instances()
+        .purge(&world.instance)
+        .await
+        .unwrap();
     let before = world.whatsapp.frames().len();
     seconds(60).await;
 

@@ -40,7 +40,12 @@ async fn panicking_actor_is_quarantined_without_its_neighbours() {
     let held = world.send(vec![text(ANNA, "held")]).await.first;
     tokio::time::sleep(QUARANTINE_TIMEOUT).await;
 
-    let closed = world.engine.session_status(&broken).await.session;
+    let closed = world
+        .engine
+        .instances()
+        .session_status(&broken)
+        .await
+        .session;
     let reason = CloseReason::Quarantined;
     assert_eq!(closed, SessionState::Closed { reason });
     world.instance = healthy;
@@ -50,7 +55,7 @@ async fn panicking_actor_is_quarantined_without_its_neighbours() {
 
     // The cause is fixed, and an operator reconnects the instance.
     faults.crash_actors_of(None);
-    world.engine.connect(&broken).await.unwrap();
+    world.engine.instances().connect(&broken).await.unwrap();
     world.wait_for_status(held, Status::Sent).await;
 }
 
@@ -101,8 +106,12 @@ async fn quarantined_instance_confirms_a_pause_but_no_purge() {
     tokio::time::sleep(QUARANTINE_TIMEOUT).await;
 
     world.change(|instance| instance.paused = true).await;
-    let paused = world.engine.apply_instance(world.instance.clone()).await;
-    let purged = world.engine.purge(&world.instance).await;
+    let paused = world
+        .engine
+        .instances()
+        .apply_instance(world.instance.clone())
+        .await;
+    let purged = world.engine.instances().purge(&world.instance).await;
 
     assert!(paused.unwrap().is_confirmed());
     assert_eq!(purged.unwrap().missing, ["shop"]);
@@ -120,10 +129,10 @@ async fn corrupt_messages_are_reported_until_they_are_readable() {
     world.crash_and_restart().await;
     tokio::time::sleep(Duration::from_secs(5)).await;
 
-    assert_eq!(world.engine.damaged(), 1);
+    assert_eq!(world.engine.instances().damaged(), 1);
     assert_eq!(world.state(waiting).await.status, Status::Pending);
 
     faults.corrupt_queues(false);
     world.wait_for_status(waiting, Status::Sent).await;
-    assert_eq!(world.engine.damaged(), 0);
+    assert_eq!(world.engine.instances().damaged(), 0);
 }

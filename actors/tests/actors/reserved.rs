@@ -7,8 +7,8 @@ use std::time::Duration;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::{World, per_second, text};
 use tokio::task::JoinSet;
+use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::idempotency::{IdempotencyStatus, Scope};
-use zajil_actors::requests::{AcceptError, AcceptRequest};
 use zajil_model::id::RequestId;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, Message};
@@ -42,6 +42,7 @@ async fn slow_read_does_not_resend_settled_messages() {
     world.wait_for_status(first.first, Status::Sent).await;
     let late = world
         .engine
+        .acceptor()
         .reserve(&world.instance, 1, false)
         .await
         .unwrap();
@@ -58,7 +59,8 @@ async fn slow_read_does_not_resend_settled_messages() {
     faults.delay_read_results(Duration::from_millis(900));
     world
         .engine
-        .accept(late, submission(&world, vec![text(BADR, "late")]))
+        .acceptor()
+        .send_reserved(late, submission(&world, vec![text(BADR, "late")]))
         .await
         .unwrap();
     all.push(late.first);
@@ -79,11 +81,19 @@ async fn keeps_order_during_a_read(crowd: u32) {
     let world = World::on(store, per_second(10.0)).await;
     let mut reserved = Vec::new();
     for count in [crowd.max(1), 1] {
-        let ids = world.engine.reserve(&world.instance, count, false).await;
+        let ids = world
+            .engine
+            .acceptor()
+            .reserve(&world.instance, count, false)
+            .await;
         reserved.push(ids.expect("ids can be given"));
     }
     let accept = async |ids, messages| {
-        let accepted = world.engine.accept(ids, submission(&world, messages)).await;
+        let accepted = world
+            .engine
+            .acceptor()
+            .send_reserved(ids, submission(&world, messages))
+            .await;
         accepted.expect("it is accepted");
     };
     let read = text(CARA, "an actor that has read all");
@@ -144,10 +154,19 @@ async fn slow_append_is_not_skipped_after_higher_reserved_ids() {
     while !faults.is_accept_blocked() {
         tokio::task::yield_now().await;
     }
-    let reserved = world.engine.reserve(&world.instance, 1, false).await;
+    let reserved = world
+        .engine
+        .acceptor()
+        .reserve(&world.instance, 1, false)
+        .await;
     let overtakes = submission(&world, vec![text(BADR, "3")]);
     let reserved = reserved.unwrap();
-    let late = world.engine.accept(reserved, overtakes).await.unwrap();
+    let late = world
+        .engine
+        .acceptor()
+        .send_reserved(reserved, overtakes)
+        .await
+        .unwrap();
 
     let held_up = held_up.join_next().await.unwrap().unwrap();
     assert!(held_up.first < late.first);
@@ -171,12 +190,20 @@ async fn request_is_not_repeated_while_its_append_is_pending() {
     let IdempotencyStatus::Fresh(mut ticket) = keys.begin(scope, b"{}").await.unwrap() else {
         panic!("it is the first");
     };
-    let reserved = world.engine.reserve(&world.instance, 1, false).await;
+    let reserved = world
+        .engine
+        .acceptor()
+        .reserve(&world.instance, 1, false)
+        .await;
     let reserved = reserved.unwrap();
     ticket.store_pending(&reserved, 201, b"{}").await.unwrap();
     faults.pause_appends();
     let message = submission(&world, vec![text(ANNA, "hello")]);
-    let unknown = world.engine.accept(reserved, message).await;
+    let unknown = world
+        .engine
+        .acceptor()
+        .send_reserved(reserved, message)
+        .await;
     assert_eq!(unknown, Err(AcceptError::OutcomeUnknown));
     drop(ticket);
 
@@ -206,11 +233,20 @@ async fn repeated_request_needs_no_append() {
     let IdempotencyStatus::Fresh(mut ticket) = keys.begin(scope, b"{}").await.unwrap() else {
         panic!("it is the first");
     };
-    let reserved = world.engine.reserve(&world.instance, 1, false).await;
+    let reserved = world
+        .engine
+        .acceptor()
+        .reserve(&world.instance, 1, false)
+        .await;
     let reserved = reserved.unwrap();
     ticket.store_pending(&reserved, 201, b"{}").await.unwrap();
     let message = submission(&world, vec![text(ANNA, "hello")]);
-    world.engine.accept(reserved, message).await.unwrap();
+    world
+        .engine
+        .acceptor()
+        .send_reserved(reserved, message)
+        .await
+        .unwrap();
     drop(ticket);
 
     // Long enough for the reserved ids to expire.
@@ -232,6 +268,7 @@ async fn backlog_under_reserved_ids_needs_no_memory() {
     for n in 0..2_000 {
         let reserved = world
             .engine
+            .acceptor()
             .reserve(&world.instance, 1, false)
             .await
             .unwrap();
@@ -239,12 +276,17 @@ async fn backlog_under_reserved_ids_needs_no_memory() {
             &world,
             vec![text(&format!("+96650{n:07}"), &"x".repeat(1_000))],
         );
-        world.engine.accept(reserved, message).await.unwrap();
+        world
+            .engine
+            .acceptor()
+            .send_reserved(reserved, message)
+            .await
+            .unwrap();
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     seconds(1).await;
 
-    let held = world.engine.window_bytes();
+    let held = world.engine.instances().window_bytes();
     assert!(held < 200_000, "{held} bytes in memory");
     world.change(|instance| instance.paused = false).await;
     seconds(250).await;

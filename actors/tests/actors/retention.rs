@@ -6,8 +6,8 @@ use crate::support::faulty_store::store_with_faults;
 use crate::support::receiver::{Receiver, start_posting};
 use crate::support::{World, per_second};
 use zajil_actors::idempotency::Scope;
-use zajil_model::endpoint::EventKind;
 use zajil_model::time::Day;
+use zajil_model::webhook::EventKind;
 use zajil_storage::idempotency::day_entry;
 use zajil_storage::{RowKey, RowWrite, Table};
 

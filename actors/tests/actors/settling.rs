@@ -7,7 +7,7 @@ use crate::support::batches::{new_batch, rows};
 use crate::support::faulty_store::store_with_faults;
 use crate::support::{World, offline, opt_out, per_second, silent, text};
 use serde_json::json;
-use zajil_actors::requests::CancelError;
+use zajil_actors::instance::CancelError;
 use zajil_model::batch::BatchCommand;
 use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::message::Message;
@@ -247,6 +247,7 @@ async fn failed_cancel_leaves_no_message_unsettled() {
     assert!(
         world
             .engine
+            .instances()
             .cancel(world.account, accepted.first.plus(15))
             .await
             .is_err()
@@ -274,7 +275,7 @@ async fn cancelled_message_that_may_have_been_sent_is_unknown() {
         world.write(accepted.epoch, last, event).await;
     }
 
-    let cancelled = world.engine.cancel(world.account, last).await;
+    let cancelled = world.engine.instances().cancel(world.account, last).await;
 
     let too_late = CancelError::TooLate(Status::Unknown);
     assert_eq!(cancelled.unwrap_err(), too_late);
@@ -346,7 +347,7 @@ async fn wake_ups_do_not_pile_up() {
         .wait_for_status(accepted.first.plus(999), Status::Sent)
         .await;
 
-    let waiting = world.engine.wake_ups();
+    let waiting = world.engine.instances().wake_ups();
     assert!(waiting < 20, "{waiting} wake-ups wait for one instance");
 }
 
@@ -377,7 +378,7 @@ async fn opt_out_applies_although_its_client_disconnected() {
     let world = World::on(store, per_second(100.0)).await;
     faults.delay_writes(Duration::from_secs(2));
     let entry = opt_out(ANNA, world.clock.now());
-    let suppress = world.engine.suppress(world.account, entry);
+    let suppress = world.engine.opt_outs().suppress(world.account, entry);
     let cut = tokio::time::timeout(Duration::from_secs(1), suppress).await;
     assert!(cut.is_err());
     seconds(2).await;

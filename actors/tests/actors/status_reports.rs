@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
-use zajil_actors::events::{self, EventCursor};
-use zajil_model::endpoint::EventKind;
+use zajil_actors::feed::events::{self, EventCursor};
 use zajil_model::lease::SEND_DURATION;
+use zajil_model::webhook::EventKind;
 use zajil_transport::{SessionEvent, TransportEvent};
 
 /// Time in which every change is reported, and its event can be read.

@@ -19,10 +19,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use zajil_actors::directory::{NewInstance, Suppression};
+use zajil_actors::accept::{AcceptError, AcceptRequest};
+use zajil_actors::directory::NewInstance;
 use zajil_actors::engine::{Engine, EnginePorts};
-use zajil_actors::requests::{AcceptError, AcceptRequest, ReservedIds};
-use zajil_actors::shard_router::ClusterAccess;
+use zajil_actors::opt_outs::Suppression;
+use zajil_actors::runtime::ids::ReservedIds;
+use zajil_actors::runtime::shard_router::ClusterAccess;
 use zajil_model::id::{AccountId, Epoch, MessageId, RequestId};
 use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome, Status};
@@ -127,7 +129,11 @@ impl World {
 
     pub async fn send_by(&self, instance: &Arc<Instance>, messages: Vec<Message>) -> ReservedIds {
         let submission = submission(instance, Lane::Normal, messages);
-        self.engine.send(submission, false).await.unwrap()
+        self.engine
+            .acceptor()
+            .send(submission, false)
+            .await
+            .unwrap()
     }
 
     pub async fn try_send(
@@ -136,7 +142,7 @@ impl World {
         messages: Vec<Message>,
     ) -> Result<ReservedIds, AcceptError> {
         let submission = submission(&self.instance, lane, messages);
-        self.engine.send(submission, false).await
+        self.engine.acceptor().send(submission, false).await
     }
 
     pub async fn state(&self, id: MessageId) -> MessageState {
@@ -178,6 +184,7 @@ impl World {
             .await;
         self.instance = changed.unwrap();
         self.engine
+            .instances()
             .apply_instance(self.instance.clone())
             .await
             .unwrap();

@@ -13,8 +13,9 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::hmac::{self, HMAC_SHA256, Key};
 use serde_json::json;
-use zajil_actors::endpoints::{DisabledReason, EndpointError, EndpointSecret};
-use zajil_model::endpoint::{EventKind, OUTAGE_AFTER};
+use zajil_actors::webhooks::{EndpointError, EndpointSecret};
+use zajil_model::webhook::DisabledReason;
+use zajil_model::webhook::{EventKind, OUTAGE_AFTER};
 use zajil_storage::MemoryStore;
 
 const ANNA: &str = "+966501234567";
@@ -94,7 +95,7 @@ async fn receiver_that_is_down_gets_everything_after_a_restart() {
 #[tokio::test]
 async fn log_shows_when_waiting_events_are_sent_again() {
     let (world, clock) = world().await;
-    let (endpoints, account) = (world.engine.endpoints(), world.account);
+    let (endpoints, account) = (world.engine.webhooks(), world.account);
     let receiver = Receiver::start().await;
     receiver.respond_with(500);
     let events = [EventKind::MessageSent];
@@ -131,7 +132,7 @@ async fn gone_endpoint_is_disabled_and_the_others_are_notified() {
 
     world.send(vec![text(ANNA, "hello")]).await;
     let reason = loop {
-        let view = engine.endpoints().get(account, endpoint.id).await.unwrap();
+        let view = engine.webhooks().get(account, endpoint.id).await.unwrap();
         if let Some(reason) = view.record.disabled_reason {
             break reason;
         }
@@ -193,6 +194,6 @@ async fn two_nodes_create_one_of_two_equal_endpoints() {
     let refused: Vec<_> = [one, other].into_iter().filter_map(Result::err).collect();
     let is_expected = matches!(&refused[..], [EndpointError::Field { field: "url", .. }]);
     assert!(is_expected, "{refused:?}");
-    let listed = cluster.engine(1).endpoints().list(account).await.unwrap();
+    let listed = cluster.engine(1).webhooks().list(account).await.unwrap();
     assert_eq!(listed.len(), 1);
 }

@@ -185,7 +185,7 @@ impl Customers {
                 let account = self.account;
                 if let Some(id) = self.history.some_accepted(random.random_range(0..8)) {
                     handle.spawn(async move {
-                        if client.engine.cancel(account, id).await.is_ok() {
+                        if client.engine.instances().cancel(account, id).await.is_ok() {
                             client.trace(|| format!("{id} is cancelled"));
                             client.oracle.reached.note(Rare::Cancelled);
                             client

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use zajil_actors::requests::AcceptError;
+use zajil_actors::accept::AcceptError;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::Lane;
 use zajil_model::phone::Phone;

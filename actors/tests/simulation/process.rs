@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::OnceCell;
+use zajil_actors::engine::OwnerRequestServer;
 use zajil_actors::engine::{Engine, EnginePorts};
-use zajil_actors::shard_router::{ClusterAccess, OwnerRequestServer, StoredOwnership};
+use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
 use zajil_cluster::membership::Membership;
 use zajil_cluster::{
     Cluster, ClusterError, Config, MemoryIncarnationStore, Ownership, OwnershipStore, RenewalMode,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::time::timeout;
-use zajil_actors::shard_router::StoredOwnership;
+use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::membership::Membership;
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::id::Shard;

@@ -9,7 +9,8 @@ use parking_lot::Mutex;
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use zajil_actors::engine::Engine;
-use zajil_actors::shard_router::{ClusterAccess, OwnerRequestServer, StoredOwnership};
+use zajil_actors::engine::OwnerRequestServer;
+use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership};
 use zajil_cluster::membership::Membership;
 use zajil_cluster::membership::fake::{FakeGossip, peer};
 use zajil_cluster::{MemoryIncarnationStore, Ownership, OwnershipStore, ShardLocation};
@@ -304,7 +305,7 @@ impl World {
             let asked = instance.clone();
             let description = self.ask(owner, Duration::from_secs(20), move |engine| async move {
                 let row = engine.directory().instance_by_id(asked.id).await;
-                let view = engine.instance_view(&asked).await;
+                let view = engine.instances().instance_view(&asked).await;
                 let filter = ListFilter {
                     instances: vec![asked.id],
                     ..ListFilter::default()
@@ -320,7 +321,7 @@ impl World {
                 waiting.retain(|it| !it.state.status.is_settled());
                 let mut reasons = Vec::new();
                 for record in waiting.iter().rev().take(MAX_DESCRIBED) {
-                    let reason = engine.waiting_for(record).await;
+                    let reason = engine.instances().waiting_for(record).await;
                     reasons.push(format!("{} {:?} {reason:?}", record.id(), record.state));
                 }
                 let paused = row.ok().flatten().map(|row| row.paused);

@@ -6,10 +6,10 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::channels::Channels;
+use zajil_actors::channel::Channels;
+use zajil_actors::channel_management::ChannelError;
 use zajil_actors::directory::{NewInstance, check_instance_name};
-use zajil_actors::engine::management::ChannelError;
-use zajil_actors::requests::{Barrier, EngineError};
+use zajil_actors::runtime::{Barrier, EngineError};
 use zajil_model::instance::{DesiredSession, Instance, TransportKind, TransportSettings};
 use zajil_model::pace::PaceSpec;
 use zajil_transport::{Field, Secrets, TransportFactory};
@@ -69,9 +69,17 @@ pub(crate) async fn create_instance(
     report.add_directory_errors(name.and_then(|name| check_instance_name(name).err()));
     let warnings = report.into_warnings()?;
     let new = new.ok_or(ApiError::Internal)?;
-    let everywhere = api.engine.supported_everywhere(new.transport).await;
+    let everywhere = api
+        .engine
+        .channel_management()
+        .supported_everywhere(new.transport)
+        .await;
     everywhere.map_err(|reason| ApiError::WrongState(reason.into()))?;
-    let created = api.engine.create_instance(caller.account, new).await?;
+    let created = api
+        .engine
+        .instances()
+        .create_instance(caller.account, new)
+        .await?;
     let instance = created.instance;
     let mut warnings = warnings;
     warnings.extend(connect_warning(&instance, created.connected));
@@ -248,6 +256,7 @@ pub(crate) async fn update_instance(
     let apply = move |instance: &mut Instance| change.apply(instance);
     let changed = api
         .engine
+        .instances()
         .change_instance_and_secrets(caller.account, instance.id, apply, secrets)
         .await?;
     caller
@@ -301,6 +310,7 @@ pub(crate) async fn delete_instance(
     let instance = find(&api, &caller, &named).await?;
     let deleted = api
         .engine
+        .instances()
         .delete_instance(caller.account, instance.id)
         .await?;
     caller
@@ -386,7 +396,10 @@ async fn set_desired_session(
     desired: DesiredSession,
 ) -> HandlerResult {
     let id = find(api, caller, named).await?.id;
-    let changing = api.engine.change_session(caller.account, id, desired);
+    let changing = api
+        .engine
+        .instances()
+        .change_session(caller.account, id, desired);
     let (changed, connected) = changing.await?;
     let (action, message) = match desired {
         DesiredSession::Connected => ("instance.connected", "Instance connecting"),
@@ -448,7 +461,11 @@ pub(crate) async fn check_instance(
     PathParam(named): PathParam,
 ) -> HandlerResult {
     let instance = find(&api, &caller, &named).await?;
-    let checks = api.engine.check_instance(&instance).await?;
+    let checks = api
+        .engine
+        .channel_management()
+        .check_instance(&instance)
+        .await?;
     let results = checks.into_iter().map(|check| InstanceCheck {
         name: check.name,
         ok: check.ok,

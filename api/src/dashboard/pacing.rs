@@ -116,6 +116,7 @@ pub(crate) async fn set_pacing(
     let change = move |instance: &mut Instance| instance.pace.clone_from(&spec);
     let changed = api
         .engine
+        .instances()
         .change_instance(caller.account, instance.id, change)
         .await?;
     caller

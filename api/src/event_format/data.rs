@@ -1,13 +1,14 @@
 //! Types for the field `data` of webhook events: one for each group of event types.
 
 use serde::Serialize;
-use zajil_actors::endpoints::{DisabledReason, EventDetails};
 use zajil_actors::engine::StatusChange;
-use zajil_actors::events::{BatchReport, InstanceEvent};
+use zajil_actors::feed::events::{BatchReport, InstanceEvent};
+use zajil_actors::webhooks::EventDetails;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, EndpointId, InstanceId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::suppression::OptOutScope;
+use zajil_model::webhook::DisabledReason;
 
 use crate::integration::inbound::{Inbound, InboundFile};
 use crate::integration::instances::HoldShown;

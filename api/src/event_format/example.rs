@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use zajil_actors::endpoints::{DisabledReason, EventDetails};
 use zajil_actors::engine::{Cursor, MessageRecord, StatusChange};
-use zajil_actors::events::{AccountEvent, BatchReport, EventCursor, InstanceEvent};
+use zajil_actors::feed::events::{AccountEvent, BatchReport, EventCursor, InstanceEvent};
 use zajil_actors::feed::{FeedCursor, FeedEvent};
 use zajil_actors::inbound::InboundRecord;
 use zajil_actors::media::{InboundFile, StoredMedia};
+use zajil_actors::webhooks::EventDetails;
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
-use zajil_model::endpoint::EventKind;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::{AccountId, BatchId, EndpointId, InstanceId, MediaId, MessageId, RequestId};
 use zajil_model::inbound::{InboundMedia, InboundMessage, Sender};
@@ -27,6 +26,8 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaIdKey;
+use zajil_model::webhook::DisabledReason;
+use zajil_model::webhook::EventKind;
 
 /// The first of the example ids. They are as long as real ones.
 const ID: u64 = 417_295_023_104;

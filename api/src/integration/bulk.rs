@@ -8,7 +8,7 @@ use std::time::Duration;
 use axum::extract::{Request, State};
 use http::StatusCode;
 use zajil_actors::batch::Wording;
-use zajil_actors::directory::SuppressionSet;
+use zajil_actors::opt_outs::SuppressionSet;
 use zajil_model::address::Address;
 use zajil_model::message::limits::MAX_BULK;
 use zajil_model::message::{DEFAULT_TTL_SECONDS, Lane, MediaMessage, Message, Payload, Purpose};
@@ -130,7 +130,12 @@ pub(crate) async fn send_bulk(
             }
         }
     };
-    let optouts = api.engine.directory().suppressions(caller.account).await?;
+    let optouts = api
+        .engine
+        .opt_outs()
+        .list()
+        .suppressions(caller.account)
+        .await?;
     let rules = instance.as_deref();
     let rules = rules.map(|it| ChannelRules::of(&api, it)).transpose()?;
     let mut messages = Vec::with_capacity(bulk.items.len());

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::events::{AccountEvent, BatchReport, InstanceEvent};
+use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
 use zajil_actors::feed::{self, FeedCursor, FeedEvent, FeedRequest, FeedType};
 
 use crate::api_time::ApiTime;

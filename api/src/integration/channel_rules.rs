@@ -50,7 +50,12 @@ impl<'a> ChannelRules<'a> {
     }
 
     async fn channel_id(&self, field: &str, named: &str) -> Result<Box<str>, ApiError> {
-        let channel_id = self.api.engine.channel_id(self.instance, named).await?;
+        let channel_id = self
+            .api
+            .engine
+            .channel_management()
+            .channel_id(self.instance, named)
+            .await?;
         channel_id.ok_or_else(|| {
             let error =
                 "names a message that the channel did not report as sent within the last 7 days.";

@@ -127,7 +127,11 @@ pub(crate) async fn sync_channel_templates(
     let (body, report) = request.parse::<SyncTemplates>()?;
     let warnings = report.into_warnings()?;
     let instance = find_in_field(&api, &caller, &body.instance.0).await?;
-    let templates = api.engine.sync_templates(&instance).await?;
+    let templates = api
+        .engine
+        .channel_management()
+        .sync_templates(&instance)
+        .await?;
     let listed: Vec<_> = templates
         .iter()
         .map(|template| ListedChannelTemplate::new(&instance, template))

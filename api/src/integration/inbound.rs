@@ -233,6 +233,7 @@ pub(crate) async fn read_inbound(
             let record = find(&api, &caller, &id).await?;
             let instance = find_instance(&api, &caller, &record.instance.to_string()).await?;
             api.engine
+                .channel_management()
                 .mark_read(&instance, &record.message.channel_id)
                 .await?;
             envelope::message_only("Message marked as read").answer()

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use http::StatusCode;
-use zajil_actors::requests::Barrier;
+use zajil_actors::runtime::Barrier;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 
@@ -96,7 +96,7 @@ pub(crate) async fn instance_response(
     instance: &Arc<Instance>,
     barrier: Barrier,
 ) -> SuccessBody<'static, InstanceDetail> {
-    let view = api.engine.instance_view(instance).await;
+    let view = api.engine.instances().instance_view(instance).await;
     let code = status(&barrier, StatusCode::OK);
     envelope::data(InstanceDetail::new(api, instance, &view, barrier.missing)).status(code)
 }
@@ -113,7 +113,7 @@ pub(crate) async fn list_instances(
     let instances = message_views::instances_of(&api, &caller).await?;
     let statuses = instances
         .iter()
-        .map(|instance| api.engine.session_status(instance));
+        .map(|instance| api.engine.instances().session_status(instance));
     let statuses = futures_util::future::join_all(statuses).await;
     let listed = instances.iter().zip(&statuses);
     let listed: Vec<InstanceSummary> = listed
@@ -150,6 +150,6 @@ pub(crate) async fn get_instance_status(
     PathParam(named): PathParam,
 ) -> HandlerResult {
     let instance = find(&api, &caller, &named).await?;
-    let status = api.engine.session_status(&instance).await;
+    let status = api.engine.instances().session_status(&instance).await;
     envelope::data(InstanceStatus::new(&instance, &status)).answer()
 }

@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 use zajil_actors::engine::MessageRecord;
-use zajil_actors::requests::WaitStatus;
+use zajil_actors::instance::WaitStatus;
 use zajil_model::address::Address;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;

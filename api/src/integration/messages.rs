@@ -288,7 +288,7 @@ async fn message_detail(api: &ApiState, record: &MessageRecord) -> HandlerResult
     let waiting = if record.state.status.is_settled() {
         None
     } else {
-        api.engine.waiting_for(record).await
+        api.engine.instances().waiting_for(record).await
     };
     let instance = api
         .engine
@@ -330,7 +330,7 @@ pub(crate) async fn cancel_message(
     request
         .run_once(&api, &caller, async {
             let id = message_views::find(&api, &caller, &id).await?.id();
-            let record = api.engine.cancel(caller.account, id).await?;
+            let record = api.engine.instances().cancel(caller.account, id).await?;
             envelope::data(MessageStatus::new(&record, api.engine.wa_id(record.id())))
                 .message("Message cancelled")
                 .answer()

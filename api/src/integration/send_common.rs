@@ -4,8 +4,9 @@
 use std::sync::Arc;
 
 use http::StatusCode;
+use zajil_actors::accept::AcceptRequest;
 use zajil_actors::idempotency::Ticket;
-use zajil_actors::requests::{AcceptError, AcceptRequest, ReservedIds};
+use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::address::Address;
 use zajil_model::id::{ContactId, RequestId, TemplateId};
 use zajil_model::instance::Instance;
@@ -22,7 +23,6 @@ use crate::auth::Caller;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::json::JsonValue;
-use crate::request::{release_ticket, store_response};
 use crate::state::ApiState;
 use crate::validate::{FieldError, ObjectReader, ValidationReport, field};
 
@@ -37,10 +37,6 @@ pub(crate) const PURPOSES: &[(&str, Purpose)] = &[
     ("marketing", Purpose::Marketing),
     ("service", Purpose::Service),
 ];
-
-/// Maximum number of attempts to store messages under reserved ids. An attempt fails if the
-/// instance moves to another node after the ids were reserved.
-const MAX_ACCEPT_ATTEMPTS: usize = 3;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RecipientRef {
@@ -364,9 +360,6 @@ pub(crate) struct SendPlan {
 }
 
 /// Accepts messages. The response has the given status and means that they are stored durably.
-///
-/// With an `Idempotency-Key`, the response is stored before the messages. So a repeated request
-/// gets the response even after a crash.
 pub(crate) async fn accept(
     api: &ApiState,
     ticket: Option<Ticket>,
@@ -381,7 +374,6 @@ pub(crate) async fn accept(
         bulk,
         bytes,
     } = plan;
-    let count = u32::try_from(messages.len()).map_err(|_| ApiError::Internal)?;
     let request = RequestId(rand::random());
     let accept_request = AcceptRequest {
         instance,
@@ -390,37 +382,14 @@ pub(crate) async fn accept(
         request,
         bytes,
     };
-    let Some(mut ticket) = ticket else {
-        let accepted = api.engine.send(accept_request, bulk).await?;
-        return Ok(envelope::raw_json(status, answer(&accepted)));
-    };
-    let mut refused = AcceptError::Sealed;
-    for _ in 0..MAX_ACCEPT_ATTEMPTS {
-        let reserved = api
-            .engine
-            .reserve(&accept_request.instance, count, bulk)
-            .await?;
-        let body = answer(&reserved);
-        ticket
-            .store_pending(&reserved, status.as_u16(), &body)
-            .await?;
-        match api.engine.accept(reserved, accept_request.clone()).await {
-            Ok(_) => {
-                store_response(ticket, status, &body).await;
-                return Ok(envelope::raw_json(status, body));
-            }
-            // The instance has moved to another node, which must reserve other ids.
-            Err(AcceptError::Sealed) => {}
-            Err(error) => {
-                refused = error;
-                break;
-            }
+    let acceptor = api.engine.acceptor();
+    let body = match ticket {
+        None => answer(&acceptor.send(accept_request, bulk).await?),
+        Some(ticket) => {
+            let sent =
+                acceptor.send_with_key(ticket, accept_request, bulk, status.as_u16(), answer);
+            sent.await?
         }
-    }
-    // If the messages may have been accepted, the idempotency key stays in use until the log shows
-    // whether they were.
-    if refused.is_certain() {
-        release_ticket(ticket).await;
-    }
-    Err(refused.into())
+    };
+    Ok(envelope::raw_json(status, body))
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
-use zajil_actors::requests::ReservedIds;
+use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::address::Address;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Payload, Purpose, limits};
@@ -354,7 +354,8 @@ async fn send(
     };
     if api
         .engine
-        .directory()
+        .opt_outs()
+        .list()
         .suppressions(caller.account)
         .await?
         .suppresses(

@@ -4,8 +4,9 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::directory::{self, Lifted, LiftedBy};
-use zajil_actors::requests::Barrier;
+use zajil_actors::directory;
+use zajil_actors::opt_outs::{Lifted, LiftedBy};
+use zajil_actors::runtime::Barrier;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
 
@@ -116,7 +117,8 @@ pub(crate) async fn list_suppressions(
     let query = validate::query(url.uri(), PageQuery::read)?;
     let page = api
         .engine
-        .directory()
+        .opt_outs()
+        .list()
         .list_suppressions(caller.account, query.request())
         .await?;
     page::answer_stored(&url, query, page, |it| Some(Suppression::from(it)))
@@ -155,7 +157,11 @@ pub(crate) async fn create_suppression(
                 source: caller.source().to_owned(),
                 created_at: api.now(),
             };
-            let barrier = api.engine.suppress(caller.account, entry.clone()).await?;
+            let barrier = api
+                .engine
+                .opt_outs()
+                .suppress(caller.account, entry.clone())
+                .await?;
             caller
                 .audit(&api, "suppression.created", recipient.masked(), None)
                 .await;
@@ -206,6 +212,7 @@ pub(crate) async fn delete_suppression(
     let recipient = recipient.map_err(|error| ApiError::field("phone_number", error))?;
     let lifted = api
         .engine
+        .opt_outs()
         .unsuppress(caller.account, &recipient, LiftedBy::Account);
     match lifted.await? {
         Lifted::Yes => {}

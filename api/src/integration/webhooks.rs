@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use axum::extract::State;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::endpoints::{EndpointError, EndpointView};
+use zajil_actors::webhooks::{EndpointError, EndpointView};
 use zajil_model::id::EndpointId;
 
 use crate::api_time::{ApiTime, optional_time};
@@ -131,7 +131,7 @@ pub(crate) async fn list_webhooks(
     url: RequestUrl,
 ) -> HandlerResult {
     let query = validate::query(url.uri(), PageQuery::read)?;
-    let views = api.engine.endpoints().list(caller.account).await?;
+    let views = api.engine.webhooks().list(caller.account).await?;
     let newest_first = views.iter().rev().map(ShownEndpoint::new);
     page::answer_part(&url, query, newest_first, false)
 }
@@ -148,7 +148,7 @@ pub(crate) async fn get_webhook(
     PathParam(id): PathParam,
 ) -> HandlerResult {
     let id = endpoint_id(&id)?;
-    let view = api.engine.endpoints().get(caller.account, id).await?;
+    let view = api.engine.webhooks().get(caller.account, id).await?;
     envelope::data(ShownEndpoint::new(&view)).answer()
 }
 
@@ -164,7 +164,7 @@ pub(crate) async fn delete_webhook(
     PathParam(id): PathParam,
 ) -> HandlerResult {
     let id = endpoint_id(&id)?;
-    api.engine.endpoints().delete(caller.account, id).await?;
+    api.engine.webhooks().delete(caller.account, id).await?;
     caller.audit(&api, "webhook.deleted", id, None).await;
     envelope::message_only("Webhook deleted successfully").answer()
 }

@@ -9,15 +9,15 @@
 use std::collections::BTreeSet;
 
 use zajil_actors::directory::Permission;
-use zajil_actors::requests::WaitReason;
+use zajil_actors::instance::WaitReason;
 use zajil_model::batch::BatchState;
 use zajil_model::channel_template::{TemplateCategory, TemplateStatus};
-use zajil_model::endpoint::{EventKind, StatusEvents};
 use zajil_model::hold::HoldScope;
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, MediaKind};
 use zajil_model::refusal::Reason;
+use zajil_model::webhook::{EventKind, StatusEvents};
 
 use crate::dashboard::pacing::UNITS;
 use crate::error::ERROR_CODES;

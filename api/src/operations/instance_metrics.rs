@@ -1,6 +1,6 @@
 //! Prometheus metrics of single instances, such as queue length, sent messages and daily cap.
 
-use zajil_actors::requests::InstanceFigures;
+use zajil_actors::instance::InstanceFigures;
 
 use super::exposition::{Exposition, Kind};
 

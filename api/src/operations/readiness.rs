@@ -62,7 +62,7 @@ fn of_node(engine: &Engine, is_draining: bool) -> BTreeMap<&'static str, Check> 
         Health::ReadOnly(reason) => Check::required(false, format!("read only: {reason}")),
         Health::Failed(reason) => Check::required(false, format!("failed: {reason}")),
     };
-    let damaged = engine.damaged();
+    let damaged = engine.instances().damaged();
     let messages = match damaged {
         0 => "ok".to_owned(),
         _ => format!("damaged on disk, for {damaged} instances: see the log"),

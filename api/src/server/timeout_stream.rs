@@ -17,7 +17,7 @@ use hyper::body::{Body as HttpBody, Frame, SizeHint};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::{Instant, Sleep};
-use zajil_actors::time_limit::LazyTimer;
+use zajil_actors::runtime::time_limit::LazyTimer;
 
 use crate::config::ServerLimits;
 

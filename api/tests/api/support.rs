@@ -14,9 +14,9 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 use zajil_actors::directory::{NewInstance, NewKey, Permission};
-use zajil_actors::endpoints::EndpointPorts;
 use zajil_actors::engine::{Engine, EnginePorts};
-use zajil_actors::shard_router::ClusterAccess;
+use zajil_actors::runtime::shard_router::ClusterAccess;
+use zajil_actors::webhooks::EndpointPorts;
 use zajil_api::{ApiConfig, ApiEventFormat, ApiState, Middleware, OperatorToken, OpsState};
 use zajil_cluster::Ownership;
 use zajil_egress::{Egress, EgressConfig, Resolver};
@@ -210,7 +210,7 @@ impl TestServer {
             allow_networks: vec!["127.0.0.1".parse().unwrap()],
             own_listeners: Vec::new(),
         };
-        self.engine.start_endpoints(EndpointPorts {
+        self.engine.webhooks().start(EndpointPorts {
             egress: Egress::new(config, Arc::new(LoopbackResolver)).unwrap(),
             format: Arc::new(ApiEventFormat::new("http://api.test".to_owned())),
         });

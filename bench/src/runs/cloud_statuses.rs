@@ -1,4 +1,4 @@
-//! Benchmark `cloud_statuses`: response time and CPU time for status webhooks of the Cloud API,
+//! Benchmark `cloud_statuses`: response time and CPU time for status callbacks of the Cloud API,
 //! compared with a server that only reads them.
 
 use std::net::SocketAddr;
@@ -30,7 +30,7 @@ const STATUSES: [(&str, usize); 3] = [("sent", 0), ("delivered", 200), ("read", 
 
 const NUMBERS: usize = 100;
 
-/// Number of connections: enough for all webhooks that wait for a response at the same time. A node
+/// Number of connections: enough for all callbacks that wait for a response at the same time. A node
 /// responds when the status is stored durably. That takes up to 50 ms, because many statuses share
 /// a commit.
 const CONNECTIONS: usize = 512;
@@ -48,7 +48,7 @@ struct Loaded {
     p50: f64,
     p99: f64,
     longest: f64,
-    /// CPU time per webhook in microseconds.
+    /// CPU time per callback in microseconds.
     cpu: f64,
     other_cpu_share: f64,
 }
@@ -118,7 +118,7 @@ fn all(rounds: &[Loaded]) -> Value {
     })
 }
 
-/// Sends the webhooks at their rate to a server in this process.
+/// Sends the callbacks at their rate to a server in this process.
 async fn load(address: SocketAddr, webhooks: PathBuf, seconds: f64) -> Result<Loaded> {
     let driving = RunningLoad::start(LoadPlan {
         address,
@@ -144,7 +144,7 @@ async fn load(address: SocketAddr, webhooks: PathBuf, seconds: f64) -> Result<Lo
     })
 }
 
-/// Creates the signed webhooks for the messages, in the order in which Meta would send them.
+/// Creates the signed callbacks for the messages, in the order in which Meta would send them.
 fn requests(messages: &[LedgerLine]) -> Vec<String> {
     let statuses = messages.iter().enumerate().flat_map(|(n, message)| {
         let at = n * 1_000 / RATE as usize;

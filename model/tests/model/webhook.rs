@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use zajil_model::endpoint::{
+use zajil_model::webhook::{
     Delivery, DeliveryOutcome, DeliveryProgress, DeliveryQueue, MAX_PROBE_WAIT, MIN_IN_FLIGHT,
     RESEND_LIMIT, ReceiverResponse,
 };

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
-use zajil_actors::shard_router::StoredOwnership;
+use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::Member;
 use zajil_model::lease::LeaseRow;
 use zajil_model::time::Clock;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use zajil_actors::shard_router::free_shards;
+use zajil_actors::runtime::shard_router::free_shards;
 use zajil_model::time::Clock;
 use zajil_storage::cql::KeyspaceContents;
 use zajil_storage::embedded::EmbeddedConfig;

@@ -16,7 +16,7 @@ use crate::test_run::temp_folder;
 use crate::wait::seconds;
 
 /// Time limit for all messages to settle. If the response to a message was lost, the node waits two
-/// minutes for a webhook about the message before it settles it.
+/// minutes for a callback about the message before it settles it.
 const REPORT_TIMEOUT: Duration = seconds(180);
 
 /// Running processes and records of a scenario. The fields are dropped in this order, so that the

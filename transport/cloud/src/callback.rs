@@ -1,7 +1,7 @@
-//! Webhooks from Meta: verification of the URL and of signatures, and parsing of the events.
+//! Callbacks from Meta: verification of the URL and of signatures, and parsing of the events.
 
 use ring::hmac::{self, HMAC_SHA256, Key};
-use zajil_transport::{Notice, Secrets, Webhook};
+use zajil_transport::{Callback, Notice, Secrets};
 
 use crate::factory::CloudFactory;
 use crate::fields::{APP_SECRET, VERIFY_TOKEN};
@@ -17,7 +17,7 @@ mod status;
 const SIGNATURE: &str = "x-hub-signature-256";
 const ALGORITHM: &str = "sha256=";
 
-impl Webhook for CloudFactory {
+impl Callback for CloudFactory {
     fn answer_challenge(&self, query: &[(String, String)], secrets: &Secrets) -> Option<String> {
         let value = |name| {
             let mut pairs = query.iter();

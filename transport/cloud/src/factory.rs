@@ -12,8 +12,8 @@ use zajil_model::pace::PaceSpec;
 use zajil_model::time::Clock;
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::{
-    Capabilities, EventSink, Field, FieldFault, Management, OpenError, Secrets, Transport,
-    TransportFactory, TransportSpec, Unfit, Webhook, WebhookRoute,
+    Callback, CallbackRoute, Capabilities, EventSink, Field, FieldFault, Management, OpenError,
+    Secrets, Transport, TransportFactory, TransportSpec, Unfit,
 };
 
 use crate::accounts::AccountHolds;
@@ -42,7 +42,7 @@ const REPLY_WINDOW: Duration = Duration::from_secs(24 * 3_600);
 /// sockets for the store and the API of Zajil, even if Meta does not respond.
 const MAX_REQUESTS: usize = 8_192;
 
-/// After a lost response, a webhook may report the outcome within this time. Most webhooks arrive
+/// After a lost response, a callback may report the outcome within this time. Most callbacks arrive
 /// within seconds.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -138,9 +138,9 @@ impl TransportFactory for CloudFactory {
         settings.get(fields::PHONE_NUMBER_ID).map(Into::into)
     }
 
-    fn webhook_route(&self, settings: &TransportSettings) -> Option<WebhookRoute> {
+    fn callback_route(&self, settings: &TransportSettings) -> Option<CallbackRoute> {
         let setting = |name| settings.get(name).map(Into::into);
-        Some(WebhookRoute {
+        Some(CallbackRoute {
             app: setting(APP_ID)?,
             account: setting(fields::BUSINESS_ACCOUNT_ID)?,
             number: setting(fields::PHONE_NUMBER_ID)?,
@@ -151,7 +151,7 @@ impl TransportFactory for CloudFactory {
         Some(self)
     }
 
-    fn webhook(&self) -> Option<&dyn Webhook> {
+    fn callback(&self) -> Option<&dyn Callback> {
         Some(self)
     }
 

@@ -15,10 +15,10 @@ pub(crate) const APP_ID: &str = "app_id";
 /// Secret that authorizes requests.
 pub(crate) const ACCESS_TOKEN: &str = "access_token";
 
-/// Secret that signs webhooks.
+/// Secret that signs callbacks.
 pub(crate) const APP_SECRET: &str = "app_secret";
 
-/// Secret that Meta sends to verify the webhook URL.
+/// Secret that Meta sends to verify the callback URL.
 pub(crate) const VERIFY_TOKEN: &str = "verify_token";
 
 /// Maximum length of an id. Current ids have 15 to 17 digits.

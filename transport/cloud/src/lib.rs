@@ -1,12 +1,13 @@
 //! Transport for Meta's WhatsApp Business Cloud API.
 //!
 //! Each message is one HTTPS request. The API cannot detect a repeated request. So a message whose
-//! response was lost is not sent again: its outcome stays ambiguous until a webhook reports it.
-//! Each request contains Zajil's id of the message, which Meta returns in its webhooks.
+//! response was lost is not sent again: its outcome stays ambiguous until a callback reports it.
+//! Each request contains Zajil's id of the message, which Meta returns in its callbacks.
 //!
 //! Reading order: `factory`, `instance` and `outcome` for sending, `webhook` for receiving.
 
 mod accounts;
+mod callback;
 mod config;
 mod errors;
 mod events;
@@ -29,7 +30,6 @@ mod shared;
 mod slots;
 mod token;
 mod versions;
-mod webhook;
 
 pub use config::{CloudConfig, ConfigError, DEFAULT_API_VERSION, DEFAULT_BASE_URL};
 pub use factory::{CloudFactory, KIND};

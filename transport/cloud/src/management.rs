@@ -1,4 +1,4 @@
-//! Management functions of Meta's Cloud API: diagnosis, webhook subscription, read marks, templates
+//! Management functions of Meta's Cloud API: diagnosis, callback subscription, read marks, templates
 //! and files.
 
 use async_trait::async_trait;

@@ -7,7 +7,7 @@ use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
 
 use crate::engine::Engine;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct AcceptShard {

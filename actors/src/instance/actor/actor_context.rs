@@ -10,18 +10,18 @@ use zajil_model::instance::Instance;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 
-use crate::context::NodeContext;
-use crate::crash_tracker::SharedCrashTracker;
-use crate::instance::InstanceMsg;
-use crate::instance::arrived_events::ArrivedEvents;
-use crate::instance::handle::InstanceHandle;
-use crate::metrics::InstanceTotals;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::arrived_events::ArrivedEvents;
+use crate::instance::actor::handle::InstanceHandle;
+use crate::instance::context::InstanceContext;
+use crate::instance::crash_tracker::SharedCrashTracker;
+use crate::instance::totals::InstanceTotals;
 
 /// Number of crashes after which a message fails, if the actor was submitting it each time.
 const MAX_CRASHES: u8 = 2;
 
 pub(super) struct ActorContext {
-    pub(super) context: Arc<NodeContext>,
+    pub(super) context: Arc<InstanceContext>,
     pub(super) handle: Arc<InstanceHandle>,
     pub(super) myself: ActorRef<InstanceMsg>,
     pub(super) events: Arc<ArrivedEvents>,
@@ -42,8 +42,8 @@ impl ActorContext {
 
     /// Reads the clocks, once for each turn.
     pub(super) fn begin_turn(&mut self) {
-        self.now = self.context.clock.now();
-        self.mono = self.context.clock.mono();
+        self.now = self.context.node.clock.now();
+        self.mono = self.context.node.clock.mono();
     }
 
     pub(super) const fn now(&self) -> Timestamp {
@@ -57,14 +57,14 @@ impl ActorContext {
     /// Returns the current monotonic time. [`Self::mono`] returns the time at the start of the turn
     /// instead.
     pub(super) fn read_mono(&self) -> Mono {
-        self.context.clock.mono()
+        self.context.node.clock.mono()
     }
 
     /// Whether this node's lease allows the instance to submit messages now.
     pub(super) fn may_send(&self) -> bool {
         let shard = self.handle.shard();
-        let epoch = self.context.clocks.epoch(shard);
-        let ownership = &self.context.ownership;
+        let epoch = self.context.node.clocks.epoch(shard);
+        let ownership = &self.context.node.ownership;
         epoch.is_some_and(|epoch| ownership.may_send_for(shard, epoch, self.read_mono()))
     }
 
@@ -79,10 +79,10 @@ impl ActorContext {
 
     /// Returns the message with this WhatsApp id, if it belongs to the shard of this instance.
     pub(super) fn message_of(&self, wa_id: WaId) -> Option<MessageId> {
-        let id = self.context.wa_key.message_id(wa_id);
+        let id = self.context.node.wa_key.message_id(wa_id);
         let own_id = id.filter(|id| id.issuing_shard() == self.handle.shard());
         if own_id.is_none() {
-            self.context.metrics.unknown_id();
+            self.context.node.metrics.unknown_id();
         }
         own_id
     }

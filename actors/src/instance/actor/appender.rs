@@ -16,12 +16,12 @@ use zajil_model::lifecycle::Outcome;
 use zajil_model::time::Mono;
 use zajil_storage::{Append, Entry, RowWrite, StoreError};
 
-use crate::context::NodeContext;
-use crate::instance::InstanceMsg;
-use crate::instance::actor_context::ActorContext;
-use crate::instance::outbox::PreparedMessage;
-use crate::instance::requests::answer;
-use crate::timer::{Wake, WakeRequests};
+use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::outbox::PreparedMessage;
+use crate::instance::actor::requests::answer;
+use crate::instance::context::InstanceContext;
+use crate::runtime::timer::{Wake, WakeRequests};
 
 /// Content of one append, with the data for processing its result.
 #[derive(Default)]
@@ -57,7 +57,7 @@ pub(super) struct AppendResult {
 pub(super) struct Appender {
     /// Weak, because the timer may hold the appender even after the node has stopped. A strong
     /// reference would then keep the context of the node in memory.
-    context: Weak<NodeContext>,
+    context: Weak<InstanceContext>,
     myself: ActorRef<InstanceMsg>,
     shard: Shard,
     /// Epoch (ownership period of the shard) in which the actor started. The actor must not write
@@ -109,7 +109,7 @@ impl Appender {
         if let Some(row) = content.checkpoint.take() {
             entries.push(Entry::Rows(vec![row]));
         }
-        let current = context.clocks.epoch(self.shard);
+        let current = context.node.clocks.epoch(self.shard);
         let append = Append {
             shard: self.shard,
             epoch: current
@@ -127,9 +127,9 @@ impl Appender {
         if claimed {
             append_claims(&context, append, done);
         } else if is_early {
-            context.store.append_soon(append, Box::new(done));
+            context.node.store.append_soon(append, Box::new(done));
         } else {
-            context.store.append(append, Box::new(done));
+            context.node.store.append(append, Box::new(done));
         }
     }
 
@@ -200,22 +200,29 @@ impl Appender {
 
 /// Appends claims, and measures the time until every later owner is certain to see them.
 fn append_claims(
-    context: &NodeContext,
+    context: &InstanceContext,
     append: Append,
     done: impl FnOnce(Result<(), StoreError>) + Send + 'static,
 ) {
-    let (clock, meters) = (context.clock.clone(), context.metrics.claims.clone());
+    let (clock, meters) = (
+        context.node.clock.clone(),
+        context.node.metrics.claims.clone(),
+    );
     let begun = clock.mono();
     let timed = move |result: Result<(), StoreError>| {
         meters.append_finished(clock.mono().since(begun), result.is_ok());
         done(result);
     };
-    context.store.append_claim(append, Box::new(timed));
+    context.node.store.append_claim(append, Box::new(timed));
 }
 
 impl Wake for Appender {
     fn wake(self: Arc<Self>) {
-        let Some(now) = self.context.upgrade().map(|context| context.clock.mono()) else {
+        let Some(now) = self
+            .context
+            .upgrade()
+            .map(|context| context.node.clock.mono())
+        else {
             return;
         };
         let mut delayed = self.delayed.lock();

@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use ractor::ActorRef;
 use zajil_transport::EventBatch;
 
-use crate::instance::InstanceMsg;
+use crate::instance::actor::InstanceMsg;
 
 /// Shared by the actor and its transports.
 pub(super) struct ArrivedEvents {

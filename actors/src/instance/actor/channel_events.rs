@@ -10,7 +10,7 @@ use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
 use zajil_transport::{EventBatch, Quality, SessionEvent, TransportEvent};
 
-use crate::instance::InstanceState;
+use crate::instance::actor::InstanceState;
 
 impl InstanceState {
     /// Processes the transport events that have arrived.
@@ -24,7 +24,7 @@ impl InstanceState {
         }
     }
 
-    /// Processes events that the channel posted to the webhook of Zajil. Replies when the outcomes
+    /// Processes events that the channel posted to the callback of Zajil. Replies when the outcomes
     /// that they report are durable, which takes at most one append.
     pub(super) fn on_reported(&mut self, events: Vec<TransportEvent>, reply: oneshot::Sender<()>) {
         let (now, generation) = (self.me.now(), self.session.generation());
@@ -91,7 +91,7 @@ impl InstanceState {
             SessionEvent::Online { phone } => {
                 self.session.on_online(&self.me, phone);
                 self.holds.unblock();
-                let claim_delay = self.me.context.store.claim_delay();
+                let claim_delay = self.me.context.node.store.claim_delay();
                 self.claims
                     .configure(self.session.is_idempotent(), claim_delay);
             }

@@ -10,7 +10,7 @@ use zajil_model::instance::CloseReason;
 use zajil_model::pace::SavedPace;
 use zajil_storage::{RowKey, RowWrite, StoreError, Table};
 
-use crate::context::NodeContext;
+use crate::instance::context::InstanceContext;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct InstanceCheckpoint {
@@ -36,10 +36,10 @@ fn key(instance: InstanceId) -> RowKey {
 
 /// Returns the default for an instance without a checkpoint.
 pub(super) async fn read(
-    context: &Arc<NodeContext>,
+    context: &Arc<InstanceContext>,
     instance: InstanceId,
 ) -> Result<InstanceCheckpoint, StoreError> {
-    let Some(row) = context.store.row(&key(instance)).await? else {
+    let Some(row) = context.node.store.row(&key(instance)).await? else {
         return Ok(InstanceCheckpoint::default());
     };
     rmp_serde::from_slice(&row.value).map_err(|error| StoreError::Corrupt {

@@ -12,9 +12,9 @@ use zajil_model::pace::{CapUsage, CapWait, DailyCap, SavedDailyCap};
 use zajil_model::time::Timestamp;
 use zajil_storage::{Condition, RowKey, RowWrite, Store, StoreError, Table, WriteResult};
 
-use crate::context::NodeContext;
 use crate::directory::rows::{decode, encode, encode_number};
-use crate::instance::outbox::RETRY_DELAY;
+use crate::instance::actor::outbox::RETRY_DELAY;
+use crate::instance::context::InstanceContext;
 
 /// Row in the store. The epoch (ownership period of the shard) distinguishes the reservations of
 /// two owners.
@@ -86,12 +86,12 @@ fn saved_in(row: Option<&Vec<u8>>) -> Result<Option<SavedDailyCap>, StoreError> 
 
 impl CapReservations {
     pub(super) async fn read(
-        context: &NodeContext,
+        context: &InstanceContext,
         instance: &Instance,
         epoch: Epoch,
     ) -> Result<Self, StoreError> {
         let row = match instance.pace.daily_cap {
-            Some(_) => context.store.row(&key(instance.id)).await?,
+            Some(_) => context.node.store.row(&key(instance.id)).await?,
             // Without a cap, the row is not needed. If the instance gets a cap later and already
             // has a row, the first write fails with a conflict, which returns that row.
             None => None,
@@ -100,7 +100,7 @@ impl CapReservations {
         let saved = saved_in(stored_row.as_ref())?;
         Ok(Self {
             instance: instance.id,
-            day: DailyCap::new(&instance.pace, saved, context.clock.now()),
+            day: DailyCap::new(&instance.pace, saved, context.node.clock.now()),
             stored_row,
             epoch,
             writing: false,

@@ -10,8 +10,8 @@ use zajil_model::retry::AmbiguousDecision;
 use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::Timestamp;
 
-use crate::instance::InstanceState;
-use crate::instance::message_window::QueuedMessage;
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::message_window::QueuedMessage;
 
 impl InstanceState {
     /// Enqueues the waiting messages of a chunk (messages that were accepted together). `states` is

@@ -21,9 +21,9 @@ use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 use zajil_transport::Quality;
 
-use crate::instance::InstanceMsg;
-use crate::instance::expiry_index::ExpiryIndex;
-use crate::timer::Wake;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::expiry_index::ExpiryIndex;
+use crate::runtime::timer::Wake;
 
 /// Bit of `guards`: the handle is closed for ever, and callers need a new one.
 const CLOSED: u32 = 1 << 31;

@@ -10,7 +10,7 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 
-use crate::instance::message_window::QueuedMessage;
+use crate::instance::actor::message_window::QueuedMessage;
 
 /// How long nothing is sent after the channel reported that the instance cannot send. If the
 /// channel reports before the end of this time that the instance can send again, sending continues

@@ -8,9 +8,9 @@ use zajil_model::hold::Holds;
 use zajil_model::instance::CloseReason;
 use zajil_model::time::Mono;
 
-use crate::instance::checkpoint::InstanceCheckpoint;
-use crate::instance::handover::InstanceHandover;
-use crate::timer::WakeRequests;
+use crate::instance::actor::checkpoint::InstanceCheckpoint;
+use crate::instance::actor::handover::InstanceHandover;
+use crate::runtime::timer::WakeRequests;
 
 /// Idle time after which an actor stops. Receipts usually arrive earlier, while the actor is still
 /// running.

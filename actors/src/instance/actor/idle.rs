@@ -5,9 +5,9 @@ use std::time::Duration;
 use zajil_model::message::Lane;
 use zajil_model::time::{Mono, Timestamp};
 
-use crate::instance::InstanceState;
-use crate::instance::handover::InstanceHandover;
-use crate::instance::requests::answer;
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::handover::InstanceHandover;
+use crate::instance::actor::requests::answer;
 
 /// If the lease is lost while messages wait, the actor checks at this interval whether it was
 /// renewed. No event reports the renewal.

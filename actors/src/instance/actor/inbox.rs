@@ -15,11 +15,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{QueuedChunk, Store, StoreError};
 
 use crate::batch::{PartPhase, PartState};
-use crate::instance::expiry_index::IdRange;
-use crate::instance::handle::InstanceHandle;
-use crate::instance::part_status::{PartChange, PartStatus};
-use crate::instance::queue_reader::{ChunkOrder, LAST, MergedRead, QueueRead, QueueReader};
-use crate::instance::read_tracker::ReadId;
+use crate::instance::actor::expiry_index::IdRange;
+use crate::instance::actor::handle::InstanceHandle;
+use crate::instance::actor::part_status::{PartChange, PartStatus};
+use crate::instance::actor::queue_reader::{ChunkOrder, LAST, MergedRead, QueueRead, QueueReader};
+use crate::instance::actor::read_tracker::ReadId;
 
 /// Delay before a failed read is repeated.
 const READ_RETRY_DELAY: Duration = Duration::from_secs(1);

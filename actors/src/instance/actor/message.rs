@@ -13,13 +13,13 @@ use zajil_storage::{MessageRecord, StoreError};
 use zajil_transport::{OpenError, Transport, TransportEvent};
 
 use crate::batch::PartState;
-use crate::directory::SuppressionSet;
-use crate::instance::daily_cap::CapReservationWritten;
-use crate::instance::expiry_scan::ScannedPage;
-use crate::instance::handover::InstanceHandover;
-use crate::instance::inbox::LoadedChunks;
-use crate::instance::schedule::DueMessages;
-use crate::requests::{InstanceFigures, InstanceView, WaitStatus};
+use crate::instance::actor::daily_cap::CapReservationWritten;
+use crate::instance::actor::expiry_scan::ScannedPage;
+use crate::instance::actor::handover::InstanceHandover;
+use crate::instance::actor::inbox::LoadedChunks;
+use crate::instance::actor::schedule::DueMessages;
+use crate::instance::{InstanceFigures, InstanceView, WaitStatus};
+use crate::opt_outs::SuppressionSet;
 
 /// Every mailbox message takes the memory of the largest variant, so large and rare variants are
 /// boxed.
@@ -59,7 +59,7 @@ pub enum InstanceMsg {
     CapWritten(Box<CapReservationWritten>),
     /// Events of a transport have arrived.
     TransportEvents,
-    /// Events that the channel posted to the webhook of Zajil. Replies when the outcomes that they
+    /// Events that the channel posted to the callback of Zajil. Replies when the outcomes that they
     /// report are durable.
     Reported(Vec<TransportEvent>, oneshot::Sender<()>),
     /// Changed settings of the instance. Replies when they apply.

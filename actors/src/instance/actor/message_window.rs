@@ -9,7 +9,7 @@ use zajil_model::message::{MessageRef, Queue};
 use zajil_model::send_window::{Dequeued, SendWindow, WindowEntry};
 use zajil_model::time::Timestamp;
 
-use crate::instance::queue_reader::LAST;
+use crate::instance::actor::queue_reader::LAST;
 
 /// A message in the send window, with the history of its attempts.
 #[derive(Clone, Debug)]

@@ -7,9 +7,9 @@ use zajil_model::send_window::WindowEntry;
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
 
-use crate::directory::SuppressionSet;
-use crate::instance::message_window::QueuedMessage;
-use crate::instance::outbox::PreparedMessage;
+use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::outbox::PreparedMessage;
+use crate::opt_outs::SuppressionSet;
 
 /// `None` until the opt-outs are known. Nothing is sent before that.
 #[derive(Debug, Default)]

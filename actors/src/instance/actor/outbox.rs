@@ -19,9 +19,9 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
 
-use crate::instance::claims::OpenClaims;
-use crate::instance::in_flight::InFlightMessages;
-use crate::instance::message_window::QueuedMessage;
+use crate::instance::actor::claims::OpenClaims;
+use crate::instance::actor::in_flight::InFlightMessages;
+use crate::instance::actor::message_window::QueuedMessage;
 
 /// Delay before another attempt if the last one could not be recorded, or if the transport did not
 /// accept the message.

@@ -16,10 +16,10 @@ use zajil_model::pace::{align_append, may_append_early};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StoreError};
 
-use crate::instance::actor_context::ActorContext;
-use crate::instance::appender::{AppendContent, AppendResult, Appender};
-use crate::instance::outbox::PreparedMessage;
-use crate::instance::requests::answer;
+use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::appender::{AppendContent, AppendResult, Appender};
+use crate::instance::actor::outbox::PreparedMessage;
+use crate::instance::actor::requests::answer;
 
 /// Maximum delay of an outcome, so that many share one append (`docs/ARCHITECTURE.md#limits`).
 const FLUSH_AFTER: Duration = Duration::from_millis(50);

@@ -10,14 +10,14 @@ use zajil_model::retry::{AmbiguousDecision, RetryDecision, decide_retry, throttl
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 
-use crate::instance::InstanceState;
-use crate::instance::message_window::QueuedMessage;
-use crate::instance::outbox::PreparedMessage;
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::outbox::PreparedMessage;
 
 impl InstanceState {
     pub(super) fn on_acked(&mut self, id: MessageId, at: Timestamp) {
         if let Some(took) = self.outbox.on_ack(id, self.me.mono()) {
-            self.me.context.metrics.waits.acked(took);
+            self.me.context.node.metrics.waits.acked(took);
         }
         if self.outbox.lost_answers().on_ack() {
             tracing::info!(instance = %self.me.id(), "the channel takes messages again");
@@ -125,7 +125,7 @@ impl InstanceState {
         let Some(mut prepared) = self.outbox.remove_in_flight(id) else {
             return;
         };
-        self.me.context.metrics.ambiguous();
+        self.me.context.node.metrics.ambiguous();
         if self.claims.are_taken() && self.outbox.lost_answers().on_lost(self.me.mono()) {
             tracing::warn!(
                 instance = %self.me.id(),

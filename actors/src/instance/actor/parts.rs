@@ -8,16 +8,16 @@ use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::{MessageRef, Queue};
 
 use crate::batch::PartState;
-use crate::context::NodeContext;
-use crate::instance::InstanceState;
-use crate::instance::inbox::PartGrowth;
-use crate::instance::part_status::PartChange;
-use crate::instance::requests::answer;
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::inbox::PartGrowth;
+use crate::instance::actor::part_status::PartChange;
+use crate::instance::actor::requests::answer;
+use crate::instance::context::InstanceContext;
 
 /// Returns the batches with unsettled rows for an instance. Returns none if the store fails: the
 /// actors of the batches notify the instance later.
-pub(super) async fn read_unsettled(context: &NodeContext, id: InstanceId) -> Vec<BatchId> {
-    let backlogs = context.store.backlogs().await.unwrap_or_else(|error| {
+pub(super) async fn read_unsettled(context: &InstanceContext, id: InstanceId) -> Vec<BatchId> {
+    let backlogs = context.node.store.backlogs().await.unwrap_or_else(|error| {
         tracing::error!(instance = %id, %error, "cannot read the batches with work for an instance");
         Vec::new()
     });

@@ -11,10 +11,10 @@ use zajil_model::send_window::{BlockedBy, Dequeued, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoreError;
 
-use crate::instance::InstanceState;
-use crate::instance::holds::Delayed;
-use crate::instance::message_window::QueuedMessage;
-use crate::instance::outbox::{PreparedMessage, RETRY_DELAY};
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::holds::Delayed;
+use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::outbox::{PreparedMessage, RETRY_DELAY};
 
 impl InstanceState {
     /// Takes messages that are due soon from the send window, and records their attempts.

@@ -10,10 +10,10 @@ use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
 use zajil_storage::{Append, Entry, RowKey, RowWrite, Store, StoreError, Table};
 
-use crate::instance::cancel_marks::PurgeReply;
-use crate::instance::queue_reader::LAST;
-use crate::instance::requests::answer;
-use crate::instance::{InstanceMsg, InstanceState};
+use crate::instance::actor::cancel_marks::PurgeReply;
+use crate::instance::actor::queue_reader::LAST;
+use crate::instance::actor::requests::answer;
+use crate::instance::actor::{InstanceMsg, InstanceState};
 
 fn key(instance: InstanceId) -> RowKey {
     RowKey::new(Table::Checkpoints, instance.get().to_be_bytes(), *b"purged")
@@ -99,7 +99,7 @@ impl InstanceState {
     ) {
         let shard = self.me.handle.shard();
         let at = self.me.now();
-        let Some((tick, epoch)) = self.me.context.clocks.try_allocate(shard, 1, at) else {
+        let Some((tick, epoch)) = self.me.context.node.clocks.try_allocate(shard, 1, at) else {
             confirm(Err(StoreError::Overloaded));
             return;
         };
@@ -146,6 +146,6 @@ impl InstanceState {
             epoch,
             entries,
         };
-        self.me.context.store.append(append, Box::new(confirm));
+        self.me.context.node.store.append(append, Box::new(confirm));
     }
 }

@@ -9,12 +9,12 @@ use zajil_model::send_window::spread_window_size;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::MessageRecord;
 
-use crate::instance::InstanceState;
-use crate::instance::corruption::ReadSource;
-use crate::instance::expiry_index::IdRange;
-use crate::instance::inbox::{LoadedChunks, MIN_WINDOW, single};
-use crate::instance::queue_reader::ChunkOrder;
-use crate::instance::schedule::DueMessages;
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::corruption::ReadSource;
+use crate::instance::actor::expiry_index::IdRange;
+use crate::instance::actor::inbox::{LoadedChunks, MIN_WINDOW, single};
+use crate::instance::actor::queue_reader::ChunkOrder;
+use crate::instance::actor::schedule::DueMessages;
 
 impl InstanceState {
     /// Processes a chunk (messages that were accepted together) that a request sent.

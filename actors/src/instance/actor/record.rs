@@ -6,16 +6,16 @@ use zajil_model::send_window::WindowEntry;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::RowWrite;
 
-use crate::instance::appender::AppendResult;
-use crate::instance::checkpoint::InstanceCheckpoint;
-use crate::instance::message_window::QueuedMessage;
-use crate::instance::{InstanceMsg, InstanceState};
+use crate::instance::actor::appender::AppendResult;
+use crate::instance::actor::checkpoint::InstanceCheckpoint;
+use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::{InstanceMsg, InstanceState};
 
 impl InstanceState {
     /// Records an event of a message. With every event except `Due` and `Refused`, the message
     /// leaves its queue, unless it has already left.
     pub(super) fn outcome(&mut self, id: MessageId, at: Timestamp, event: MessageEvent) {
-        self.me.context.metrics.outcome(&event);
+        self.me.context.node.metrics.outcome(&event);
         self.me.totals.count(&event);
         let stays = matches!(event, MessageEvent::Due | MessageEvent::Refused { .. });
         let ends = !stays && self.reads.remember(id);

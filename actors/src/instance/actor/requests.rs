@@ -13,8 +13,8 @@ use zajil_model::send_window::BlockedBy;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{MessageRecord, StoreError};
 
-use crate::instance::InstanceState;
-use crate::requests::{InstanceFigures, InstanceView, WaitReason, WaitStatus};
+use crate::instance::actor::InstanceState;
+use crate::instance::{InstanceFigures, InstanceView, WaitReason, WaitStatus};
 
 /// Sends a reply to a caller that may have stopped waiting.
 pub(super) fn answer<T>(reply: oneshot::Sender<T>, value: T) {
@@ -67,7 +67,7 @@ impl InstanceState {
                 MessageEvent::Cancelled
             },
         };
-        self.me.context.metrics.outcome(&outcome.event);
+        self.me.context.node.metrics.outcome(&outcome.event);
         // If this append fails, the buffer writes the cancel again later, because the message has
         // already left its queue.
         self.outcomes.append_alone(outcome, move |result| {
@@ -134,7 +134,7 @@ impl InstanceState {
             return Some((reason, next_at));
         }
         let instance = &self.me.instance;
-        let held = instance.held || self.me.context.is_sending_held();
+        let held = instance.held || self.me.context.node.is_sending_held();
         if instance.paused || held || self.inbox.is_held(record.chunk.queue) {
             return Some((WaitReason::Paused, None));
         }

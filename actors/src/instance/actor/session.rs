@@ -12,8 +12,8 @@ use zajil_model::retry::{AmbiguousDecision, decide_ambiguous, restart_wait};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Capabilities, EventSink, OpenError, StopMode, Transport, TransportSpec};
 
-use crate::instance::message_window::QueuedMessage;
-use crate::instance::{ActorContext, InstanceMsg};
+use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::{ActorContext, InstanceMsg};
 
 #[derive(Debug)]
 pub(super) struct SessionManager {
@@ -105,7 +105,7 @@ impl SessionManager {
         if self.is_idempotent() != Some(true) {
             let wish = item.message.message().on_ambiguous;
             let again = wish == OnAmbiguous::Resend;
-            me.context.metrics.claims.recovered(again);
+            me.context.node.metrics.claims.recovered(again);
         }
         self.decide_ambiguous(item, attempts, now)
     }
@@ -181,7 +181,7 @@ impl SessionManager {
     /// node, the next owner opens a transport instead.
     pub(super) fn open(&mut self, me: &ActorContext) {
         self.open_at = None;
-        if me.context.ownership.is_leaving(me.handle.shard()) {
+        if me.context.node.ownership.is_leaving(me.handle.shard()) {
             return;
         }
         if let Some(reason) = self.close_reason {
@@ -217,6 +217,7 @@ impl SessionManager {
             instance: me.id(),
             epoch: me
                 .context
+                .node
                 .clocks
                 .epoch(me.handle.shard())
                 .unwrap_or_default(),
@@ -225,7 +226,7 @@ impl SessionManager {
             phone: me.instance.phone,
             media: Arc::new(me.context.media.clone()),
         };
-        me.context.tasks.spawn(async move {
+        me.context.node.tasks.spawn(async move {
             let result = factory.open(spec, sink).await;
             send(InstanceMsg::Opened(generation, result));
         });
@@ -252,6 +253,7 @@ impl SessionManager {
             }
             Ok(transport) => {
                 me.context
+                    .node
                     .tasks
                     .spawn(async move { transport.stop(StopMode::Abort).await });
             }
@@ -278,6 +280,7 @@ impl SessionManager {
         self.opened.generation += 1;
         if let Some(transport) = self.opened.transport.take() {
             me.context
+                .node
                 .tasks
                 .spawn(async move { transport.stop(StopMode::Drain).await });
         }
@@ -295,7 +298,7 @@ impl SessionManager {
         let (now, mut is_new) = (me.now(), false);
         me.handle.update_status(|status| {
             if status.session != session {
-                me.context.metrics.session_changed(&session);
+                me.context.node.metrics.session_changed(&session);
                 status.session = session;
                 status.since = now;
                 is_new = true;

@@ -17,10 +17,11 @@ use zajil_model::instance::SessionState;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowKey, RowWrite, StoreError, Table};
 
-use crate::context::NodeContext;
 use crate::directory::rows::{encode, encode_number, load};
-use crate::events::{self, AccountEvent, InstanceEvent};
-use crate::instance::handle::{InstanceHandle, SessionStatus};
+use crate::feed::events::{self, AccountEvent, InstanceEvent};
+use crate::instance::SessionStatus;
+use crate::instance::actor::handle::InstanceHandle;
+use crate::instance::context::InstanceContext;
 
 /// Interval between reports, and so the minimum time between two events about one session.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
@@ -85,9 +86,9 @@ fn is_same(one: &Hold, other: &Hold) -> bool {
 }
 
 /// Reports changes until the node stops.
-pub(crate) fn start(context: &Arc<NodeContext>) {
-    let (context, stop) = (Arc::clone(context), context.stop.clone());
-    let tasks = context.tasks.clone();
+pub(crate) fn start(context: &Arc<InstanceContext>) {
+    let (context, stop) = (Arc::clone(context), context.node.stop.clone());
+    let tasks = context.node.tasks.clone();
     let reports = async move {
         loop {
             tokio::time::sleep(REPORT_INTERVAL).await;
@@ -96,7 +97,7 @@ pub(crate) fn start(context: &Arc<NodeContext>) {
                 let report = report(Arc::clone(&context), handle);
                 // Run each report in its own task, so that a panic does not prevent the next
                 // reports.
-                if let Err(error) = context.tasks.spawn(report).await {
+                if let Err(error) = context.node.tasks.spawn(report).await {
                     tracing::error!(%error, "cannot report the status of an instance");
                 }
             }
@@ -105,23 +106,30 @@ pub(crate) fn start(context: &Arc<NodeContext>) {
     tasks.spawn(stop.run_until_cancelled_owned(reports));
 }
 
-async fn report(context: Arc<NodeContext>, handle: Arc<InstanceHandle>) {
+async fn report(context: Arc<InstanceContext>, handle: Arc<InstanceHandle>) {
     if let Err(error) = try_report(&context, &handle).await {
         tracing::warn!(instance = %handle.instance(), %error, "cannot report the status of an instance yet");
         context.status_reports.add(&handle);
     }
 }
 
-async fn try_report(context: &NodeContext, handle: &Arc<InstanceHandle>) -> Result<(), StoreError> {
-    if !context.ownership.owns(handle.shard()) {
+async fn try_report(
+    context: &InstanceContext,
+    handle: &Arc<InstanceHandle>,
+) -> Result<(), StoreError> {
+    if !context.node.ownership.owns(handle.shard()) {
         // The next owner reports the changes.
         return Ok(());
     }
-    let (store, clock, instance) = (&*context.store, &*context.clock, handle.instance());
+    let (store, clock, instance) = (
+        &*context.node.store,
+        &*context.node.clock,
+        handle.instance(),
+    );
     // Check the lease after reading the status. Without a lease, the session may have ended only
     // because the next owner opened its own.
     let current = handle.status();
-    if !context.ownership.may_send(clock.mono()) {
+    if !context.node.ownership.may_send(clock.mono()) {
         context.status_reports.add(handle);
         return Ok(());
     }

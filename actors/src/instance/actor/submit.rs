@@ -6,8 +6,8 @@ use zajil_model::retry::may_resend;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_transport::Outbound;
 
-use crate::instance::InstanceState;
-use crate::instance::outbox::PreparedMessage;
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::outbox::PreparedMessage;
 
 impl InstanceState {
     /// Submits the prepared messages that are due. Returns whether there were any. If so, the actor
@@ -43,7 +43,7 @@ impl InstanceState {
             self.settle_unsent(prepared, MessageEvent::Unknown, now);
             return None;
         }
-        let wa_id = self.me.context.wa_key.wa_id(prepared.ready.id);
+        let wa_id = self.me.context.node.wa_key.wa_id(prepared.ready.id);
         let frame = self.opt_outs.clear(prepared, wa_id);
         if frame.is_none() {
             self.settle_unsent(prepared, MessageEvent::Suppressed, now);
@@ -55,7 +55,7 @@ impl InstanceState {
     /// and the pacing allowed the submission.
     fn measure_waits(&self, prepared: &PreparedMessage, now: Timestamp, mono: Mono) {
         let due = self.inbox.due_at(&prepared.ready.item.message);
-        let waits = &self.me.context.metrics.waits;
+        let waits = &self.me.context.node.metrics.waits;
         if prepared.attempt == 1 {
             waits.queued(now.since(due));
         }
@@ -80,7 +80,11 @@ impl InstanceState {
             self.me.crashes.lock().current = None;
         }
         self.outbox.on_submitted(count, self.me.read_mono());
-        self.me.context.metrics.submitted(count - refused.len());
+        self.me
+            .context
+            .node
+            .metrics
+            .submitted(count - refused.len());
         if !refused.is_empty() {
             self.outbox.take_back(&refused, mono);
         }

@@ -10,15 +10,15 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 
 use crate::batch::part_state;
-use crate::instance::InstanceMsg;
-use crate::instance::actor_context::ActorContext;
-use crate::instance::daily_cap::CapReservation;
-use crate::instance::expiry_index::IdRange;
-use crate::instance::expiry_scan::{ScannedPage, scan_page};
-use crate::instance::inbox::LoadedChunks;
-use crate::instance::queue_reader::QueueRead;
-use crate::instance::read_tracker::ReadId;
-use crate::instance::schedule::DueMessages;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::daily_cap::CapReservation;
+use crate::instance::actor::expiry_index::IdRange;
+use crate::instance::actor::expiry_scan::{ScannedPage, scan_page};
+use crate::instance::actor::inbox::LoadedChunks;
+use crate::instance::actor::queue_reader::QueueRead;
+use crate::instance::actor::read_tracker::ReadId;
+use crate::instance::actor::schedule::DueMessages;
 
 /// Maximum size of the messages that one read of a queue returns. The first chunk (messages that
 /// were accepted together) can exceed it.
@@ -45,8 +45,8 @@ impl ActorContext {
             after,
             room,
         } = queue_read;
-        let (store, send, instance) = (self.context.store.clone(), self.sender(), self.id());
-        self.context.tasks.spawn(async move {
+        let (store, send, instance) = (self.context.node.store.clone(), self.sender(), self.id());
+        self.context.node.tasks.spawn(async move {
             let result = store
                 .queued_chunks(instance, queue, after, room, READ_BYTES)
                 .await;
@@ -61,8 +61,8 @@ impl ActorContext {
 
     /// Reads scheduled messages that are due at `until` or before.
     pub(super) fn read_schedule(&self, until: Timestamp, limit: usize, read: ReadId) {
-        let (store, send, instance) = (self.context.store.clone(), self.sender(), self.id());
-        self.context.tasks.spawn(async move {
+        let (store, send, instance) = (self.context.node.store.clone(), self.sender(), self.id());
+        self.context.node.tasks.spawn(async move {
             let result = store.scheduled(instance, until, limit).await;
             send(InstanceMsg::Scheduled(DueMessages { read, result }));
         });
@@ -76,9 +76,9 @@ impl ActorContext {
         now: Timestamp,
     ) {
         let (context, send, instance) = (self.context.clone(), self.sender(), self.id());
-        self.context.tasks.spawn(async move {
+        self.context.node.tasks.spawn(async move {
             let _turn = context.expiry_scans.acquire().await;
-            let store = context.store.as_ref();
+            let store = context.node.store.as_ref();
             let result = scan_page(store, (instance, queue), range.first, now).await;
             send(InstanceMsg::ExpiryScanned(Box::new(ScannedPage {
                 queue,
@@ -91,10 +91,10 @@ impl ActorContext {
 
     /// Reads the opt-outs of the account. Nothing is sent before they are known.
     pub(super) fn read_opt_outs(&self) {
-        let (directory, send) = (self.context.directory.clone(), self.sender());
+        let (opt_outs, send) = (self.context.opt_outs.clone(), self.sender());
         let account = self.instance.account;
-        self.context.tasks.spawn(async move {
-            match directory.suppressions(account).await {
+        self.context.node.tasks.spawn(async move {
+            match opt_outs.suppressions(account).await {
                 Ok(set) => send(InstanceMsg::Suppressions(Some(set))),
                 Err(error) => {
                     tracing::error!(%account, %error, "cannot read the opt-outs; nothing is sent");
@@ -111,7 +111,7 @@ impl ActorContext {
     pub(super) fn share_first_contacts(&self, people: u32) {
         let (directory, send) = (self.context.directory.clone(), self.sender());
         let instance = Arc::clone(&self.instance);
-        self.context.tasks.spawn(async move {
+        self.context.node.tasks.spawn(async move {
             match directory.numbers_of_business(&instance).await {
                 Ok(numbers) => send(InstanceMsg::FirstContacts(share(people, numbers))),
                 // Keep the former share. The channel enforces the limit in any case.
@@ -124,12 +124,12 @@ impl ActorContext {
     pub(super) fn read_part(&self, batch: BatchId) {
         let (context, send) = (self.context.clone(), self.sender());
         let shard = self.handle.shard();
-        self.context.tasks.spawn(async move {
+        self.context.node.tasks.spawn(async move {
             let read = async {
                 // If the part was cancelled, the actor appends a cancel, which needs an id. Make
                 // sure that one is available.
-                context.clocks.ensure_available(shard, 1).await?;
-                part_state(context.store.as_ref(), batch).await
+                context.node.clocks.ensure_available(shard, 1).await?;
+                part_state(context.node.store.as_ref(), batch).await
             };
             match read.await {
                 Ok(part) => send(InstanceMsg::PartRead(batch, part)),
@@ -144,7 +144,7 @@ impl ActorContext {
 
     pub(super) fn check_part_again(&self, batch: BatchId) {
         let send = self.sender();
-        self.context.tasks.spawn(async move {
+        self.context.node.tasks.spawn(async move {
             tokio::time::sleep(PART_RECHECK_DELAY).await;
             send(InstanceMsg::PartAppended(batch));
         });
@@ -155,7 +155,7 @@ impl ActorContext {
     pub(super) fn retry_cancel(&self, batch: BatchId) -> Sender<bool> {
         let (reply, confirmed) = oneshot::channel();
         let send = self.sender();
-        self.context.tasks.spawn(async move {
+        self.context.node.tasks.spawn(async move {
             if confirmed.await != Ok(true) {
                 tokio::time::sleep(CANCEL_RETRY_DELAY).await;
                 send(InstanceMsg::PartAppended(batch));
@@ -168,12 +168,18 @@ impl ActorContext {
     /// actor no longer has the message in memory, so this reads the store, but only for a sample of
     /// the messages.
     pub(super) fn measure_delivery(&self, id: MessageId, at: Timestamp) {
-        if !self.context.metrics.waits.samples_delivery(self.mono()) {
+        if !self
+            .context
+            .node
+            .metrics
+            .waits
+            .samples_delivery(self.mono())
+        {
             return;
         }
         let context = self.context.clone();
-        self.context.tasks.spawn(async move {
-            let store = context.store.as_ref();
+        self.context.node.tasks.spawn(async move {
+            let store = context.node.store.as_ref();
             let Ok(Some(record)) = store.message(id).await else {
                 return;
             };
@@ -184,14 +190,14 @@ impl ActorContext {
             {
                 due = due.max(part.started_at.unwrap_or(due));
             }
-            let waits = &context.metrics.waits;
+            let waits = &context.node.metrics.waits;
             waits.delivered(queue.lane(), at.since(due));
         });
     }
 
     pub(super) fn reserve_daily(&self, reservation: CapReservation) {
-        let (store, send) = (self.context.store.clone(), self.sender());
-        self.context.tasks.spawn(async move {
+        let (store, send) = (self.context.node.store.clone(), self.sender());
+        self.context.node.tasks.spawn(async move {
             let written = reservation.store(store.as_ref()).await;
             send(InstanceMsg::CapWritten(Box::new(written)));
         });
@@ -199,8 +205,8 @@ impl ActorContext {
 
     /// Stores a reservation that the next actor reads.
     pub(super) fn release_daily(&self, unused: CapReservation) {
-        let (store, instance) = (self.context.store.clone(), self.id());
-        self.context.tasks.spawn(async move {
+        let (store, instance) = (self.context.node.store.clone(), self.id());
+        self.context.node.tasks.spawn(async move {
             let written = unused.store(store.as_ref()).await;
             if let Some(error) = written.error() {
                 tracing::debug!(%instance, %error, "unused part of the daily cap not released");

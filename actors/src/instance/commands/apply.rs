@@ -1,4 +1,4 @@
-//! Applies changed settings to the running actor of an instance (a WhatsApp number).
+//! Applies changed settings to the running actor of an instance.
 
 use std::sync::Arc;
 
@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 
-use crate::engine::Engine;
-use crate::engine::instances::call_actor;
-use crate::instance::InstanceMsg;
-use crate::requests::{Barrier, EngineError};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::{Barrier, EngineError};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ApplyInstance(pub Arc<Instance>);
@@ -19,22 +18,22 @@ impl OwnerRequest for ApplyInstance {
     const METHOD: Method = Method(7);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     type Response = Result<Barrier, EngineError>;
-    type Owner = Engine;
+    type Owner = Instances;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, instances: &Instances) -> Self::Response {
         let changed = self.0;
-        let _in_turn = engine.directory().lock_instance(changed.id).await;
-        match engine.directory().reload_instance(&changed).await {
-            Ok(instance) => Ok(engine.apply_now(instance).await),
+        let _in_turn = instances.context.directory.lock_instance(changed.id).await;
+        match instances.context.directory.reload_instance(&changed).await {
+            Ok(instance) => Ok(instances.apply_now(instance).await),
             Err(error) => {
                 tracing::warn!(instance = %changed.id, %error, "cannot apply a change yet");
-                Ok(engine.barrier(false, &changed.name))
+                Ok(Barrier::of_instance(false, &changed.name))
             }
         }
     }
 }
 
-impl Engine {
+impl Instances {
     /// Applies the stored settings of a changed instance: pace, pause and session. If the owner
     /// does not respond, the returned barrier lists the instance as missing. The next owner of the
     /// instance reads the stored settings.
@@ -44,24 +43,24 @@ impl Engine {
     pub async fn apply_instance(&self, instance: Arc<Instance>) -> Result<Barrier, EngineError> {
         let (shard, name) = (instance.id.shard(), instance.name.clone());
         let request = ApplyInstance(instance);
-        let applied = self.0.shard_router.execute(shard, request, self).await;
-        applied.unwrap_or_else(|error| Ok(self.unconfirmed(&name, error)))
+        let applied = self.node.shard_router.execute(shard, request, self).await;
+        applied.unwrap_or_else(|error| Ok(super::unconfirmed(&name, error)))
     }
 
     /// Applies settings on this node. An instance without an actor needs no notification, because
     /// its next actor reads the stored settings.
     async fn apply_now(&self, instance: Arc<Instance>) -> Barrier {
-        let running = self.0.registry.running(instance.id);
+        let running = self.registry.running(instance.id);
         let Some(handle) = running.filter(|handle| handle.actor().is_some()) else {
             let session = self.known_status(&instance).session;
-            self.0.context.totals.on_changed(&instance, session);
-            return self.barrier(self.may_answer_now(instance.id.shard()), &instance.name);
+            self.context.totals.on_changed(&instance, session);
+            return Barrier::of_instance(self.node.may_answer(instance.id.shard()), &instance.name);
         };
         let applied = call_actor(&handle, |reply| InstanceMsg::Apply(instance.clone(), reply))
             .await
             .is_some();
-        self.barrier(
-            applied && self.may_answer_now(instance.id.shard()),
+        Barrier::of_instance(
+            applied && self.node.may_answer(instance.id.shard()),
             &instance.name,
         )
     }

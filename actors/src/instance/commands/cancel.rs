@@ -6,14 +6,24 @@ use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_storage::MessageRecord;
 
-use crate::engine::Engine;
-use crate::engine::instances::call_actor;
-use crate::instance::InstanceMsg;
-use crate::requests::{CancelError, EngineError};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 const NOT_CONFIRMED: EngineError =
     EngineError::Unavailable("the owner of the instance did not respond in time");
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+pub enum CancelError {
+    #[error("no such message")]
+    NotFound,
+    /// The message is in flight or settled.
+    #[error("the message is {}", .0.label())]
+    TooLate(Status),
+    #[error(transparent)]
+    Engine(#[from] EngineError),
+}
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct CancelMessage {
@@ -26,11 +36,11 @@ impl OwnerRequest for CancelMessage {
     const METHOD: Method = Method(4);
     const RETRY: RetryPolicy = RetryPolicy::Never;
     type Response = Result<MessageRecord, CancelError>;
-    type Owner = Engine;
+    type Owner = Instances;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, instances: &Instances) -> Self::Response {
         let Self { account, id } = self;
-        let record = engine.store().message(id).await;
+        let record = instances.node.query_store.message(id).await;
         let record = record
             .map_err(EngineError::from)?
             .filter(|record| record.chunk.account == account)
@@ -38,18 +48,18 @@ impl OwnerRequest for CancelMessage {
         if record.state.status.is_settled() || record.state.status == Status::Processing {
             return Err(CancelError::TooLate(record.state.status));
         }
-        let instance = engine.instance(record.chunk.instance).await?;
+        let instance = instances.instance(record.chunk.instance).await?;
         let instance = instance.ok_or(CancelError::NotFound)?;
-        let guard = engine.0.registry.acquire(&instance);
+        let guard = instances.registry.acquire(&instance);
         let cancelled = call_actor(&guard, |reply| InstanceMsg::Cancel(id, reply)).await;
         match cancelled.ok_or(NOT_CONFIRMED)?.map_err(EngineError::from)? {
             Status::Cancelled => {}
             other => return Err(CancelError::TooLate(other)),
         }
-        if !engine.may_answer_now(id.issuing_shard()) {
+        if !instances.node.may_answer(id.issuing_shard()) {
             return Err(EngineError::OutcomeUnknown.into());
         }
-        let after = engine.store().message(id).await;
+        let after = instances.node.query_store.message(id).await;
         let after = after.map_err(EngineError::from)?;
         let after = after.ok_or(CancelError::NotFound)?;
         if after.state.status == Status::Cancelled {
@@ -61,7 +71,7 @@ impl OwnerRequest for CancelMessage {
     }
 }
 
-impl Engine {
+impl Instances {
     /// Cancels a message that is not being sent yet.
     ///
     /// # Errors
@@ -72,7 +82,7 @@ impl Engine {
         id: MessageId,
     ) -> Result<MessageRecord, CancelError> {
         let (shard, request) = (id.issuing_shard(), CancelMessage { account, id });
-        let cancelled = self.0.shard_router.execute(shard, request, self).await;
+        let cancelled = self.node.shard_router.execute(shard, request, self).await;
         cancelled.map_err(EngineError::from)?
     }
 }

@@ -1,4 +1,4 @@
-//! Notifies an instance (a WhatsApp number) of new rows that it must send for a batch.
+//! Notifies an instance of new rows that it must send for a batch.
 
 use std::time::Duration;
 
@@ -7,11 +7,11 @@ use tokio::time::timeout;
 use zajil_cluster::link::Method;
 use zajil_model::id::{BatchId, InstanceId};
 
-use super::{InstanceClient, call_actor};
-use crate::instance::InstanceMsg;
-use crate::instance::handle::InstanceGuard;
-use crate::requests::EngineError;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::handle::InstanceGuard;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Delay before another attempt to notify an instance. An attempt usually fails because the store
 /// is unavailable, which lasts for seconds.
@@ -27,21 +27,26 @@ impl OwnerRequest for PartAppended {
     const METHOD: Method = Method(33);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     type Response = ();
-    type Owner = InstanceClient;
+    type Owner = Instances;
 
-    async fn execute(self, instances: &InstanceClient) {
+    async fn execute(self, instances: &Instances) {
         instances.notify_in_background(self.instance, self.batch);
     }
 }
 
-impl InstanceClient {
+impl Instances {
     /// Notifies an instance of this node that its part of a batch has new rows. Retries after an
     /// error, such as an unavailable store.
-    pub(in crate::engine) fn notify_in_background(&self, instance: InstanceId, batch: BatchId) {
+    pub(crate) fn notify_in_background(&self, instance: InstanceId, batch: BatchId) {
         let instances = self.clone();
         let notify = async move {
-            let stop = instances.context.stop.clone();
-            while instances.shard_router.ownership().owns(instance.shard()) {
+            let stop = instances.node.stop.clone();
+            while instances
+                .node
+                .shard_router
+                .ownership()
+                .owns(instance.shard())
+            {
                 let Err(error) = instances.notify_part_appended(instance, batch).await else {
                     return;
                 };
@@ -51,7 +56,7 @@ impl InstanceClient {
                 }
             }
         };
-        self.context.tasks.spawn_on(notify, &self.runtime);
+        self.node.tasks.spawn_on(notify, &self.node.runtimes.main);
     }
 
     async fn notify_part_appended(
@@ -61,7 +66,7 @@ impl InstanceClient {
     ) -> Result<(), EngineError> {
         let Some(guard) = self.acquire(instance).await? else {
             // A deleted instance has no actor that would settle its new rows.
-            return self.engine()?.settle_deleted_instance(instance).await;
+            return self.settle_deleted_instance(instance).await;
         };
         // The guard keeps the actor running until it has read the notification.
         let notified = call_actor(&guard, |reply| {
@@ -70,7 +75,7 @@ impl InstanceClient {
         });
         // Ignore a timeout: an actor that is still starting reads all its parts.
         notified.await;
-        if self.engine()?.instance(instance).await?.is_none() {
+        if self.instance(instance).await?.is_none() {
             // The instance was deleted, but its actor still runs. It does not send the new rows.
             self.cancel_late_messages(&guard).await?;
         }
@@ -81,10 +86,7 @@ impl InstanceClient {
     async fn cancel_late_messages(&self, guard: &InstanceGuard) -> Result<(), EngineError> {
         // The cancel is stored under a new id. Make sure that one is available, because the actor
         // does not wait for ids.
-        self.context
-            .clocks
-            .ensure_available(guard.shard(), 1)
-            .await?;
+        self.node.clocks.ensure_available(guard.shard(), 1).await?;
         match call_actor(guard, InstanceMsg::Purge).await {
             Some(result) => Ok(result?),
             None => Err(EngineError::Unavailable("the instance does not respond")),

@@ -1,14 +1,14 @@
-//! Starts, pauses or cancels the part of a batch that one instance (a WhatsApp number) sends.
+//! Starts, pauses or cancels the part of a batch that one instance sends.
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 
-use super::{InstanceClient, call_actor};
 use crate::batch::{PartPhase, PartState};
-use crate::instance::InstanceMsg;
-use crate::requests::EngineError;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SetPartState {
@@ -23,9 +23,9 @@ impl OwnerRequest for SetPartState {
     const RETRY: RetryPolicy = RetryPolicy::Always;
     /// Whether it is certain that the instance follows the new state.
     type Response = bool;
-    type Owner = InstanceClient;
+    type Owner = Instances;
 
-    async fn execute(self, instances: &InstanceClient) -> Self::Response {
+    async fn execute(self, instances: &Instances) -> Self::Response {
         let (instance, batch) = (self.instance, self.batch);
         let stops_sending = matches!(self.state.phase, PartPhase::Held | PartPhase::Paused);
         // An instance without an actor sends nothing, so a pause already applies.
@@ -38,11 +38,11 @@ impl OwnerRequest for SetPartState {
             tracing::warn!(%instance, %batch, %error, "cannot apply the state of a batch part");
             false
         });
-        confirmed && instances.context.may_answer(instance.shard())
+        confirmed && instances.node.may_answer(instance.shard())
     }
 }
 
-impl InstanceClient {
+impl Instances {
     async fn confirm(
         &self,
         instance: InstanceId,
@@ -51,15 +51,12 @@ impl InstanceClient {
     ) -> Result<bool, EngineError> {
         let Some(guard) = self.acquire(instance).await? else {
             // A deleted instance sends nothing any more.
-            self.engine()?.settle_deleted_instance(instance).await?;
+            self.settle_deleted_instance(instance).await?;
             return Ok(true);
         };
         // A cancel is stored under a new id. Make sure that one is available, because the actor
         // does not wait for ids.
-        self.context
-            .clocks
-            .ensure_available(guard.shard(), 1)
-            .await?;
+        self.node.clocks.ensure_available(guard.shard(), 1).await?;
         let msg = |reply| InstanceMsg::Part(batch, state, reply);
         Ok(call_actor(&guard, msg).await.unwrap_or(false))
     }

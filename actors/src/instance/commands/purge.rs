@@ -1,4 +1,4 @@
-//! Cancels all messages of an instance (a WhatsApp number), except those that are being sent.
+//! Cancels all messages of an instance, except those that are being sent.
 
 use std::sync::Arc;
 
@@ -6,11 +6,10 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 
-use crate::engine::Engine;
-use crate::engine::instances::call_actor;
-use crate::instance::InstanceMsg;
-use crate::requests::{Barrier, EngineError};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::{Barrier, EngineError};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct PurgeInstance(pub Arc<Instance>);
@@ -19,31 +18,34 @@ impl OwnerRequest for PurgeInstance {
     const METHOD: Method = Method(9);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     type Response = Result<Barrier, EngineError>;
-    type Owner = Engine;
+    type Owner = Instances;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, instances: &Instances) -> Self::Response {
         let (instance, shard) = (&self.0, self.0.id.shard());
-        let guard = engine.0.registry.acquire(instance);
+        let guard = instances.registry.acquire(instance);
         // The cancel is stored under a new id. Make sure that one is available, because the actor
         // does not wait for ids.
-        engine.0.context.clocks.ensure_available(shard, 1).await?;
+        instances.node.clocks.ensure_available(shard, 1).await?;
         match call_actor(&guard, InstanceMsg::Purge).await {
             Some(result) => {
                 result?;
-                Ok(engine.barrier(engine.may_answer_now(shard), &instance.name))
+                Ok(Barrier::of_instance(
+                    instances.node.may_answer(shard),
+                    &instance.name,
+                ))
             }
-            None => Ok(engine.barrier(false, &instance.name)),
+            None => Ok(Barrier::of_instance(false, &instance.name)),
         }
     }
 }
 
-impl Engine {
+impl Instances {
     /// Cancels all messages of an instance that are not being sent.
     ///
     /// # Errors
     /// The owner cannot be reached, or the cancel could not be stored.
     pub async fn purge(&self, instance: &Arc<Instance>) -> Result<Barrier, EngineError> {
         let (shard, request) = (instance.id.shard(), PurgeInstance(instance.clone()));
-        self.0.shard_router.execute(shard, request, self).await?
+        self.node.shard_router.execute(shard, request, self).await?
     }
 }

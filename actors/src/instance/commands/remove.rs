@@ -1,16 +1,21 @@
-//! Stops a deleted instance (a WhatsApp number), and cancels its unsettled messages.
+//! Stops a deleted instance, and cancels its unsettled messages.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::{DesiredSession, Instance};
+use zajil_model::time::Day;
+use zajil_storage::Table;
 
 use super::apply::ApplyInstance;
 use super::purge::PurgeInstance;
-use crate::engine::Engine;
-use crate::requests::{Barrier, EngineError};
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::channel;
+use crate::channel::ids::SEARCHED_DAYS;
+use crate::directory::rows::{delete_partition, encode_number};
+use crate::instance::Instances;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::{Barrier, EngineError};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct RemoveInstance(pub Arc<Instance>);
@@ -19,19 +24,19 @@ impl OwnerRequest for RemoveInstance {
     const METHOD: Method = Method(10);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     type Response = Result<Barrier, EngineError>;
-    type Owner = Engine;
+    type Owner = Instances;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, instances: &Instances) -> Self::Response {
         let instance = self.0;
-        let purged = PurgeInstance(instance.clone()).execute(engine).await?;
+        let purged = PurgeInstance(instance.clone()).execute(instances).await?;
         let stopped = Instance {
             wanted: DesiredSession::Disconnected,
             ..instance.as_ref().clone()
         };
-        let applied = ApplyInstance(Arc::new(stopped)).execute(engine).await?;
-        engine.directory().forget_instance(&instance);
-        engine.0.context.totals.forget(instance.id);
-        engine.delete_channel_ids(&instance);
+        let applied = ApplyInstance(Arc::new(stopped)).execute(instances).await?;
+        instances.context.directory.forget_instance(&instance);
+        instances.context.totals.forget(instance.id);
+        instances.delete_channel_ids(&instance);
         Ok(if purged.is_confirmed() {
             applied
         } else {
@@ -40,7 +45,39 @@ impl OwnerRequest for RemoveInstance {
     }
 }
 
-impl Engine {
+impl Instances {
+    /// Deletes the channel ids of a deleted instance in the background: a busy number has millions.
+    fn delete_channel_ids(&self, instance: &Instance) {
+        if self
+            .context
+            .directory
+            .channels()
+            .route_of(instance)
+            .is_none()
+        {
+            return;
+        }
+        let (instances, id) = (self.clone(), instance.id);
+        self.node.tasks.spawn(async move {
+            let store = &*instances.node.store;
+            let tomorrow = instances.node.clock.now().day().0 + 1;
+            let first = tomorrow - channel::ids::RETENTION_DAYS - SEARCHED_DAYS;
+            for day in (first..=tomorrow).map(Day) {
+                let partition = channel::ids::partition(id, day);
+                if let Err(error) = delete_partition(store, Table::ChannelIds, &partition).await {
+                    tracing::warn!(%error, instance = %id, "cannot delete the channel ids of an instance");
+                    return;
+                }
+            }
+            // Delete the channel's ids of files here, because the regular deletion only reads
+            // existing instances.
+            let files = encode_number(id.get());
+            if let Err(error) = delete_partition(store, Table::ChannelMedia, &files).await {
+                tracing::warn!(%error, instance = %id, "cannot delete the ids of an instance's files");
+            }
+        });
+    }
+
     /// Stops a deleted instance and cancels its unsettled messages. If the owner does not respond,
     /// the returned barrier lists the instance as missing. The next owner of the shard then cancels
     /// the messages.
@@ -49,7 +86,7 @@ impl Engine {
     /// The cancel could not be stored.
     pub async fn remove_instance(&self, instance: &Arc<Instance>) -> Result<Barrier, EngineError> {
         let (shard, request) = (instance.id.shard(), RemoveInstance(instance.clone()));
-        let removed = self.0.shard_router.execute(shard, request, self).await;
-        removed.unwrap_or_else(|error| Ok(self.unconfirmed(&instance.name, error)))
+        let removed = self.node.shard_router.execute(shard, request, self).await;
+        removed.unwrap_or_else(|error| Ok(super::unconfirmed(&instance.name, error)))
     }
 }

@@ -1,4 +1,4 @@
-//! Returns the session status of an instance (a WhatsApp number) without a call to its actor.
+//! Returns the session status of an instance without a call to its actor.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,9 +8,9 @@ use zajil_cluster::link::Method;
 use zajil_model::instance::{CloseReason, DesiredSession, Instance, SessionState};
 use zajil_transport::Quality;
 
-use crate::engine::Engine;
-use crate::instance::handle::SessionStatus;
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::instance::Instances;
+use crate::instance::SessionStatus;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct GetSessionStatus(pub Arc<Instance>);
@@ -20,18 +20,18 @@ impl OwnerRequest for GetSessionStatus {
     const RETRY: RetryPolicy = RetryPolicy::Always;
     const TIMEOUT: Duration = READ_TIMEOUT;
     type Response = SessionStatus;
-    type Owner = Engine;
+    type Owner = Instances;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
-        engine.known_status(&self.0)
+    async fn execute(self, instances: &Instances) -> Self::Response {
+        instances.known_status(&self.0)
     }
 }
 
-impl Engine {
+impl Instances {
     /// Returns the session status of an instance without a call to its actor.
     pub async fn session_status(&self, instance: &Arc<Instance>) -> SessionStatus {
         let (shard, request) = (instance.id.shard(), GetSessionStatus(instance.clone()));
-        match self.0.shard_router.execute(shard, request, self).await {
+        match self.node.shard_router.execute(shard, request, self).await {
             Ok(status) => status,
             // No owner responds: show the session that the account asked for.
             Err(_) => self.known_status(instance),
@@ -39,8 +39,8 @@ impl Engine {
     }
 
     /// Returns the status that this node knows.
-    pub(super) fn known_status(&self, instance: &Instance) -> SessionStatus {
-        if let Some(handle) = self.0.registry.running(instance.id) {
+    pub(in crate::instance) fn known_status(&self, instance: &Instance) -> SessionStatus {
+        if let Some(handle) = self.registry.running(instance.id) {
             return handle.status();
         }
         // An instance without an actor connects as soon as it has something to send.

@@ -1,4 +1,4 @@
-//! Returns the state of an instance (a WhatsApp number), with the number of unsettled messages.
+//! Returns the state of an instance, with the number of unsettled messages.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,11 +7,10 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 
-use crate::engine::Engine;
-use crate::engine::instances::call_actor;
-use crate::instance::InstanceMsg;
-use crate::requests::InstanceView;
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::instance::InstanceView;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct GetInstanceView(pub Arc<Instance>);
@@ -21,16 +20,16 @@ impl OwnerRequest for GetInstanceView {
     const RETRY: RetryPolicy = RetryPolicy::Always;
     const TIMEOUT: Duration = READ_TIMEOUT;
     type Response = InstanceView;
-    type Owner = Engine;
+    type Owner = Instances;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, instances: &Instances) -> Self::Response {
         let instance = self.0;
-        let view = match engine.0.registry.running(instance.id) {
+        let view = match instances.registry.running(instance.id) {
             Some(handle) => call_actor(&handle, InstanceMsg::View).await,
             None => None,
         };
-        let mut view = view.unwrap_or_else(|| engine.idle_view(&instance));
-        match engine.store().backlogs().await {
+        let mut view = view.unwrap_or_else(|| instances.idle_view(&instance));
+        match instances.node.store.backlogs().await {
             Ok(work) => {
                 for work in work.into_iter().filter(|work| work.instance == instance.id) {
                     view.depth[work.queue.lane() as usize] += work.unsettled;
@@ -42,11 +41,11 @@ impl OwnerRequest for GetInstanceView {
     }
 }
 
-impl Engine {
+impl Instances {
     /// Returns the state of an instance, with the number of its unsettled messages by lane.
     pub async fn instance_view(&self, instance: &Arc<Instance>) -> InstanceView {
         let (shard, request) = (instance.id.shard(), GetInstanceView(instance.clone()));
-        match self.0.shard_router.execute(shard, request, self).await {
+        match self.node.shard_router.execute(shard, request, self).await {
             Ok(view) => view,
             Err(_) => self.idle_view(instance),
         }

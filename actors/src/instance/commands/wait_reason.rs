@@ -7,11 +7,10 @@ use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::lifecycle::Status;
 use zajil_storage::MessageRecord;
 
-use crate::engine::Engine;
-use crate::engine::instances::call_actor;
-use crate::instance::InstanceMsg;
-use crate::requests::{WaitReason, WaitStatus};
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::instance::{WaitReason, WaitStatus};
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct GetWaitReason(pub MessageRecord);
@@ -21,11 +20,11 @@ impl OwnerRequest for GetWaitReason {
     const RETRY: RetryPolicy = RetryPolicy::Always;
     const TIMEOUT: Duration = READ_TIMEOUT;
     type Response = Option<WaitStatus>;
-    type Owner = Engine;
+    type Owner = Instances;
 
-    async fn execute(self, engine: &Engine) -> Self::Response {
+    async fn execute(self, instances: &Instances) -> Self::Response {
         let record = self.0;
-        let Some(handle) = engine.0.registry.running(record.chunk.instance) else {
+        let Some(handle) = instances.registry.running(record.chunk.instance) else {
             let reason = if record.state.status == Status::Scheduled {
                 WaitReason::Schedule
             } else {
@@ -45,7 +44,7 @@ impl OwnerRequest for GetWaitReason {
     }
 }
 
-impl Engine {
+impl Instances {
     /// Returns why an unsettled message was not sent yet. `None` if it is settled or being sent, or
     /// if its owner does not respond.
     pub async fn waiting_for(&self, record: &MessageRecord) -> Option<WaitStatus> {
@@ -53,7 +52,7 @@ impl Engine {
             return None;
         }
         let (shard, request) = (record.chunk.instance.shard(), GetWaitReason(record.clone()));
-        let reason = self.0.shard_router.execute(shard, request, self).await;
+        let reason = self.node.shard_router.execute(shard, request, self).await;
         reason.ok().flatten()
     }
 }

@@ -4,25 +4,25 @@ use std::time::Duration;
 
 use tokio::net::TcpListener;
 use tokio::time::sleep;
-use zajil_model::endpoint::Selection;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
+use zajil_model::webhook::Selection;
 use zajil_storage::{Append, Cursor, Entry, StatusChange};
 use zajil_transport::Secrets;
 
 use super::*;
-use crate::endpoints::NewEndpoint;
-use crate::endpoints::progress::EndpointProgress;
-use crate::endpoints::test_engine::engine;
 use crate::engine::Engine;
-use crate::events::{self, AccountEvent, EventCursor, SETTLES_AFTER};
+use crate::feed::events::{self, AccountEvent, EventCursor, SETTLES_AFTER};
+use crate::webhooks::NewEndpoint;
+use crate::webhooks::progress::EndpointProgress;
+use crate::webhooks::test_engine::engine;
 
 /// Interval between two events.
 const INTERVAL: Duration = Duration::from_millis(1);
 
 /// Writes this number of events for received messages.
 async fn receive(engine: &Engine, account: AccountId, count: u64) {
-    let node = &engine.endpoints().0.context.node;
+    let node = &engine.webhooks().0.context.node;
     for id in 1..=count {
         let message = MessageId::new(id).unwrap();
         let received = AccountEvent::Received { message };
@@ -48,7 +48,7 @@ async fn endpoint(
         headers: Secrets::default(),
         enabled,
     };
-    let (record, _) = engine.create_endpoint(account, new).await.unwrap();
+    let (record, _) = engine.webhooks().create(account, new).await.unwrap();
     (record, receiver)
 }
 
@@ -58,9 +58,9 @@ async fn backlog_after(count: u64, selection: Selection) -> (Backlog, Timestamp)
     let engine = engine().await;
     let (endpoint, _) = endpoint(&engine, selection, false).await;
     let EndpointRecord { id, account, .. } = endpoint;
-    let first = engine.endpoints().0.context.now();
+    let first = engine.webhooks().0.context.now();
     receive(&engine, account, count).await;
-    let view = engine.endpoints().get(account, id).await.unwrap();
+    let view = engine.webhooks().get(account, id).await.unwrap();
     assert_eq!(view.retries, 0);
     (view.backlog, first)
 }
@@ -107,7 +107,7 @@ async fn events_in_flight_are_counted() {
     // Wait until the endpoint has read the events. The first posts have not reached their time
     // limit by then.
     sleep(Duration::from_secs(5)).await;
-    let view = engine.endpoints().get(account, id).await.unwrap();
+    let view = engine.webhooks().get(account, id).await.unwrap();
 
     assert_eq!((view.backlog.count, view.failing_since), (3, None));
 }
@@ -119,7 +119,7 @@ async fn statuses_for_a_slow_receiver_are_counted() {
     let engine = engine().await;
     let (mut record, _) = endpoint(&engine, Selection::default(), false).await;
     record.disabled_reason = None;
-    let context = &engine.endpoints().0.context;
+    let context = &engine.webhooks().0.context;
     let (store, now) = (&context.node.store, context.now());
     let change = StatusChange {
         id: MessageId::new(1).unwrap(),

@@ -6,18 +6,18 @@ use metrics_util::debugging::{DebugValue, DebuggingRecorder};
 use tokio::net::TcpListener;
 use tokio::sync::oneshot;
 use tokio::time::sleep;
-use zajil_model::endpoint::{DeliveryProgress, DeliveryQueue, QueuedEvent, Selection};
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{DeliveryProgress, DeliveryQueue, QueuedEvent, Selection};
 use zajil_transport::Secrets;
 
 use super::*;
-use crate::endpoints::NewEndpoint;
-use crate::endpoints::post_slots::MAX_SHARED;
-use crate::endpoints::test_engine::engine;
 use crate::engine::Engine;
-use crate::events::{AccountEvent, EventCursor, InstanceEvent};
 use crate::feed::FeedEvent;
+use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
+use crate::webhooks::NewEndpoint;
+use crate::webhooks::post_slots::MAX_SHARED;
+use crate::webhooks::test_engine::engine;
 
 /// Time until the shared slots are free.
 const BUSY: Duration = Duration::from_secs(5);
@@ -31,13 +31,13 @@ async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
         headers: Secrets::default(),
         enabled: true,
     };
-    let (record, _) = engine.create_endpoint(account, new).await.unwrap();
-    let endpoints = &engine.endpoints().0;
+    let (record, _) = engine.webhooks().create(account, new).await.unwrap();
+    let endpoints = &engine.webhooks().0;
     let actor = endpoints.actors.read(record.id, |it| it.actor.clone());
     let context = Arc::clone(&endpoints.context);
     EndpointWork {
         ports: context.ports.get().unwrap().clone(),
-        receiver: Receiver::open(&record, &context.node.channels).unwrap(),
+        receiver: Receiver::open(&record, &context.channels).unwrap(),
         slot: OwnSlot::default(),
         record: Arc::new(record),
         myself: actor.unwrap(),

@@ -12,7 +12,7 @@ use zajil_actors::batch::{
 };
 use zajil_actors::directory::Account;
 use zajil_actors::metrics::AcceptedMetrics;
-use zajil_actors::shard_router::{ClusterAccess, ShardRouter};
+use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
@@ -87,6 +87,7 @@ impl BatchFixture {
             clocks: Arc::clone(&node.clocks),
             ids: node.ids.clone(),
             directory: node.directory.clone(),
+            opt_outs: node.opt_outs.clone(),
             instances: port,
             shard_router: ShardRouter::new(ClusterAccess::alone()),
             tracker: node.tracker.clone(),

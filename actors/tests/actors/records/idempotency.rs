@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 use zajil_actors::idempotency::{Idempotency, IdempotencyStatus, Scope, Ticket};
-use zajil_actors::requests::ReservedIds;
-use zajil_actors::shard_router::{ClusterAccess, ShardRouter};
+use zajil_actors::runtime::ids::ReservedIds;
+use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use zajil_model::message::{Chunk, DEFAULT_TTL_SECONDS, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::time::Clock;

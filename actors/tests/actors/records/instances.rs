@@ -1,8 +1,7 @@
 //! Tests of the instances, templates, opt-outs and audit log of an account.
 
-use zajil_actors::directory::{
-    AuditLine, DirectoryError, Lifted, LiftedBy, PageRequest, Suppression,
-};
+use zajil_actors::directory::{AuditLine, DirectoryError, PageRequest};
+use zajil_actors::opt_outs::{Lifted, LiftedBy, Suppression};
 use zajil_model::address::Address;
 use zajil_model::message::Purpose;
 use zajil_model::suppression::OptOutScope;
@@ -161,7 +160,7 @@ async fn changed_instance_is_visible_at_once_and_after_a_restart() {
 async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
     let node = Node::new();
     let account = node.account("acme").await;
-    let set = node.directory.suppressions(account.id).await.unwrap();
+    let set = node.opt_outs.suppressions(account.id).await.unwrap();
     let entry = Suppression {
         recipient: phone(1).into(),
         scope: OptOutScope::All,
@@ -171,7 +170,7 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
     };
 
     let (_, new) = node
-        .directory
+        .opt_outs
         .suppress(account.id, entry.clone())
         .await
         .unwrap();
@@ -179,7 +178,7 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
         reason: None,
         ..entry.clone()
     };
-    let (kept, again) = node.directory.suppress(account.id, later).await.unwrap();
+    let (kept, again) = node.opt_outs.suppress(account.id, later).await.unwrap();
 
     assert_eq!((new, again, kept), (true, false, entry));
     assert!(
@@ -192,7 +191,7 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
     );
     let restarted = node
         .restarted()
-        .directory
+        .opt_outs
         .suppressions(account.id)
         .await
         .unwrap();
@@ -200,7 +199,7 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
 
     for expected in [Lifted::Yes, Lifted::NotFound] {
         let lifted = node
-            .directory
+            .opt_outs
             .unsuppress(account.id, &phone(1).into(), LiftedBy::Account)
             .await;
         assert_eq!(lifted.unwrap(), expected);
@@ -208,7 +207,7 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
     assert!(!set.suppresses(&phone(1).into(), Purpose::Service));
     let page = PageRequest { skip: 0, limit: 10 };
     assert_eq!(
-        node.directory
+        node.opt_outs
             .list_suppressions(account.id, page)
             .await
             .unwrap()

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-use zajil_actors::shard_router::StoredOwnership;
+use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::{Member, OwnershipStore};
 use zajil_model::lease::{LeaseRow, NodeId};
 

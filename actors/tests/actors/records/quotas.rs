@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use zajil_actors::directory::{ApiKey, NewKey};
 use zajil_actors::key_quota::{KeyQuotas, Quota, QuotaError};
-use zajil_actors::shard_router::{ClusterAccess, ShardRouter};
+use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::time::{Clock, Mono, Timestamp};
 
 use crate::records::support::{Node, TestClock, new_key, seconds};

@@ -7,10 +7,11 @@ use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio_util::task::TaskTracker;
-use zajil_actors::channels::Channels;
+use zajil_actors::channel::Channels;
+use zajil_actors::opt_outs::OptOutList;
 use zajil_actors::directory::records::DEFAULT_RATE_LIMIT;
 use zajil_actors::directory::{Account, Directory, NewInstance, NewKey, Permission};
-use zajil_actors::ids::{IdGenerator, OpenMode, ShardClocks};
+use zajil_actors::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
 use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
@@ -55,6 +56,7 @@ pub(crate) struct Node {
     pub(crate) ids: IdGenerator,
     pub(crate) tracker: TaskTracker,
     pub(crate) directory: Directory,
+    pub(crate) opt_outs: OptOutList,
 }
 
 impl Node {
@@ -88,6 +90,7 @@ impl Node {
             channels(),
         );
         Self {
+            opt_outs: OptOutList::new(Arc::clone(&store)),
             store,
             clock,
             clocks,

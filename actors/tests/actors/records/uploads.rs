@@ -2,7 +2,7 @@
 //! or duplicates.
 
 use zajil_actors::batch::{BatchError, ChosenTemplate, Duplicates, NewBatch, NewRow};
-use zajil_actors::directory::Suppression;
+use zajil_actors::opt_outs::Suppression;
 use zajil_model::batch::BatchCommand;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
 use zajil_model::lifecycle::Status;
@@ -100,7 +100,7 @@ async fn refused_rows_are_counted_and_reported() {
     };
     fixture
         .node
-        .directory
+        .opt_outs
         .suppress(account, entry)
         .await
         .unwrap();

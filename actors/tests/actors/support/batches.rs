@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use zajil_actors::batch::{BatchText, Duplicates, NewBatch, NewRow, RowErrors};
 use zajil_actors::engine::Engine;
-use zajil_actors::shard_router::{OwnerRequest, OwnerRequestServer};
+use zajil_actors::engine::OwnerRequestServer;
+use zajil_actors::runtime::shard_router::OwnerRequest;
 use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
 use zajil_model::id::{AccountId, BatchId, Shard};
 use zajil_model::instance::Instance;

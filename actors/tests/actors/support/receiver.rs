@@ -10,15 +10,15 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
-use zajil_actors::endpoints::{
+use zajil_actors::engine::Engine;
+use zajil_actors::webhooks::{
     EndpointError, EndpointPorts, EndpointRecord, EndpointSecret, EventDetails, EventFormat,
     NewEndpoint,
 };
-use zajil_actors::engine::Engine;
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
-use zajil_model::endpoint::{EventKind, Selection};
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{EventKind, Selection};
 use zajil_transport::Secrets;
 
 /// Interval between checks for received posts.
@@ -125,7 +125,7 @@ impl Receiver {
             headers: Secrets::default(),
             enabled: true,
         };
-        engine.create_endpoint(account, new).await
+        engine.webhooks().create(account, new).await
     }
 }
 
@@ -170,7 +170,7 @@ pub fn start_posting(engine: &Engine) {
         allow_networks: vec!["127.0.0.1".parse().unwrap()],
         own_listeners: Vec::new(),
     };
-    engine.start_endpoints(EndpointPorts {
+    engine.webhooks().start(EndpointPorts {
         egress: Egress::new(config, Arc::new(SystemResolver::default())).unwrap(),
         format: Arc::new(ShortFormat),
     });

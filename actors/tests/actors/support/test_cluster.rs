@@ -8,14 +8,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use tokio::task::JoinHandle;
+use zajil_actors::accept::{AcceptError, AcceptRequest};
+use zajil_actors::engine::OwnerRequestServer;
+use zajil_actors::engine::dispatch::{GetStoredFormat, ReadStoredResponses, ReplaceStoredResponse};
 use zajil_actors::engine::{Engine, EnginePorts};
-use zajil_actors::requests::{AcceptError, AcceptRequest, ReservedIds};
-use zajil_actors::shard_router::requests::{
-    GetStoredFormat, ReadStoredResponses, ReplaceStoredResponse,
-};
-use zajil_actors::shard_router::{
-    ClusterAccess, OwnerRequest, OwnerRequestServer, StoredOwnership,
-};
+use zajil_actors::runtime::ids::ReservedIds;
+use zajil_actors::runtime::shard_router::{ClusterAccess, OwnerRequest, StoredOwnership};
 use zajil_cluster::link::fake::FakeNetwork;
 use zajil_cluster::link::{CallHandler, IncomingCall, Reply};
 use zajil_cluster::membership::Peer;
@@ -263,7 +261,10 @@ impl TestCluster {
         messages: Vec<Message>,
     ) -> Result<ReservedIds, AcceptError> {
         let submission = self.submission(instance, messages);
-        self.engine(through).send(submission, false).await
+        self.engine(through)
+            .acceptor()
+            .send(submission, false)
+            .await
     }
 
     pub fn submission(

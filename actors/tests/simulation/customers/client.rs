@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use zajil_actors::directory::Suppression;
+use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::engine::Engine;
-use zajil_actors::requests::{AcceptError, AcceptRequest, ReservedIds};
+use zajil_actors::opt_outs::Suppression;
+use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::id::{AccountId, RequestId};
 use zajil_model::instance::Instance;
 use zajil_model::phone::Phone;
@@ -79,7 +80,11 @@ impl Client {
         let began = self.now();
         self.history.requested(refs(&post));
         let (bulk, request) = (post.messages.len() > 1, RequestId(post.request.into()));
-        let answer = self.engine.send(submission(&post, request), bulk).await;
+        let answer = self
+            .engine
+            .acceptor()
+            .send(submission(&post, request), bulk)
+            .await;
         if let Err(why) = &answer
             && *why != AcceptError::OutcomeUnknown
         {
@@ -127,7 +132,7 @@ impl Client {
         let Ok(changed) = changed else {
             return false;
         };
-        match self.engine.apply_instance(changed).await {
+        match self.engine.instances().apply_instance(changed).await {
             Ok(barrier) if barrier.is_confirmed() => true,
             Ok(_) => {
                 self.oracle.reached.note(Rare::BarrierNotConfirmed);
@@ -140,7 +145,7 @@ impl Client {
     pub(super) async fn purge(&self, instance: &Arc<Instance>) {
         let began = self.now();
         self.trace(|| format!("instance {} is to be purged", instance.id));
-        match self.engine.purge(instance).await {
+        match self.engine.instances().purge(instance).await {
             Ok(barrier) if barrier.is_confirmed() => {
                 self.trace(|| format!("instance {} is purged", instance.id));
                 self.oracle.reached.note(Rare::Purged);
@@ -155,6 +160,7 @@ impl Client {
     pub(super) async fn opt_out(&self, account: AccountId, phone: Phone) {
         let out = self
             .engine
+            .opt_outs()
             .suppress(
                 account,
                 Suppression {

@@ -2,23 +2,22 @@
 //! node, and its messages must be accepted only once.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use tokio::sync::Notify;
+use zajil_actors::accept::{AcceptError, KeyedError};
 use zajil_actors::idempotency::{IdempotencyStatus, Scope, Ticket};
-use zajil_actors::requests::{AcceptError, ReservedIds};
+use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::id::{Epoch, MessageId, RequestId};
 use zajil_model::time::{Mono, Timestamp};
 
 use super::Post;
 use super::client::{Client, refs, submission};
 use crate::rare::Rare;
-
-/// Maximum number of times that an attempt reserves ids. The API has the same limit. After a change
-/// of the shard's owner, the new owner refuses the reserved ids, and the attempt must reserve
-/// others.
-const MAX_RESERVATIONS: usize = 3;
 
 /// A request that has no response yet.
 #[derive(Debug)]
@@ -49,7 +48,7 @@ impl Drop for InProgress {
 }
 
 impl Client {
-    /// Sends a request. `wait` is the time between storing the reserved ids and using them.
+    /// Sends a request. `wait` is the time for which it stalls after it has reserved ids.
     pub(super) async fn ask_with_key(
         &self,
         mut keyed: Keyed,
@@ -106,54 +105,42 @@ impl Client {
 
     async fn execute(
         &self,
-        mut ticket: Ticket,
+        ticket: Ticket,
         post: &Post,
         asked: u64,
         wait: Duration,
     ) -> Result<ReservedIds, AcceptError> {
         let request = RequestId(u128::from(post.request) << 64 | u128::from(asked));
-        let count = post.messages.len() as u32;
-        let mut refused = AcceptError::Sealed;
-        for _ in 0..MAX_RESERVATIONS {
-            let reserved = match self.engine.reserve(&post.instance, count, true).await {
-                Ok(reserved) => reserved,
-                // No ids were reserved, so no message can have been accepted. Return an error that
-                // says so.
-                Err(AcceptError::OutcomeUnknown) => return Err(AcceptError::Moved),
-                Err(why) => return Err(why),
-            };
-            let body = reserved.first.get().to_string();
-            if ticket
-                .store_pending(&reserved, 201, body.as_bytes())
-                .await
-                .is_err()
-            {
-                return Err(AcceptError::OutcomeUnknown);
+        let (rendered, is_reserved) = (Notify::new(), AtomicBool::new(false));
+        let render = |reserved: &ReservedIds| {
+            if is_reserved.swap(true, Ordering::Relaxed) {
+                self.oracle.reached.note(Rare::SealedIds);
             }
-            tokio::time::sleep(wait).await;
-            match self
-                .engine
-                .accept(reserved, submission(post, request))
-                .await
-            {
-                Ok(accepted) => {
-                    if !wait.is_zero() {
-                        self.oracle.reached.note(Rare::AcceptedUnderReservedIds);
-                    }
-                    drop(ticket.complete(201, body.as_bytes()).await);
-                    return Ok(accepted);
-                }
-                Err(AcceptError::Sealed) => self.oracle.reached.note(Rare::SealedIds),
-                Err(why) => {
-                    refused = why;
-                    break;
-                }
+            rendered.notify_one();
+            reserved.first.get().to_string().into_bytes()
+        };
+        let (acceptor, request) = (self.engine.acceptor(), submission(post, request));
+        let mut sending = pin!(acceptor.send_with_key(ticket, request, true, 201, render));
+        let sent = tokio::select! {
+            biased;
+            sent = &mut sending => sent,
+            // The response is on its way to the store. The request stalls, as on a busy machine.
+            () = rendered.notified() => {
+                tokio::time::sleep(wait).await;
+                sending.await
             }
+        };
+        match sent {
+            Ok(body) => {
+                if !wait.is_zero() {
+                    self.oracle.reached.note(Rare::AcceptedUnderReservedIds);
+                }
+                Ok(replayed(&body, post))
+            }
+            Err(KeyedError::Accept(why)) => Err(why),
+            // Another request with the key may have accepted the messages.
+            Err(KeyedError::Key(_)) => Err(AcceptError::OutcomeUnknown),
         }
-        if refused.is_certain() {
-            drop(ticket.release().await);
-        }
-        Err(refused)
     }
 }
 

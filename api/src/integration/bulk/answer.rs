@@ -1,7 +1,7 @@
 //! Response to a bulk request, with a result for each message.
 
 use serde::{Serialize, Serializer};
-use zajil_actors::requests::ReservedIds;
+use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::address::Address;
 use zajil_model::time::Timestamp;
 

@@ -64,7 +64,10 @@ async fn set_paused(
     let work = async {
         let id = find(api, caller, named).await?.id;
         let change = move |instance: &mut Instance| instance.paused = paused;
-        let changing = api.engine.change_instance(caller.account, id, change);
+        let changing = api
+            .engine
+            .instances()
+            .change_instance(caller.account, id, change);
         let changed = changing.await?;
         caller.audit(api, action, id, None).await;
         let response = instance_response(api, &changed.instance, changed.barrier);
@@ -91,7 +94,7 @@ pub(crate) async fn purge_instance(
     let request = WriteRequest::empty(&api, request).await?;
     let work = async {
         let instance = find(&api, &caller, &named).await?;
-        let barrier = api.engine.purge(&instance).await?;
+        let barrier = api.engine.instances().purge(&instance).await?;
         caller
             .audit(&api, "instance.purged", instance.id, None)
             .await;

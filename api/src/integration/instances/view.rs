@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::instance::handle::SessionStatus;
-use zajil_actors::requests::InstanceView;
+use zajil_actors::instance::InstanceView;
+use zajil_actors::instance::SessionStatus;
 use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::pace::Per;

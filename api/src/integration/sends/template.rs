@@ -122,6 +122,7 @@ pub(crate) async fn find(
 ) -> Result<Option<ChannelTemplate>, ApiError> {
     let mut templates = api
         .engine
+        .channel_management()
         .channel_template(instance, name, language)
         .await?;
     let languages: Vec<String> = templates.iter().map(|it| it.language.to_string()).collect();

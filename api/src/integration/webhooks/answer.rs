@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::endpoints::ResponseSummary;
+use zajil_actors::webhooks::ResponseSummary;
 
 /// How the URL of a webhook answered a post.
 #[derive(Debug, Serialize, ToSchema)]

@@ -3,8 +3,8 @@
 use axum::extract::{Request, State};
 use http::StatusCode;
 use utoipa::ToSchema;
-use zajil_actors::endpoints::{EndpointView, NewEndpoint};
-use zajil_model::endpoint::{EventKind, Selection, StatusEvents};
+use zajil_actors::webhooks::{EndpointView, NewEndpoint};
+use zajil_model::webhook::{EventKind, Selection, StatusEvents};
 
 use super::fields::{Headers, ReceiverUrl};
 use super::{ShownEndpoint, secret};
@@ -88,7 +88,7 @@ pub(crate) async fn create_webhook(
         enabled: body.enabled.unwrap_or(true),
     };
     let created = request.run_once(&api, &caller, async {
-        let (record, _) = api.engine.create_endpoint(caller.account, new).await?;
+        let (record, _) = api.engine.webhooks().create(caller.account, new).await?;
         let host = record.url.host().to_owned();
         caller
             .audit(&api, "webhook.created", record.id, Some(host))

@@ -4,11 +4,11 @@ use axum::extract::State;
 use rustc_hash::FxHashMap;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::endpoints::{DeliveryRef, DeliveryView, FailedAttempt};
-use zajil_actors::events::AccountEvent;
 use zajil_actors::feed::FeedEvent;
-use zajil_model::endpoint::DeliveryOutcome;
+use zajil_actors::feed::events::AccountEvent;
+use zajil_actors::webhooks::{DeliveryRef, DeliveryView, FailedAttempt};
 use zajil_model::id::MessageId;
+use zajil_model::webhook::DeliveryOutcome;
 
 use super::answer::ReceiverAnswer;
 use super::endpoint_id;
@@ -144,7 +144,7 @@ pub(crate) async fn list_webhook_deliveries(
     let (query, before) = validate::query(url.uri(), |form| {
         (PageQuery::read(form), form.optional("before", field::time))
     })?;
-    let (endpoints, before) = (api.engine.endpoints(), before.map(DeliveryRef::at));
+    let (endpoints, before) = (api.engine.webhooks(), before.map(DeliveryRef::at));
     let attempts = endpoints.deliveries(caller.account, id, before, MAX_ATTEMPTS + 1);
     let mut attempts = attempts.await?;
     let capped = attempts.len() > MAX_ATTEMPTS;
@@ -156,11 +156,11 @@ pub(crate) async fn list_webhook_deliveries(
 mod tests {
     use std::time::Duration;
 
-    use zajil_actors::endpoints::{EndpointEvent, LoggedDelivery, ResponseSummary};
     use zajil_actors::engine::{Cursor, StatusChange};
-    use zajil_model::endpoint::EventKind;
+    use zajil_actors::webhooks::{EndpointEvent, LoggedDelivery, ResponseSummary};
     use zajil_model::lifecycle::Status;
     use zajil_model::time::Timestamp;
+    use zajil_model::webhook::EventKind;
 
     use super::*;
 

@@ -1,8 +1,8 @@
 //! Parsers for the fields of webhook requests: URL, headers, event types and delivery ids.
 
-use zajil_actors::endpoints::{DeliveryRef, EndpointError, read_headers};
 use zajil_actors::media::Target;
-use zajil_model::endpoint::{EventKind, StatusEvents};
+use zajil_actors::webhooks::{DeliveryRef, EndpointError, read_headers};
+use zajil_model::webhook::{EventKind, StatusEvents};
 use zajil_transport::Secrets;
 
 use crate::json::JsonValue;
@@ -38,7 +38,7 @@ impl ReceiverUrl {
         if report.is_clean() {
             return;
         }
-        let checked = api.engine.endpoints().check_url(&self.0).await;
+        let checked = api.engine.webhooks().check_url(&self.0).await;
         if let Err(EndpointError::Field { field, message }) = checked {
             report.add_sentence(field.to_owned(), message);
         }

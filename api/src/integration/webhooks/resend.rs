@@ -2,7 +2,7 @@
 
 use axum::extract::{Request, State};
 use utoipa::ToSchema;
-use zajil_actors::endpoints::DeliveryRef;
+use zajil_actors::webhooks::DeliveryRef;
 use zajil_model::time::Timestamp;
 
 use super::endpoint_id;
@@ -73,7 +73,7 @@ pub(crate) async fn resend_webhook_events(
 ) -> HandlerResult {
     let id = endpoint_id(&id)?;
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let endpoints = api.engine.endpoints();
+    let endpoints = api.engine.webhooks();
     // An unknown id gets 404, whatever the body is.
     endpoints.get(caller.account, id).await?;
     let (body, mut report) = request.parse::<WebhookResend>()?;

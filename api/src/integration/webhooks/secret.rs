@@ -7,7 +7,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::{Request, State};
 use axum::response::Response;
 use serde_json::Value;
-use zajil_actors::endpoints::{EndpointError, EndpointView};
+use zajil_actors::webhooks::{EndpointError, EndpointView};
 use zajil_model::id::EndpointId;
 
 use super::{ShownEndpoint, endpoint_id};
@@ -30,7 +30,7 @@ pub(super) async fn reveal(api: &ApiState, caller: &Caller, response: Response) 
     let mut body: Value = serde_json::from_slice(&bytes).map_err(|_| ApiError::Internal)?;
     let id = body["data"]["id"].as_u64().and_then(EndpointId::new);
     let id = id.ok_or(ApiError::Internal)?;
-    match api.engine.endpoints().secret(caller.account, id).await {
+    match api.engine.webhooks().secret(caller.account, id).await {
         Ok(secret) => body["data"]["secret"] = secret.reveal().into(),
         // This request is a repeated one, and the webhook was deleted after the first request.
         Err(EndpointError::NotFound) => {}
@@ -61,7 +61,7 @@ pub(crate) async fn rotate_webhook_secret(
     let id = endpoint_id(&id)?;
     let request = WriteRequest::empty(&api, request).await?;
     let rotated = request.run_once(&api, &caller, async {
-        let endpoints = api.engine.endpoints();
+        let endpoints = api.engine.webhooks();
         let view = endpoints.get(caller.account, id).await?;
         let (record, _) = endpoints.rotate_secret(caller.account, id).await?;
         caller.audit(&api, "webhook.secret_rotated", id, None).await;

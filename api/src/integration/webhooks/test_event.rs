@@ -2,7 +2,7 @@
 
 use axum::extract::{Request, State};
 use utoipa::ToSchema;
-use zajil_model::endpoint::EventKind;
+use zajil_model::webhook::EventKind;
 
 use super::answer::ReceiverAnswer;
 use super::endpoint_id;
@@ -51,7 +51,7 @@ pub(crate) async fn test_webhook(
     let kind = body.event.unwrap_or(EventKind::EndpointTest);
     request
         .run_once(&api, &caller, async {
-            let endpoints = api.engine.endpoints();
+            let endpoints = api.engine.webhooks();
             let answer = endpoints.test(caller.account, id, kind).await?;
             let answer = ReceiverAnswer::from(answer);
             let message = if answer.is_accepted() {

@@ -2,8 +2,8 @@
 
 use axum::extract::{Request, State};
 use utoipa::ToSchema;
-use zajil_actors::endpoints::EndpointChange;
-use zajil_model::endpoint::{EventKind, StatusEvents};
+use zajil_actors::webhooks::EndpointChange;
+use zajil_model::webhook::{EventKind, StatusEvents};
 
 use super::fields::{Headers, ReceiverUrl};
 use super::{ShownEndpoint, endpoint_id};
@@ -79,7 +79,7 @@ pub(crate) async fn update_webhook(
         headers,
         enabled: body.enabled,
     };
-    let endpoints = api.engine.endpoints();
+    let endpoints = api.engine.webhooks();
     endpoints.change(caller.account, id, change).await?;
     let action = match body.enabled {
         Some(true) => "webhook.enabled",

@@ -5,9 +5,9 @@ use rustc_hash::FxHashSet;
 
 use super::{DeliveryQueue, InFlight, MAX_RETRIES};
 use crate::address::Address;
-use crate::endpoint::delivery::Source;
-use crate::endpoint::{MAX_FAILURES_IF_FULL, QueuedEvent, Retry};
 use crate::time::Timestamp;
+use crate::webhook::delivery::Source;
+use crate::webhook::{MAX_FAILURES_IF_FULL, QueuedEvent, Retry};
 
 impl<E, C> DeliveryQueue<E, C> {
     /// Returns the event to send next, if one may be sent at this time. Does not check whether the

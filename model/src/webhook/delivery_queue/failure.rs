@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use super::DeliveryQueue;
-use crate::endpoint::delivery::Source;
-use crate::endpoint::{DeliveryOutcome, MAX_FAILURES, MAX_FAILURES_IF_FULL};
 use crate::time::Timestamp;
+use crate::webhook::delivery::Source;
+use crate::webhook::{DeliveryOutcome, MAX_FAILURES, MAX_FAILURES_IF_FULL};
 
 /// Wait after a failed early attempt, before the next early attempt for any event. As soon as the
 /// endpoint accepts one event, up to a thousand retries are due early. If the endpoint has gone

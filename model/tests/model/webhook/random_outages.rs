@@ -3,7 +3,7 @@
 
 use proptest::prelude::*;
 
-use crate::endpoint::world::{DAY, FeedEvent, HOUR, Outage, Problem, World};
+use crate::webhook::world::{DAY, FeedEvent, HOUR, Outage, Problem, World};
 
 fn feed_event() -> impl Strategy<Value = FeedEvent> {
     let chat = prop::option::of(0..5_u64);

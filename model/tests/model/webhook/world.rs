@@ -6,11 +6,11 @@ use std::mem;
 use std::time::Duration;
 
 use zajil_model::address::Address;
-use zajil_model::endpoint::{
+use zajil_model::time::Timestamp;
+use zajil_model::webhook::{
     Delivery, DeliveryId, DeliveryOutcome, DeliveryProgress, DeliveryQueue, MAX_IN_FLIGHT,
     MAX_NEW_EVENTS, MAX_RETRIES, PAGE_SIZE, QueuedEvent, ReceiverResponse,
 };
-use zajil_model::time::Timestamp;
 
 /// One hour in milliseconds. All times in this file are in milliseconds.
 pub(crate) const HOUR: u64 = 3_600_000;

@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 use clap::Args;
 use http::Method;
 use serde_json::json;
-use zajil_model::endpoint::EventKind;
+use zajil_model::webhook::EventKind;
 
 use crate::client::Client;
 use crate::command::id;

@@ -1,5 +1,5 @@
 //! Load generator for the Graph API simulator: sends templates at a steady rate and counts the
-//! statuses that arrive by webhook.
+//! statuses that arrive by callback.
 //!
 //! `cargo run --release -p zajil-graph-simulator --example load -- GRAPH WEBHOOK RATE SECONDS`
 

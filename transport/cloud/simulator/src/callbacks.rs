@@ -1,4 +1,4 @@
-//! Sends signed webhooks in batches, and repeats them until the receiver responds with 200.
+//! Sends signed callbacks in batches, and repeats them until the receiver responds with 200.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_model::time::{Clock, Mono};
 
-pub(crate) use client::{WebhookClient, WebhookError};
+pub(crate) use client::{CallbackClient, CallbackError};
 pub(crate) use render::{contact, envelope};
 pub(crate) use update::Update;
 
@@ -22,12 +22,12 @@ mod queue;
 mod render;
 mod update;
 
-/// Receivers of the webhooks.
+/// Receivers of the callbacks.
 #[derive(Debug, Default)]
 pub(crate) struct Receivers {
     /// Default address.
     pub(crate) app: Option<Uri>,
-    /// Whether the app is subscribed to the account. Otherwise no webhooks are sent.
+    /// Whether the app is subscribed to the account. Otherwise no callbacks are sent.
     pub(crate) subscribed: bool,
     /// Separate address for the field `messages`, as set by the subscription.
     pub(crate) messages: Option<Uri>,
@@ -53,23 +53,23 @@ pub(crate) struct Counts {
 
 /// Queue of updates, and their delivery.
 #[derive(Debug)]
-pub(crate) struct Webhooks {
+pub(crate) struct Callbacks {
     queue: Mutex<Queue>,
     pushed: Notify,
     clock: Arc<dyn Clock>,
-    pub(crate) client: WebhookClient,
+    pub(crate) client: CallbackClient,
     pub(crate) receivers: Mutex<Receivers>,
     pub(crate) counts: Counts,
     failing: AtomicBool,
 }
 
-impl Webhooks {
+impl Callbacks {
     pub(crate) fn new(clock: Arc<dyn Clock>, receivers: Receivers) -> Self {
         Self {
             queue: Mutex::default(),
             pushed: Notify::new(),
             clock,
-            client: WebhookClient::new(),
+            client: CallbackClient::new(),
             receivers: Mutex::new(receivers),
             counts: Counts::default(),
             failing: AtomicBool::new(false),
@@ -98,12 +98,12 @@ impl Webhooks {
                 () = stop.cancelled() => return,
                 next = next => next,
             };
-            let (webhooks, stop) = (self.clone(), stop.clone());
+            let (callbacks, stop) = (self.clone(), stop.clone());
             tasks.spawn(async move {
                 let _permit = permit;
                 tokio::select! {
                     () = stop.cancelled() => {}
-                    () = webhooks.post(batch) => {}
+                    () = callbacks.post(batch) => {}
                 }
             });
         }
@@ -137,7 +137,7 @@ impl Webhooks {
         count(&self.counts.posts, 1);
         let posted = match render::body(&batch.updates) {
             Ok(body) => self.client.post(receiver, body).await,
-            Err(error) => Err(WebhookError::Response(error.into())),
+            Err(error) => Err(CallbackError::Response(error.into())),
         };
         match posted {
             Ok(()) => {
@@ -149,7 +149,7 @@ impl Webhooks {
         }
     }
 
-    fn requeue(&self, batch: Batch, error: &WebhookError) {
+    fn requeue(&self, batch: Batch, error: &CallbackError) {
         count(&self.counts.failed_posts, 1);
         // Log once per outage, not for each failed POST.
         if !self.failing.swap(true, Ordering::Relaxed) {

@@ -1,4 +1,4 @@
-//! Settings of the Graph API simulator: address, ledger file, webhook receiver and phone numbers.
+//! Settings of the Graph API simulator: address, ledger file, callback receiver and phone numbers.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
@@ -15,7 +15,7 @@ pub struct GraphConfig {
     /// Path of the ledger, which records every message. New lines are appended. A missing file is
     /// created.
     pub ledger: PathBuf,
-    /// Base URL of the webhook receiver, such as `http://127.0.0.1:8080`. Events are posted to
+    /// Base URL of the callback receiver, such as `http://127.0.0.1:8080`. Events are posted to
     /// `{webhook}/webhooks/cloud/{app_id}`.
     pub webhook: Option<String>,
     /// Number of phone numbers of the account, at most 100,000.
@@ -23,7 +23,7 @@ pub struct GraphConfig {
     /// Seed of the random decisions.
     pub seed: u64,
     /// Whether the app is subscribed to the account from the start, as after a setup in Meta's
-    /// dashboard. Otherwise no webhooks are sent before `POST /{waba}/subscribed_apps`.
+    /// dashboard. Otherwise no callbacks are sent before `POST /{waba}/subscribed_apps`.
     pub subscribed: bool,
     /// Limits, status times and faults at the start.
     pub script: GraphScript,

@@ -92,29 +92,29 @@ async fn script(State(simulator): State<Arc<Simulator>>) -> Answer {
     ok(&serde_json::to_value(&*script)?)
 }
 
-/// Sends a challenge to the webhook address, as Meta does when the address is configured.
+/// Sends a challenge to the callback address, as Meta does when the address is configured.
 async fn verify(State(simulator): State<Arc<Simulator>>) -> Answer {
-    let webhooks = &simulator.webhooks;
-    let app = webhooks.receivers.lock().app.clone();
+    let callbacks = &simulator.callbacks;
+    let app = callbacks.receivers.lock().app.clone();
     let app = app.ok_or_else(|| ControlError::new("no webhook address is configured"))?;
-    webhooks.client.verify(&app, None).await?;
+    callbacks.client.verify(&app, None).await?;
     ok(&json!({"success": true}))
 }
 
 async fn counts(State(simulator): State<Arc<Simulator>>) -> Answer {
     let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-    let (sends, webhooks) = (&simulator.sends, &simulator.webhooks.counts);
+    let (sends, callbacks) = (&simulator.sends, &simulator.callbacks.counts);
     ok(&json!({
         "accepted": read(&sends.accepted),
         "refused": read(&sends.refused),
         "shown": read(&sends.shown),
         "answers_lost": read(&sends.answers_lost),
         "uploads": read(&sends.uploads),
-        "webhook_posts": read(&webhooks.posts),
-        "webhook_posts_failed": read(&webhooks.failed_posts),
-        "updates_delivered": read(&webhooks.delivered),
-        "updates_waiting": simulator.webhooks.waiting(),
-        "updates_without_receiver": read(&webhooks.without_receiver),
-        "updates_dropped": read(&webhooks.dropped),
+        "webhook_posts": read(&callbacks.posts),
+        "webhook_posts_failed": read(&callbacks.failed_posts),
+        "updates_delivered": read(&callbacks.delivered),
+        "updates_waiting": simulator.callbacks.waiting(),
+        "updates_without_receiver": read(&callbacks.without_receiver),
+        "updates_dropped": read(&callbacks.dropped),
     }))
 }

@@ -6,13 +6,13 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
-/// Id of the Meta app. The path of the webhook ends with it.
+/// Id of the Meta app. The path of the callback ends with it.
 pub const APP_ID: &str = "700000000000001";
-/// Secret with which webhooks are signed.
+/// Secret with which callbacks are signed.
 pub const APP_SECRET: &str = "simulated-app-secret";
 /// Bearer token for all requests.
 pub const ACCESS_TOKEN: &str = "simulated-access-token";
-/// Token with which a receiver recognizes the request that verifies its webhook address.
+/// Token with which a receiver recognizes the request that verifies its callback address.
 pub const VERIFY_TOKEN: &str = "simulated-verify-token";
 /// Id of the WhatsApp Business account (WABA).
 pub const WABA_ID: &str = "300000000000001";

@@ -1,7 +1,7 @@
 //! Ledger file: every request to send a message, one JSON object per line.
 //!
 //! A line is passed to the operating system before the response to the request and before any
-//! webhook about the message. So the ledger contains every message that a client considers sent.
+//! callback about the message. So the ledger contains every message that a client considers sent.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, BufRead, BufReader, Write};

@@ -1,10 +1,10 @@
-//! Simulator of Meta's Graph API for WhatsApp: sending, templates, limits and signed webhooks.
+//! Simulator of Meta's Graph API for WhatsApp: sending, templates, limits and signed callbacks.
 //!
 //! The simulated WhatsApp in `zajil_transport::simulator` replaces the client of the Graph API.
-//! This simulator tests that client: it serves HTTP, with Meta's errors and webhooks.
+//! This simulator tests that client: it serves HTTP, with Meta's errors and callbacks.
 //!
 //! It is as strict as Meta where a client can lose or duplicate a message. No request is
-//! idempotent, the response to an accepted message can be lost, and webhooks arrive repeatedly and
+//! idempotent, the response to an accepted message can be lost, and callbacks arrive repeatedly and
 //! in any order. The [ledger](read_ledger) shows which messages the recipients really got.
 
 pub use config::GraphConfig;
@@ -12,6 +12,7 @@ pub use ledger::{LedgerLine, read_ledger};
 pub use script::{Fault, GraphScript, Limits, Rule, ScriptError, StatusTimes, Wait};
 pub use server::{GraphServer, GraphServerError};
 
+mod callbacks;
 mod config;
 mod control;
 pub mod credentials;
@@ -25,4 +26,3 @@ mod script;
 mod server;
 mod simulator;
 mod templates;
-mod webhooks;

@@ -29,7 +29,7 @@ mod message;
 mod person;
 mod template;
 
-/// The fault `StatusFirst` delays a response until the webhook about its message was accepted, but
+/// The fault `StatusFirst` delays a response until the callback about its message was accepted, but
 /// at most for this time.
 const STATUS_FIRST_TIMEOUT: Duration = Duration::from_secs(5);
 

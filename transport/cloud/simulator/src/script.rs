@@ -132,7 +132,7 @@ pub enum Fault {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         retry_after_s: Option<u32>,
     },
-    /// The response waits until the webhook with `sent` was accepted.
+    /// The response waits until the callback with `sent` was accepted.
     StatusFirst,
     /// Each status arrives twice.
     StatusesDoubled,

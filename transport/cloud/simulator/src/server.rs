@@ -21,13 +21,13 @@ use tokio_util::task::TaskTracker;
 use tower::ServiceExt;
 use zajil_model::time::Clock;
 
+use crate::callbacks::{Callbacks, Receivers};
 use crate::config::{GraphConfig, MAX_NUMBERS};
 use crate::credentials::APP_ID;
 use crate::graph;
 use crate::ledger::Ledger;
 use crate::messages::Disconnect;
 use crate::simulator::{Parts, Simulator};
-use crate::webhooks::{Receivers, Webhooks};
 
 /// Maximum number of connections. An engine needs one for each concurrent request.
 const MAX_CONNECTIONS: usize = 4_096;
@@ -74,7 +74,11 @@ impl GraphServer {
             return Err(GraphServerError::Config(fault));
         }
         let receivers = Receivers {
-            app: config.webhook.as_deref().map(webhook_address).transpose()?,
+            app: config
+                .webhook
+                .as_deref()
+                .map(callback_address)
+                .transpose()?,
             subscribed: config.subscribed,
             messages: None,
         };
@@ -90,7 +94,7 @@ impl GraphServer {
         // Capacity 1: the first failure ends the server.
         let (ledger_failed, ledger_failure) = mpsc::channel(1);
         let simulator = Simulator::new(Parts {
-            webhooks: Arc::new(Webhooks::new(clock.clone(), receivers)),
+            callbacks: Arc::new(Callbacks::new(clock.clone(), receivers)),
             clock,
             seed: config.seed,
             numbers: config.numbers,
@@ -113,15 +117,15 @@ impl GraphServer {
         self.address
     }
 
-    /// Serves requests until `shutdown`. Webhooks that are still waiting are lost.
+    /// Serves requests until `shutdown`. Callbacks that are still waiting are lost.
     ///
     /// # Errors
     /// [`GraphServerError::Ledger`] if the ledger cannot be written.
     pub async fn serve(mut self, shutdown: CancellationToken) -> Result<(), GraphServerError> {
         let stop = shutdown.child_token();
-        let webhooks = self.simulator.webhooks.clone();
+        let callbacks = self.simulator.callbacks.clone();
         self.tasks
-            .spawn(webhooks.run(self.tasks.clone(), stop.clone()));
+            .spawn(callbacks.run(self.tasks.clone(), stop.clone()));
         let result = tokio::select! {
             () = shutdown.cancelled() => Ok(()),
             Some(source) = self.ledger_failure.recv() => {
@@ -136,7 +140,7 @@ impl GraphServer {
     }
 }
 
-fn webhook_address(base: &str) -> Result<Uri, GraphServerError> {
+fn callback_address(base: &str) -> Result<Uri, GraphServerError> {
     let address = format!("{}/webhooks/cloud/{APP_ID}", base.trim_end_matches('/'));
     let uri = address.parse::<Uri>().ok();
     uri.filter(|uri| uri.scheme_str() == Some("http") && uri.host().is_some())

@@ -9,6 +9,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::mpsc;
 use zajil_model::time::Clock;
 
+use crate::callbacks::Callbacks;
 use crate::credentials::{WABA_ID, phone_number_index};
 use crate::graph::ApiError;
 use crate::ledger::{Ledger, LedgerLine};
@@ -16,7 +17,6 @@ use crate::limits::Limiter;
 use crate::media::MediaStore;
 use crate::script::GraphScript;
 use crate::templates::Templates;
-use crate::webhooks::Webhooks;
 use memory::{Attempts, History};
 use wamid::Wamids;
 
@@ -32,7 +32,7 @@ pub(crate) struct Simulator {
     pub(crate) templates: RwLock<Templates>,
     pub(crate) limiter: Mutex<Limiter>,
     pub(crate) media: Mutex<MediaStore>,
-    pub(crate) webhooks: Arc<Webhooks>,
+    pub(crate) callbacks: Arc<Callbacks>,
     pub(crate) wamids: Wamids,
     pub(crate) history: Mutex<History>,
     pub(crate) attempts: Mutex<Attempts>,
@@ -61,7 +61,7 @@ pub(crate) struct Parts {
     pub(crate) seed: u64,
     pub(crate) numbers: u32,
     pub(crate) script: GraphScript,
-    pub(crate) webhooks: Arc<Webhooks>,
+    pub(crate) callbacks: Arc<Callbacks>,
     pub(crate) ledger: Ledger,
     pub(crate) ledger_failed: mpsc::Sender<io::Error>,
 }
@@ -76,7 +76,7 @@ impl Simulator {
             templates: RwLock::new(Templates::builtin()),
             limiter: Mutex::default(),
             media: Mutex::default(),
-            webhooks: parts.webhooks,
+            callbacks: parts.callbacks,
             wamids: Wamids::new(),
             history: Mutex::default(),
             attempts: Mutex::default(),
@@ -117,7 +117,7 @@ impl Simulator {
     }
 
     /// Writes a line to the ledger, the file that records every request to send a message. Must
-    /// happen before any response or webhook about the message. A failure stops the server.
+    /// happen before any response or callback about the message. A failure stops the server.
     pub(crate) fn record(&self, line: &LedgerLine) -> Result<(), ApiError> {
         let counter = if line.accepted {
             &self.sends.accepted

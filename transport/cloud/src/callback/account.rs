@@ -1,4 +1,4 @@
-//! Parses webhooks from Meta about a whole business account: restrictions, templates and limits.
+//! Parses callbacks from Meta about a whole business account: restrictions, templates and limits.
 
 use serde::Deserialize;
 use zajil_model::channel_template::TemplateStatus;
@@ -141,7 +141,7 @@ impl AccountChange<'_> {
         }
     }
 
-    /// Returns the messaging limit. It applies to the whole business, although the webhook names
+    /// Returns the messaging limit. It applies to the whole business, although the callback names
     /// one number.
     fn limits(&self, account: &str, read: &mut Read) -> Vec<TransportEvent> {
         let current = self.current_limit.boxed();
@@ -149,7 +149,7 @@ impl AccountChange<'_> {
         if limit.is_none() {
             return Vec::new();
         }
-        // The quality of the numbers may have changed, too, but the webhook does not contain it.
+        // The quality of the numbers may have changed, too, but the callback does not contain it.
         read.changed.push(account.into());
         vec![TransportEvent::Quality(Quality {
             people_a_day: limit.as_deref().and_then(people_a_day),

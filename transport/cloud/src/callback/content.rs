@@ -1,4 +1,4 @@
-//! Parses the content of inbound messages in Meta's webhooks: text, media, buttons, location and
+//! Parses the content of inbound messages in Meta's callbacks: text, media, buttons, location and
 //! others.
 
 use base64::Engine as _;

@@ -1,4 +1,4 @@
-//! Parses inbound messages in Meta's webhooks.
+//! Parses inbound messages in Meta's callbacks.
 
 use serde::Deserialize;
 use zajil_model::inbound::{InboundMessage, Selected, Sender};
@@ -161,7 +161,7 @@ fn joined<'a>(lines: impl Iterator<Item = &'a str>) -> Option<Box<str>> {
     (!lines.is_empty()).then(|| lines.join("\n").into())
 }
 
-/// Creates the sender from the fields of a webhook. People may hide their number.
+/// Creates the sender from the fields of a callback. People may hide their number.
 pub(super) fn person(phone: &Scalar<'_>, user: &Scalar<'_>, name: Option<Box<str>>) -> Sender {
     Sender {
         phone: Phone::from_digits(phone.text()).ok(),

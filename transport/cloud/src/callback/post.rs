@@ -1,4 +1,4 @@
-//! Parses the body of a webhook from Meta. It may contain up to a thousand changes, of several
+//! Parses the body of a callback from Meta. It may contain up to a thousand changes, of several
 //! accounts and phone numbers.
 
 use std::time::Duration;
@@ -31,7 +31,7 @@ struct Entry<'a> {
     changes: Vec<Change<'a>>,
 }
 
-/// A change in a webhook. The fields of `value` determine what has changed. Meta also sends a name
+/// A change in a callback. The fields of `value` determine what has changed. Meta also sends a name
 /// of the change in `field`, but that name is wrong even in Meta's examples.
 #[derive(Deserialize)]
 struct Change<'a> {
@@ -62,7 +62,7 @@ struct Metadata<'a> {
     phone_number_id: Scalar<'a>,
 }
 
-/// Result of parsing a webhook.
+/// Result of parsing a callback.
 #[derive(Debug)]
 pub(super) struct Read {
     pub(super) notices: Vec<Notice>,
@@ -76,7 +76,7 @@ pub(super) struct Read {
     holds: Vec<(Box<str>, Option<Box<str>>, Hold)>,
 }
 
-/// Parses the body of a webhook.
+/// Parses the body of a callback.
 ///
 /// # Errors
 /// The body is not JSON or has no entries.

@@ -1,4 +1,4 @@
-//! Parses opt-outs from marketing messages in Meta's webhooks.
+//! Parses opt-outs from marketing messages in Meta's callbacks.
 
 use serde::Deserialize;
 use zajil_model::time::Timestamp;

@@ -1,4 +1,4 @@
-//! Parses the statuses of sent messages in Meta's webhooks.
+//! Parses the statuses of sent messages in Meta's callbacks.
 
 use std::time::Duration;
 
@@ -88,7 +88,7 @@ impl Status<'_> {
     }
 
     /// Returns the restriction that made Meta refuse the message, if it also affects other messages
-    /// and still applies. Restrictions of templates come from webhooks about templates, because a
+    /// and still applies. Restrictions of templates come from callbacks about templates, because a
     /// status does not name its template.
     pub(super) fn hold(&self, now: Timestamp) -> Option<(HoldScope, Hold)> {
         let refusal = self.refusal();

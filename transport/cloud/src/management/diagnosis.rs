@@ -1,5 +1,5 @@
 //! Diagnosis of an instance's connection to Meta: access token, permissions, phone number and
-//! webhooks. The texts are for the owner of the business, who is not a developer.
+//! callbacks. The texts are for the owner of the business, who is not a developer.
 
 use bytes::Bytes;
 use http::Method;
@@ -76,7 +76,7 @@ pub(super) async fn run(
     let mut checks = vec![access_token(&token, now)];
     checks.extend(permissions(&token));
     checks.extend(number::checks(&number));
-    checks.push(webhook(settings, secrets, subscribed));
+    checks.push(callback(settings, secrets, subscribed));
     checks.extend(app_secret);
     checks.extend(api_version(shared, now));
     checks
@@ -161,7 +161,7 @@ fn permissions(token: &Token<'_>) -> Option<Check> {
     })
 }
 
-/// Checks the secret that verifies webhooks. `None` if it is missing, or Meta does not respond.
+/// Checks the secret that verifies callbacks. `None` if it is missing, or Meta does not respond.
 async fn app_secret(
     graph: &Graph,
     settings: &TransportSettings,
@@ -199,7 +199,7 @@ fn api_version(shared: &Shared, now: Timestamp) -> Option<Check> {
 }
 
 /// Checks whether receipts and replies can arrive.
-fn webhook(
+fn callback(
     settings: &TransportSettings,
     secrets: &Secrets,
     subscribed: Result<Bytes, ManagementError>,

@@ -93,7 +93,7 @@ async fn reported_change_triggers_another_read() {
     );
     let notices = client
         .factory
-        .webhook()
+        .callback()
         .unwrap()
         .read(change.as_bytes())
         .unwrap();

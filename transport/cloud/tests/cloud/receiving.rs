@@ -1,4 +1,4 @@
-//! Tests of webhooks: signatures, and parsing of their events.
+//! Tests of callbacks: signatures, and parsing of their events.
 
 use proptest::prelude::*;
 use ring::hmac::{self, HMAC_SHA256, Key};
@@ -9,7 +9,7 @@ use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_transport::{
-    Notice, Quality, Secrets, SessionEvent, TransportEvent, TransportFactory, Webhook,
+    Callback, Notice, Quality, Secrets, SessionEvent, TransportEvent, TransportFactory,
 };
 
 use crate::support::{ACCOUNT, NUMBER, SECRET, TestClient, secrets, wa_id};
@@ -22,8 +22,8 @@ fn client() -> TestClient {
 
 fn read(post: &Value) -> Vec<Notice> {
     let client = client();
-    let webhook = client.factory.webhook().unwrap();
-    webhook.read(post.to_string().as_bytes()).unwrap()
+    let callback = client.factory.callback().unwrap();
+    callback.read(post.to_string().as_bytes()).unwrap()
 }
 
 fn post(value: Value) -> Value {
@@ -85,7 +85,7 @@ fn holds(events: &[TransportEvent]) -> Vec<&Hold> {
 #[test]
 fn signature_requires_the_app_secret() {
     let client = client();
-    let webhook: &dyn Webhook = client.factory.webhook().unwrap();
+    let callback: &dyn Callback = client.factory.callback().unwrap();
     let body = br#"{"entry": [], "x": "\u0645"}"#;
     let tag = hmac::sign(&Key::new(HMAC_SHA256, SECRET.as_bytes()), body);
     let hex: String = tag
@@ -95,18 +95,18 @@ fn signature_requires_the_app_secret() {
         .collect();
     let signature = format!("sha256={hex}");
 
-    assert!(webhook.is_signed(&signature, body, &secrets()));
-    assert!(!webhook.is_signed(&signature, b"{}", &secrets()));
-    assert!(!webhook.is_signed(&signature, body, &Secrets::default()));
+    assert!(callback.is_signed(&signature, body, &secrets()));
+    assert!(!callback.is_signed(&signature, b"{}", &secrets()));
+    assert!(!callback.is_signed(&signature, body, &Secrets::default()));
     for wrong in ["", "sha256=", &hex, &signature[..70], "sha256=é"] {
-        assert!(!webhook.is_signed(wrong, body, &secrets()), "{wrong}");
+        assert!(!callback.is_signed(wrong, body, &secrets()), "{wrong}");
     }
 }
 
 #[test]
 fn challenge_requires_the_verify_token() {
     let client = client();
-    let webhook = client.factory.webhook().unwrap();
+    let callback = client.factory.callback().unwrap();
     let answer = |token: &str, secrets: &Secrets| {
         let query = [
             ("hub.mode", "subscribe"),
@@ -114,7 +114,7 @@ fn challenge_requires_the_verify_token() {
             ("hub.verify_token", token),
         ];
         let query = query.map(|(name, value)| (name.to_owned(), value.to_owned()));
-        webhook.answer_challenge(&query, secrets)
+        callback.answer_challenge(&query, secrets)
     };
     assert_eq!(answer("verify-me", &secrets()).as_deref(), Some("17"));
     assert_eq!(answer("other", &secrets()), None);
@@ -432,14 +432,14 @@ proptest! {
         digits in "[0-9\\[\\]{}\",:.eE-]{0,20}",
     ) {
         let client = client();
-        let webhook = client.factory.webhook().unwrap();
+        let callback = client.factory.callback().unwrap();
         for new in [bytes.as_slice(), digits.as_bytes()] {
             let mut post = sample();
             let start = start.index(post.len());
             let end = (start + length).min(post.len());
             post.splice(start..end, new.iter().copied());
-            drop(webhook.read(&post));
-            drop(webhook.read(new));
+            drop(callback.read(&post));
+            drop(callback.read(new));
         }
     }
 }

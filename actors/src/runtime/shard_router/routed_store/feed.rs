@@ -13,8 +13,8 @@ use zajil_model::time::Clock;
 use zajil_storage::{ChangePage, Cursor, StatusChange, Store, StoreError};
 
 use super::RoutedStore;
-use crate::context::NodeContext;
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::context::NodeContext;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 /// Maximum number of attempts to read the changes of all shards. All attempts together take as long
 /// as a planned handover.

@@ -11,8 +11,8 @@ use zajil_model::lease::NodeId;
 use zajil_storage::{ListPage, ListRequest, MessageRecord, StoreError};
 
 use super::RoutedStore;
-use crate::context::NodeContext;
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::context::NodeContext;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 /// Number of messages that each node returns at a time while lists are merged.
 const PAGE: usize = 200;

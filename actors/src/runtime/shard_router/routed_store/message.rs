@@ -10,8 +10,8 @@ use zajil_model::id::MessageId;
 use zajil_storage::{MessageRecord, Store as _, StoreError};
 
 use super::RoutedStore;
-use crate::context::NodeContext;
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::context::NodeContext;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 /// Maximum number of messages that one call requests from other nodes at once.
 const MAX_REMOTE_READS: usize = 8;

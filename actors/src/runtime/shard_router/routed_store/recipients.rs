@@ -6,8 +6,8 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::StoreError;
 
-use crate::context::NodeContext;
-use crate::shard_router::{OwnerRequest, RetryPolicy};
+use crate::runtime::context::NodeContext;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReadRecipients {

@@ -7,8 +7,8 @@ use zajil_storage::{StoreError, Totals, TotalsFilter};
 
 use super::RoutedStore;
 use super::lists::{ReadLocation, owns_all};
-use crate::context::NodeContext;
-use crate::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::context::NodeContext;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 /// Counts messages of instances that the called node owns.
 #[derive(Debug, Serialize, Deserialize)]

@@ -1,4 +1,4 @@
-//! HTTP client that sends webhooks and verifies their address.
+//! HTTP client that sends callbacks and verifies their address.
 
 use std::fmt::Write;
 use std::time::Duration;
@@ -23,7 +23,7 @@ const MAX_RESPONSE: usize = 64 * 1_024;
 pub(super) const MAX_POSTS: usize = 8;
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum WebhookError {
+pub(crate) enum CallbackError {
     #[error("cannot connect to the receiver: {0}")]
     Connection(#[from] hyper_util::client::legacy::Error),
     #[error("no response within {} s", TIMEOUT.as_secs())]
@@ -39,12 +39,12 @@ pub(crate) enum WebhookError {
 }
 
 #[derive(Debug)]
-pub(crate) struct WebhookClient {
+pub(crate) struct CallbackClient {
     client: Client<HttpConnector, Full<Bytes>>,
     key: hmac::Key,
 }
 
-impl WebhookClient {
+impl CallbackClient {
     pub(crate) fn new() -> Self {
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
@@ -55,11 +55,11 @@ impl WebhookClient {
     }
 
     /// Posts a signed body. Every response but 200 is an error.
-    pub(super) async fn post(&self, uri: Uri, body: Vec<u8>) -> Result<(), WebhookError> {
+    pub(super) async fn post(&self, uri: Uri, body: Vec<u8>) -> Result<(), CallbackError> {
         let mut signature = String::from("sha256=");
         for byte in hmac::sign(&self.key, &body).as_ref() {
             write!(signature, "{byte:02x}")
-                .map_err(|error| WebhookError::Response(error.into()))?;
+                .map_err(|error| CallbackError::Response(error.into()))?;
         }
         let request = Request::builder()
             .method(Method::POST)
@@ -70,28 +70,28 @@ impl WebhookClient {
         self.call(request).await.map(drop)
     }
 
-    /// Checks that an address returns the challenge, as Meta does before it sends webhooks there.
-    pub(crate) async fn verify(&self, uri: &Uri, token: Option<&str>) -> Result<(), WebhookError> {
+    /// Checks that an address returns the challenge, as Meta does before it sends callbacks there.
+    pub(crate) async fn verify(&self, uri: &Uri, token: Option<&str>) -> Result<(), CallbackError> {
         const CHALLENGE: &str = "1158201444";
         let token = token.unwrap_or(VERIFY_TOKEN);
         let uri =
             format!("{uri}?hub.mode=subscribe&hub.challenge={CHALLENGE}&hub.verify_token={token}");
         let request = Request::get(uri).body(Full::default())?;
         if self.call(request).await? != CHALLENGE {
-            return Err(WebhookError::Challenge);
+            return Err(CallbackError::Challenge);
         }
         Ok(())
     }
 
-    async fn call(&self, request: Request<Full<Bytes>>) -> Result<Bytes, WebhookError> {
+    async fn call(&self, request: Request<Full<Bytes>>) -> Result<Bytes, CallbackError> {
         let exchange = async {
             let response = self.client.request(request).await?;
             let status = response.status();
             // Read the whole body. Otherwise the connection cannot be reused.
             let body = Limited::new(response.into_body(), MAX_RESPONSE).collect();
-            let body = body.await.map_err(WebhookError::Response)?;
+            let body = body.await.map_err(CallbackError::Response)?;
             if status != StatusCode::OK {
-                return Err(WebhookError::Status(status));
+                return Err(CallbackError::Status(status));
             }
             Ok(body.to_bytes())
         };

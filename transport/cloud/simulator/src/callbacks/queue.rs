@@ -1,4 +1,4 @@
-//! Queue of scheduled webhook events (updates) and failed POSTs, ordered by due time.
+//! Queue of scheduled callback events (updates) and failed POSTs, ordered by due time.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Renders the bodies of webhooks exactly as Meta does.
+//! Renders the bodies of callbacks exactly as Meta does.
 
 use std::io::{self, Write};
 use std::sync::Arc;

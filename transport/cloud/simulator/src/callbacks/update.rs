@@ -1,4 +1,4 @@
-//! Events that webhooks deliver (updates), and their batches: one batch is one POST.
+//! Events that callbacks deliver (updates), and their batches: one batch is one POST.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -87,7 +87,7 @@ impl Batch {
         self.updates.first().is_some_and(Update::of_messages)
     }
 
-    /// Records that the receiver accepted the webhook.
+    /// Records that the receiver accepted the callback.
     pub(crate) fn mark_delivered(&self) {
         for update in &self.updates {
             if let Update::Status(message, step) = update {

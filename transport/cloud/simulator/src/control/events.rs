@@ -1,4 +1,4 @@
-//! Control routes that simulate webhook events: marketing opt-outs, template changes and account
+//! Control routes that simulate callback events: marketing opt-outs, template changes and account
 //! restrictions.
 
 use std::sync::Arc;
@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use super::inbound::{receiver, sender};
 use super::{Answer, ControlError, ok, parse};
+use crate::callbacks::{Update, contact, envelope};
 use crate::simulator::Simulator;
-use crate::webhooks::{Update, contact, envelope};
 
 #[derive(Clone, Copy, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -118,7 +118,7 @@ struct Event {
     value: Value,
 }
 
-/// Sends a webhook with any field and value.
+/// Sends a callback with any field and value.
 pub(super) async fn any(State(simulator): State<Arc<Simulator>>, body: Bytes) -> Answer {
     let event: Event = parse(&body)?;
     simulator.notify(&event.field, event.value);
@@ -127,7 +127,7 @@ pub(super) async fn any(State(simulator): State<Arc<Simulator>>, body: Bytes) ->
 
 impl Simulator {
     fn notify(&self, field: &str, value: Value) {
-        self.webhooks
+        self.callbacks
             .push(self.clock.mono(), Update::event(field, value));
     }
 }

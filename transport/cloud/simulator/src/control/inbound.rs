@@ -9,17 +9,17 @@ use serde_json::{Value, json};
 
 use super::media::InboundFile;
 use super::{Answer, ControlError, ok, parse};
+use crate::callbacks::{Update, contact, envelope};
 use crate::credentials::{display_number, phone_number_id};
 use crate::messages::Person;
 use crate::simulator::Simulator;
-use crate::webhooks::{Update, contact, envelope};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Inbound {
     from: Option<String>,
     user_id: Option<String>,
-    /// Omits the phone number from the webhook, as for people with a username.
+    /// Omits the phone number from the callback, as for people with a username.
     #[serde(default)]
     without_number: bool,
     to: Option<String>,
@@ -60,7 +60,7 @@ pub(super) async fn post(State(simulator): State<Arc<Simulator>>, body: Bytes) -
     value["contacts"] = json!([contact(&person)]);
     value["messages"] = json!([message]);
     simulator
-        .webhooks
+        .callbacks
         .push(now, Update::event("messages", value));
     ok(&json!({"id": id}))
 }

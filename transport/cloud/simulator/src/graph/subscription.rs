@@ -1,5 +1,5 @@
-//! Graph API route `/{waba}/subscribed_apps`: turns the webhooks of a business account on and off,
-//! and sets the webhook address for messages.
+//! Graph API route `/{waba}/subscribed_apps`: turns the callbacks of a business account on and off,
+//! and sets the callback address for messages.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ pub(super) async fn list(
     Path(target): Path<Target>,
 ) -> Result<Response, ApiError> {
     check_account(&target.id)?;
-    let receivers = simulator.webhooks.receivers.lock();
+    let receivers = simulator.callbacks.receivers.lock();
     let mut app = json!({"whatsapp_business_api_data": {"id": APP_ID, "name": "Zajil simulator"}});
     if let Some(uri) = &receivers.messages {
         app["override_callback_uri"] = json!(uri.to_string());
@@ -39,7 +39,7 @@ pub(super) async fn subscribe(
         None => None,
         Some(uri) => Some(verified(&simulator, uri, request["verify_token"].as_str()).await?),
     };
-    let mut receivers = simulator.webhooks.receivers.lock();
+    let mut receivers = simulator.callbacks.receivers.lock();
     receivers.subscribed = true;
     receivers.messages = messages;
     Ok(respond(StatusCode::OK, &json!({"success": true})))
@@ -56,7 +56,7 @@ async fn verified(simulator: &Simulator, uri: &str, token: Option<&str>) -> Resu
         .parse()
         .map_err(|_| wrong("'override_callback_uri' is not a URL"))?;
     let token = token.ok_or_else(|| wrong("'verify_token' is required"))?;
-    let verified = simulator.webhooks.client.verify(&uri, Some(token)).await;
+    let verified = simulator.callbacks.client.verify(&uri, Some(token)).await;
     verified.map_err(|error| ApiError::with_details(2200, error.to_string()))?;
     Ok(uri)
 }
@@ -66,7 +66,7 @@ pub(super) async fn unsubscribe(
     Path(target): Path<Target>,
 ) -> Result<Response, ApiError> {
     check_account(&target.id)?;
-    let mut receivers = simulator.webhooks.receivers.lock();
+    let mut receivers = simulator.callbacks.receivers.lock();
     receivers.subscribed = false;
     receivers.messages = None;
     Ok(respond(StatusCode::OK, &json!({"success": true})))

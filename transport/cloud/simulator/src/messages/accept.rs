@@ -10,11 +10,11 @@ use super::faults::{MessageFaults, OVERTAKING, Planned};
 use super::message::{Message, Step};
 use super::person::Person;
 use super::{content, template};
+use crate::callbacks::Update;
 use crate::dice::{Dice, fingerprint};
 use crate::graph::ApiError;
 use crate::script::Fault;
 use crate::simulator::Simulator;
-use crate::webhooks::Update;
 
 #[derive(Debug)]
 pub(super) struct Accepted {
@@ -161,7 +161,7 @@ impl Accepted {
             for delay in [Some(Duration::ZERO), repeat_after].into_iter().flatten() {
                 let update = Update::Status(self.message.clone(), index);
                 simulator
-                    .webhooks
+                    .callbacks
                     .push(now + planned.reported + delay, update);
             }
         }

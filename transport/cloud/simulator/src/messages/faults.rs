@@ -9,7 +9,7 @@ use crate::dice::{Dice, Topic};
 use crate::graph::ApiError;
 use crate::script::{Fault, GraphScript, Rule, StatusTimes};
 
-/// Delay between webhooks that must arrive in separate POSTs. Webhooks that are due within 10 ms
+/// Delay between callbacks that must arrive in separate POSTs. Callbacks that are due within 10 ms
 /// share a POST.
 pub(super) const OVERTAKING: Duration = Duration::from_millis(20);
 
@@ -27,7 +27,7 @@ pub(crate) struct Planned {
     pub(crate) code: u32,
     /// Time from the send until the event.
     pub(crate) happens: Duration,
-    /// Time from the send until its webhook.
+    /// Time from the send until its callback.
     pub(crate) reported: Duration,
 }
 

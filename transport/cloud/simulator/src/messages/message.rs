@@ -18,8 +18,8 @@ pub(crate) struct Message {
     /// Price category, such as `marketing`.
     pub(crate) category: &'static str,
     pub(crate) steps: Box<[Step]>,
-    /// Cancelled when the receiver accepts a webhook about the message. Only set if the response
-    /// has to wait for the webhook.
+    /// Cancelled when the receiver accepts a callback about the message. Only set if the response
+    /// has to wait for the callback.
     pub(crate) reported: Option<CancellationToken>,
 }
 
@@ -29,7 +29,7 @@ pub(crate) struct Step {
     pub(crate) at: Timestamp,
     /// Error code, if the status is `failed`.
     pub(crate) code: u32,
-    /// Whether the receiver accepted the webhook.
+    /// Whether the receiver accepted the callback.
     pub(crate) reported: AtomicBool,
 }
 

@@ -146,7 +146,7 @@ async fn deregistered_number_refuses_sends() {
 }
 
 #[tokio::test]
-async fn message_history_shows_delivered_webhooks() {
+async fn message_history_shows_delivered_callbacks() {
     let mut graph = Graph::with_script(quick()).await;
     graph
         .refusals

@@ -1,4 +1,4 @@
-//! Tests of the delivery of webhooks: retries, subscription and receiver addresses.
+//! Tests of the delivery of callbacks: retries, subscription and receiver addresses.
 
 use http::{Method, StatusCode};
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use zajil_graph_simulator::credentials::WABA_ID;
 use crate::common::{Graph, eventually, quick, text};
 
 #[tokio::test]
-async fn refused_webhook_is_repeated_unchanged() {
+async fn refused_callback_is_repeated_unchanged() {
     let mut graph = Graph::start().await;
     graph
         .refusals
@@ -24,7 +24,7 @@ async fn refused_webhook_is_repeated_unchanged() {
 }
 
 #[tokio::test]
-async fn webhooks_require_a_subscription() {
+async fn callbacks_require_a_subscription() {
     let mut graph = Graph::with_config(GraphConfig {
         script: quick(),
         subscribed: false,

@@ -1,4 +1,4 @@
-//! Test environment: starts a Graph API simulator and a webhook receiver, with a client for both.
+//! Test environment: starts a Graph API simulator and a callback receiver, with a client for both.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -68,13 +68,13 @@ impl Clock for TestClock {
     }
 }
 
-/// A webhook as it was received.
-pub(crate) struct Webhook {
+/// A callback as it was received.
+pub(crate) struct Callback {
     pub(crate) headers: HeaderMap,
     pub(crate) body: Bytes,
 }
 
-impl Webhook {
+impl Callback {
     pub(crate) fn json(&self) -> Value {
         serde_json::from_slice(&self.body).unwrap()
     }
@@ -87,9 +87,9 @@ pub(crate) struct Graph {
     pub(crate) url: String,
     pub(crate) clock: Arc<TestClock>,
     pub(crate) refusals: Refusals,
-    /// URL of the webhook receiver.
+    /// URL of the callback receiver.
     pub(crate) receiver: String,
-    webhooks: mpsc::Receiver<Webhook>,
+    callbacks: mpsc::Receiver<Callback>,
     updates: VecDeque<(String, Value)>,
     client: Client<HttpConnector, Full<Bytes>>,
     folder: TempDir,
@@ -98,7 +98,7 @@ pub(crate) struct Graph {
 }
 
 impl Graph {
-    /// Starts a simulator without limits, whose webhooks arrive immediately.
+    /// Starts a simulator without limits, whose callbacks arrive immediately.
     pub(crate) async fn start() -> Self {
         Self::with_script(quick()).await
     }
@@ -113,7 +113,7 @@ impl Graph {
 
     pub(crate) async fn with_config(config: GraphConfig) -> Self {
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
-        let (sender, webhooks) = mpsc::channel(100_000);
+        let (sender, callbacks) = mpsc::channel(100_000);
         let refusals = Refusals::default();
         let receiver = receive(&tasks, &stop, sender, refusals.clone()).await;
         let folder = TempDir::new().unwrap();
@@ -132,7 +132,7 @@ impl Graph {
             clock,
             refusals,
             receiver,
-            webhooks,
+            callbacks,
             updates: VecDeque::new(),
             client: Client::builder(TokioExecutor::new()).build_http(),
             folder,
@@ -229,17 +229,17 @@ impl Graph {
         self.control(Method::PUT, "faults", faults).await;
     }
 
-    pub(crate) async fn webhook(&mut self) -> Webhook {
-        let next = tokio::time::timeout(TEST_TIMEOUT, self.webhooks.recv());
+    pub(crate) async fn webhook(&mut self) -> Callback {
+        let next = tokio::time::timeout(TEST_TIMEOUT, self.callbacks.recv());
         next.await.expect("a webhook in time").unwrap()
     }
 
-    /// Returns a webhook if one has already arrived.
-    pub(crate) fn webhook_now(&mut self) -> Option<Webhook> {
-        self.webhooks.try_recv().ok()
+    /// Returns a callback if one has already arrived.
+    pub(crate) fn callback_now(&mut self) -> Option<Callback> {
+        self.callbacks.try_recv().ok()
     }
 
-    /// Returns field and value of the next change, across webhooks.
+    /// Returns field and value of the next change, across callbacks.
     pub(crate) async fn change(&mut self) -> (String, Value) {
         while self.updates.is_empty() {
             let body = self.webhook().await.json();
@@ -285,7 +285,7 @@ impl Graph {
 async fn receive(
     tasks: &TaskTracker,
     stop: &CancellationToken,
-    sender: mpsc::Sender<Webhook>,
+    sender: mpsc::Sender<Callback>,
     refusals: Refusals,
 ) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
@@ -303,9 +303,9 @@ async fn receive(
     url
 }
 
-/// Responds like a node: verifies challenges, and accepts webhooks after the queued refusals.
+/// Responds like a node: verifies challenges, and accepts callbacks after the queued refusals.
 async fn answer(
-    State((sender, refusals)): State<(mpsc::Sender<Webhook>, Refusals)>,
+    State((sender, refusals)): State<(mpsc::Sender<Callback>, Refusals)>,
     request: Request,
 ) -> Response {
     if request.method() == Method::GET {
@@ -324,7 +324,7 @@ async fn answer(
     let body = body.collect().await.unwrap().to_bytes();
     let refusal = refusals.lock().pop_front();
     let headers = parts.headers;
-    sender.send(Webhook { headers, body }).await.unwrap();
+    sender.send(Callback { headers, body }).await.unwrap();
     refusal.unwrap_or(StatusCode::OK).into_response()
 }
 

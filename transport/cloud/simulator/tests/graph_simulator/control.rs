@@ -6,7 +6,7 @@ use serde_json::json;
 use crate::common::{Graph, text};
 
 #[tokio::test]
-async fn inbound_text_sends_a_webhook() {
+async fn inbound_text_sends_a_callback() {
     let mut graph = Graph::start().await;
     let inbound = json!({"from": "+966500000001", "text": "STOP", "reply_to": "wamid.A"});
 
@@ -109,7 +109,7 @@ async fn inbound_message_requires_exactly_one_content() {
 }
 
 #[tokio::test]
-async fn preference_sends_a_webhook() {
+async fn preference_sends_a_callback() {
     let mut graph = Graph::start().await;
     let stop = json!({"from": "+966500000001", "value": "stop"});
 
@@ -124,7 +124,7 @@ async fn preference_sends_a_webhook() {
 }
 
 #[tokio::test]
-async fn paused_template_sends_a_webhook_and_refuses_messages() {
+async fn paused_template_sends_a_callback_and_refuses_messages() {
     let mut graph = Graph::start().await;
     let pause = json!({"name": "appointment", "status": "PAUSED"});
     let mut message = text("+966500000001");
@@ -142,7 +142,7 @@ async fn paused_template_sends_a_webhook_and_refuses_messages() {
 }
 
 #[tokio::test]
-async fn account_restriction_sends_a_webhook() {
+async fn account_restriction_sends_a_callback() {
     let mut graph = Graph::start().await;
     let restriction = json!({"restriction": "RESTRICTED_BIZ_INITIATED_MESSAGING", "for_s": 60});
 

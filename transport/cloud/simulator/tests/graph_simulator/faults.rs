@@ -94,7 +94,7 @@ async fn status_can_arrive_before_the_response() {
 
     graph.send(text("+966500000001")).await;
 
-    let webhook = graph.webhook_now().expect("a webhook before the response");
+    let webhook = graph.callback_now().expect("a webhook before the response");
     let value = &webhook.json()["entry"][0]["changes"][0]["value"];
     assert_eq!(value["statuses"][0]["status"], "sent");
     graph.stop().await;

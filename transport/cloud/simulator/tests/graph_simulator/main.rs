@@ -7,6 +7,7 @@
 )]
 
 mod account;
+mod callbacks;
 mod common;
 mod content;
 mod control;
@@ -14,4 +15,3 @@ mod faults;
 mod limits;
 mod media;
 mod sends;
-mod webhooks;

@@ -36,7 +36,7 @@ async fn statuses_contain_the_callback_data() {
 }
 
 #[tokio::test]
-async fn webhook_signature_covers_escaped_bytes() {
+async fn callback_signature_covers_escaped_bytes() {
     let mut graph = Graph::start().await;
     let mut message = text("+966501234567");
     message["biz_opaque_callback_data"] = json!("طلب 🎁");

@@ -1,0 +1,66 @@
+//! The features of an engine. The API gets each by its method, and a request of another node by its
+//! type.
+
+use std::sync::Arc;
+
+use super::Engine;
+use crate::accept::Acceptor;
+use crate::batch::Batches;
+use crate::callbacks::Callbacks;
+use crate::channel_management::ChannelManagement;
+use crate::directory::Directory;
+use crate::idempotency::Idempotency;
+use crate::instance::Instances;
+use crate::key_quota::KeyQuotas;
+use crate::media::MediaLibrary;
+use crate::opt_outs::OptOuts;
+use crate::runtime::context::NodeContext;
+use crate::webhooks::Webhooks;
+
+macro_rules! features {
+    ($($name:ident: $feature:ty),* $(,)?) => {
+        #[derive(Debug)]
+        pub(super) struct Features {
+            pub(super) node: Arc<NodeContext>,
+            $(pub(super) $name: $feature,)*
+        }
+
+        impl Engine {
+            $(pub fn $name(&self) -> &$feature {
+                &self.0.$name
+            })*
+        }
+
+        $(impl AsRef<$feature> for Engine {
+            fn as_ref(&self) -> &$feature {
+                &self.0.$name
+            }
+        })*
+    };
+}
+
+features! {
+    acceptor: Acceptor,
+    batches: Batches,
+    callbacks: Callbacks,
+    channel_management: ChannelManagement,
+    directory: Directory,
+    idempotency: Idempotency,
+    instances: Instances,
+    key_quotas: KeyQuotas,
+    media: MediaLibrary,
+    opt_outs: OptOuts,
+    webhooks: Webhooks,
+}
+
+impl AsRef<NodeContext> for Engine {
+    fn as_ref(&self) -> &NodeContext {
+        &self.0.node
+    }
+}
+
+impl AsRef<Self> for Engine {
+    fn as_ref(&self) -> &Self {
+        self
+    }
+}

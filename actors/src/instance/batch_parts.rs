@@ -1,0 +1,81 @@
+//! What batches ask of the instances that send their rows.
+
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use zajil_model::first_contacts::share;
+use zajil_model::id::{AccountId, BatchId, InstanceId};
+use zajil_model::instance::Instance;
+use zajil_model::message::MediaFile;
+
+use super::Instances;
+use super::commands::part_appended::PartAppended;
+use super::commands::part_state::SetPartState;
+use crate::batch::{BatchInstances, PartState};
+use crate::media::upload_ahead::UploadAhead;
+
+#[async_trait]
+impl BatchInstances for Instances {
+    fn part_grew(&self, instance: InstanceId, batch: BatchId) {
+        if self.node.shard_router.ownership().owns(instance.shard()) {
+            return self.notify_in_background(instance, batch);
+        }
+        let instances = self.clone();
+        let notify = async move {
+            let request = PartAppended { instance, batch };
+            let notified =
+                instances
+                    .node
+                    .shard_router
+                    .execute(instance.shard(), request, &instances);
+            if let Err(error) = notified.await {
+                // This does no harm: the next owner reads the new rows when it acquires the shard.
+                tracing::debug!(%instance, %batch, %error, "owner not notified");
+            }
+        };
+        self.node.tasks.spawn_on(notify, &self.node.runtimes.main);
+    }
+
+    fn upload_file(&self, instance: InstanceId, file: &MediaFile) {
+        let (instances, file) = (self.clone(), file.clone());
+        let upload = async move {
+            let request = UploadAhead { instance, file };
+            let (shard_router, media) = (&instances.node.shard_router, &instances.context.media);
+            let started = shard_router.execute(instance.shard(), request, media);
+            if let Err(error) = started.await {
+                // This does no harm: the first message with the file uploads it.
+                tracing::debug!(%instance, %error, "cannot upload the file of a batch ahead");
+            }
+        };
+        self.node.tasks.spawn_on(upload, &self.node.runtimes.main);
+    }
+
+    async fn people_a_day(&self, instance: &Arc<Instance>) -> Option<u32> {
+        let status = self.session_status(instance).await;
+        let people = status.quality.people_a_day;
+        let people = people.filter(|people| *people != u32::MAX)?;
+        // The channel sets one limit for all numbers of a business.
+        let numbers = self.context.directory.numbers_of_business(instance).await;
+        Some(share(people, numbers.ok()?))
+    }
+
+    async fn part_state(
+        &self,
+        account: AccountId,
+        instance: InstanceId,
+        batch: BatchId,
+        state: PartState,
+    ) -> bool {
+        let request = SetPartState {
+            account,
+            instance,
+            batch,
+            state,
+        };
+        let confirmed = self
+            .node
+            .shard_router
+            .execute(instance.shard(), request, self);
+        confirmed.await.unwrap_or(false)
+    }
+}

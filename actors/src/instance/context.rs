@@ -1,0 +1,93 @@
+//! Dependencies and state that all instance actors of a node share.
+
+use std::fmt;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use tokio::sync::{Semaphore, mpsc};
+use zajil_model::instance::Instance;
+use zajil_transport::TransportEvent;
+
+use super::actor::handover::ReceivedHandovers;
+use super::actor::status_reports::StatusReports;
+use super::totals::TotalsByInstance;
+use crate::channel::Channels;
+use crate::directory::Directory;
+use crate::media::MediaLibrary;
+use crate::opt_outs::OptOutList;
+use crate::runtime::context::NodeContext;
+use crate::runtime::timer::Timer;
+
+/// Maximum total size of the messages in the send windows of this node. A send window is the part
+/// of the queues that an instance keeps in memory (`docs/ARCHITECTURE.md#limits`).
+pub const WINDOW_BYTES: usize = 64 << 20;
+
+/// Maximum number of concurrent scans for expired messages. After a start, every instance with a
+/// backlog needs a scan. Too many reads at once would fill the memory and delay sending.
+pub const MAX_CONCURRENT_EXPIRY_SCANS: usize = 4;
+
+/// Event of a channel that must be stored, with its instance: an inbound message, an opt-out, the
+/// status of a template, or the channel's id of a message.
+pub type Report = (Arc<Instance>, TransportEvent);
+
+pub struct InstanceContext {
+    pub node: Arc<NodeContext>,
+    pub timer: Timer,
+    /// Separate timer for delayed appends. Many appends are due at the same time. In `timer`, they
+    /// would delay the wake-ups of actors.
+    pub append_timer: Timer,
+    pub channels: Channels,
+    pub directory: Directory,
+    pub media: MediaLibrary,
+    pub opt_outs: OptOutList,
+    /// State that former owners of shards handed over.
+    pub handovers: ReceivedHandovers,
+    /// Size of the messages in all send windows, in bytes.
+    pub window_bytes: AtomicUsize,
+    /// Permits for scans that search for expired messages.
+    pub expiry_scans: Semaphore,
+    /// Transport events to store.
+    pub reports: mpsc::Sender<Report>,
+    pub(crate) status_reports: StatusReports,
+    pub totals: TotalsByInstance,
+}
+
+impl fmt::Debug for InstanceContext {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("InstanceContext").finish_non_exhaustive()
+    }
+}
+
+impl InstanceContext {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        directory: Directory,
+        media: MediaLibrary,
+        opt_outs: OptOutList,
+        reports: mpsc::Sender<Report>,
+    ) -> Self {
+        let start_timer = || {
+            let _sending = node.runtimes.sending.enter();
+            Timer::start(node.clock.clone(), &node.tasks, node.stop.clone())
+        };
+        Self {
+            timer: start_timer(),
+            append_timer: start_timer(),
+            channels: directory.channels().clone(),
+            directory,
+            media,
+            opt_outs,
+            handovers: ReceivedHandovers::default(),
+            window_bytes: AtomicUsize::new(0),
+            expiry_scans: Semaphore::new(MAX_CONCURRENT_EXPIRY_SCANS),
+            reports,
+            status_reports: StatusReports::default(),
+            totals: TotalsByInstance::default(),
+            node,
+        }
+    }
+
+    pub fn has_window_room(&self) -> bool {
+        self.window_bytes.load(Ordering::Relaxed) < WINDOW_BYTES
+    }
+}

@@ -1,0 +1,145 @@
+//! Stops the instances of a shard that leaves this node, and hands their state to the next owner.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use tokio::sync::oneshot;
+use zajil_cluster::Handover;
+use zajil_model::id::{Epoch, Shard};
+
+use super::Instances;
+use super::actor::InstanceMsg;
+use super::actor::handle::InstanceHandle;
+use super::actor::handover::InstanceHandover;
+
+/// Time limit for messages that are being accepted when their shard leaves this node. The outcome
+/// of slower requests is reported as unknown.
+const ACCEPT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Time limit for the instances of a leaving shard to return their handover state. They get the
+/// same time again to stop. A second is enough, because they wait only for the store and not for
+/// the channel.
+const LEAVE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// Interval between checks whether a closing shard is idle.
+const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(5);
+
+impl Instances {
+    /// Waits until the instances of a shard have no message in flight.
+    pub(crate) async fn stop_sending(&self, shard: Shard) {
+        join_all(self.call_instances(shard, InstanceMsg::StopSending)).await;
+    }
+
+    /// Lets the instances of a shard finish their work. Returns their state for the next owner.
+    pub(crate) async fn hand_over(&self, shard: Shard) -> Vec<InstanceHandover> {
+        self.wait_guards_released(shard).await;
+        let handed = self.collect_handovers(shard).await;
+        self.drain_shard(shard).await;
+        handed
+    }
+
+    /// Ends the actors of a shard at once.
+    pub(crate) async fn close_shard(&self, shard: Shard) {
+        self.registry.close_shard(shard).await;
+    }
+
+    /// Drops the state that the former owner of a shard handed over.
+    pub(crate) fn forget_handover(&self, shard: Shard) {
+        self.context.handovers.forget(shard);
+    }
+
+    /// Sends a request to every running instance of a shard.
+    fn call_instances(
+        &self,
+        shard: Shard,
+        request: fn(oneshot::Sender<InstanceHandover>) -> InstanceMsg,
+    ) -> Vec<oneshot::Receiver<InstanceHandover>> {
+        let call = |handle: &Arc<InstanceHandle>| {
+            let (reply, answer) = oneshot::channel();
+            // An instance without an actor has nothing in flight.
+            handle.send(request(reply)).then_some(answer)
+        };
+        self.registry
+            .of_shard(shard)
+            .iter()
+            .filter_map(call)
+            .collect()
+    }
+
+    /// Collects the handover state of the instances that return it in time.
+    async fn collect_handovers(&self, shard: Shard) -> Vec<InstanceHandover> {
+        let replies = self
+            .call_instances(shard, InstanceMsg::Handover)
+            .into_iter();
+        let in_time = replies.map(|answer| tokio::time::timeout(LEAVE_TIMEOUT, answer));
+        // Ignore an actor that failed meanwhile. It has no state to hand over, and the actor that
+        // replaces it opens no session while the shard is leaving.
+        join_all(in_time)
+            .await
+            .into_iter()
+            .flatten()
+            .flatten()
+            .collect()
+    }
+
+    /// Waits until no request holds a guard of an instance of the shard.
+    async fn wait_guards_released(&self, shard: Shard) {
+        let left = async {
+            while self.registry.of_shard(shard).iter().any(|h| h.has_guards()) {
+                tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
+            }
+        };
+        if tokio::time::timeout(ACCEPT_TIMEOUT, left).await.is_err() {
+            tracing::warn!(%shard, "moving a shard while messages are being accepted");
+        }
+    }
+
+    /// Stops the instances of a shard after they have written their outcomes.
+    async fn drain_shard(&self, shard: Shard) {
+        let leaving = async {
+            loop {
+                let handles = self.registry.of_shard(shard);
+                // An instance without an actor has nothing to finish.
+                let mut busy = handles.iter().filter(|h| h.send(InstanceMsg::Drain));
+                if busy.next().is_none() {
+                    return;
+                }
+                // `filter` sends the message, so run it for the remaining instances, too.
+                busy.for_each(|_| ());
+                tokio::time::sleep(CLOSE_POLL_INTERVAL).await;
+            }
+        };
+        if tokio::time::timeout(LEAVE_TIMEOUT, leaving).await.is_err() {
+            tracing::warn!(%shard, "moving a shard before all outcomes are written");
+        }
+    }
+
+    /// Stores the handover state of the former owner for the actors of this epoch. Reads their
+    /// instances in the background, while the store opens the shard.
+    pub(crate) fn receive_handover(&self, epoch: Epoch, handover: &Handover) {
+        if handover.released.next() != epoch || handover.state.is_empty() {
+            return;
+        }
+        let context = &self.context;
+        match rmp_serde::from_slice::<Vec<InstanceHandover>>(&handover.state) {
+            Ok(all) => {
+                let ids: Vec<_> = all.iter().map(|handed| handed.instance).collect();
+                context.handovers.insert(all, epoch, self.node.clock.mono());
+                let instances = self.clone();
+                self.node.tasks.spawn(async move {
+                    for id in ids {
+                        // This only fills the cache. The actor reads the instance again and reports
+                        // errors.
+                        drop(instances.instance(id).await);
+                    }
+                });
+            }
+            // Without this state, the pacing restarts and is slower at first. That delays messages,
+            // but does no harm.
+            Err(error) => {
+                tracing::warn!(node = handover.from.0, %error, "cannot read a handover state")
+            }
+        }
+    }
+}

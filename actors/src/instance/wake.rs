@@ -1,0 +1,87 @@
+//! Starts the actors of the instances that have unsettled messages.
+
+use std::time::Duration;
+
+use rustc_hash::FxHashMap;
+use zajil_model::id::{BatchId, InstanceId, Shard};
+use zajil_model::message::Queue;
+
+use super::Instances;
+use crate::runtime::EngineError;
+
+/// Delay before another attempt to start the actors of instances that have work.
+pub(crate) const WAKE_AGAIN: Duration = Duration::from_secs(1);
+
+impl Instances {
+    /// Starts the actors of all instances that have work. This runs in the background, so the node
+    /// can already accept messages. In a cluster, the actors of a shard start when the shard is
+    /// opened.
+    pub(crate) fn wake_backlogs(&self) {
+        if self.node.is_sending_held() {
+            tracing::warn!(
+                "sending is on hold after a restore or import; run `zajil restore release`"
+            );
+        }
+        if !self.node.ownership.is_alone() {
+            return;
+        }
+        let (instances, stop) = (self.clone(), self.node.stop.clone());
+        let wake = async move {
+            while let Err(error) = instances.wake_all(|_| true).await {
+                tracing::error!(%error, "cannot wake the instances that have work");
+                tokio::time::sleep(WAKE_AGAIN).await;
+            }
+        };
+        self.node.tasks.spawn(async move {
+            // Interrupting this is safe: the next start wakes the remaining instances.
+            stop.run_until_cancelled(wake).await;
+        });
+    }
+
+    /// Starts every instance of the selected shards that has unsettled messages, with its batch
+    /// parts. Does nothing while sending is on hold.
+    ///
+    /// # Errors
+    /// The last error. The other instances were started in spite of it.
+    pub(crate) async fn wake_all(&self, of: impl Fn(Shard) -> bool) -> Result<(), EngineError> {
+        if self.node.is_sending_held() {
+            return Ok(());
+        }
+        let mut parts: FxHashMap<InstanceId, Vec<BatchId>> = FxHashMap::default();
+        for work in self.node.store.backlogs().await? {
+            if of(work.instance.shard()) {
+                let parts = parts.entry(work.instance).or_default();
+                if let Queue::Part(batch) = work.queue {
+                    parts.push(batch);
+                }
+            }
+        }
+        let count = parts.len();
+        let mut woken = Ok(());
+        for (id, parts) in parts {
+            if let Err(error) = self.wake_one(id, parts).await {
+                tracing::warn!(instance = %id, %error, "cannot start an instance that has work");
+                woken = Err(error);
+            }
+        }
+        if count > 0 && woken.is_ok() {
+            tracing::info!(instances = count, "started the instances that have work");
+        }
+        woken
+    }
+
+    async fn wake_one(&self, id: InstanceId, parts: Vec<BatchId>) -> Result<(), EngineError> {
+        let Some(instance) = self.instance(id).await? else {
+            self.settle_deleted_instance(id).await?;
+            return Ok(());
+        };
+        let (_, started) = self.registry.wake(&instance, parts.clone());
+        if !started {
+            // The instance was already running, so its actor did not get these parts.
+            parts
+                .into_iter()
+                .for_each(|batch| self.notify_in_background(instance.id, batch));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,15 @@
+//! What all features build on: ids, timers, supervised actors, and requests to the owner of a shard.
+
+pub(crate) mod cache;
+pub mod context;
+pub mod ids;
+pub(crate) mod owned_actors;
+mod results;
+pub(crate) mod shard_locks;
+pub mod shard_router;
+pub(crate) mod stored_format;
+pub mod time_limit;
+pub mod timer;
+
+pub use results::{Barrier, EngineError};
+pub(crate) use results::{OWNER_UNREACHABLE, StaticText, deserialize_static};

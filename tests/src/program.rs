@@ -216,8 +216,9 @@ impl RunningProcess {
     }
 
     async fn signal(&self, signal: &str) -> Result<()> {
-        let sent = Command::new("kill")
-            .args([signal, &self.pid.to_string()])
+        // The shell has its own `kill`. Small systems lack the program.
+        let sent = Command::new("sh")
+            .args(["-c", &format!("kill {signal} {}", self.pid)])
             .status()
             .await?;
         ensure!(sent.success(), "kill ended with {sent}");

@@ -1,6 +1,6 @@
 //! Options of a test run from environment variables: duration, seed and temporary folders.
 
-use std::io;
+use std::io::{self, Write};
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
@@ -16,15 +16,15 @@ pub fn short_or_long<T>(short: T, long: T) -> T {
     if is_long() { long } else { short }
 }
 
-/// Returns a random number generator with the seed in `ZAJIL_TEST_SEED`, or with a random seed.
-/// Prints the seed, so that a failure can be repeated.
+/// Returns a random number generator with the seed in `ZAJIL_TEST_SEED`, else with a fixed
+/// one, or a random one in long runs. Prints the seed, so that a failure can be repeated.
 ///
 /// # Panics
 /// The variable is not a number.
 pub fn seeded_rng(scenario: &str) -> StdRng {
     let seed = match setting("ZAJIL_TEST_SEED") {
         Some(text) => text.parse().expect("ZAJIL_TEST_SEED is a number"),
-        None => StdRng::from_os_rng().random(),
+        None => short_or_long(1, StdRng::from_os_rng().random()),
     };
     println!("{scenario}: ZAJIL_TEST_SEED={seed}");
     StdRng::seed_from_u64(seed)
@@ -52,9 +52,10 @@ pub fn skip_in_short_run(what: &str, why: &str) -> bool {
     !is_long()
 }
 
-/// Prints why a scenario, or a part of it, is skipped.
+/// Prints why a scenario, or a part of it, is skipped. The output of `println!` would only be shown
+/// for a test that fails.
 pub fn report_skipped(what: &str, why: &str) {
-    println!("SKIPPED: {what}: {why}");
+    drop(writeln!(io::stderr(), "SKIPPED: {what}: {why}"));
 }
 
 #[expect(

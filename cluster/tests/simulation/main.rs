@@ -51,10 +51,12 @@ fn run_seed(seed: u64, variant: Variant) -> Verdict {
 }
 
 /// Returns the first seed and the number of seeds. If `ZAJIL_TEST_SEED` requests a seed, that is
-/// the only one. Otherwise, the first seed is random, and there are `count` seeds.
+/// the only one. Otherwise, there are `count` seeds: always the same in a short run, so that a
+/// change does not pass or fail by chance, and from a random one on in a long run.
 fn seeds(count: u64) -> (u64, u64) {
     match setting("ZAJIL_TEST_SEED") {
         Some(text) => (text.parse().expect("ZAJIL_TEST_SEED is a number"), 1),
+        None if setting("ZAJIL_TEST_LONG").is_none() => (1, count),
         None => (SmallRng::from_os_rng().random::<u32>().into(), count),
     }
 }

@@ -112,7 +112,10 @@ impl Running {
 
     pub(crate) fn signal(self, name: &str) -> ExitStatus {
         let pid = self.0.id().to_string();
-        let kill = Command::new("kill").args([name, &pid]).status();
+        // The shell has its own `kill`. Small systems lack the program.
+        let kill = Command::new("sh")
+            .args(["-c", &format!("kill {name} {pid}")])
+            .status();
         assert!(kill.expect("kill runs").success());
         self.ended()
     }

@@ -3,6 +3,8 @@
 //! The script `server` in this folder starts and stops them. This package depends on no other
 //! package of Zajil, so that the tests of all packages can use it.
 
+use std::io::{self, Write};
+
 mod keyspace;
 mod own;
 mod script;
@@ -94,7 +96,8 @@ impl Cql {
                 login: None,
             }),
             Err(Refusal::Missing(why)) if !is_required() => {
-                println!("SKIPPED: {test}: {why}");
+                // The output of `println!` would only be shown for a test that fails.
+                drop(writeln!(io::stderr(), "SKIPPED: {test}: {why}"));
                 None
             }
             Err(why) => panic!("{test}: {why}"),

@@ -1,0 +1,77 @@
+# shellcheck shell=bash
+# Finds or installs the tools that the groups of ./test need. Installing needs root on Debian.
+
+fail() {
+  echo "test: $*" >&2
+  exit 1
+}
+
+skip() {
+  echo "SKIPPED: $*" >&2
+}
+
+find_cargo() {
+  # rustup installs cargo in this folder, which may be in the PATH of login shells only.
+  command -v cargo >/dev/null || PATH="$HOME/.cargo/bin:$PATH"
+  command -v cargo >/dev/null ||
+    fail "cargo is missing: install Rust 1.95 or later from https://rustup.rs"
+  command -v cc >/dev/null || fail "a C compiler is missing: on Debian, install build-essential"
+}
+
+install_packages() {
+  command -v apt-get >/dev/null || fail "please install: $*"
+  [ "$(id -u)" -eq 0 ] || fail "please install, as root: apt-get install $*"
+  apt-get update -qq
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
+}
+
+# Installs the packages of commands that are missing: COMMAND=PACKAGE ...
+install_missing() {
+  local pair packages=()
+  for pair in "$@"; do
+    command -v "${pair%%=*}" >/dev/null || packages+=("${pair##*=}")
+  done
+  [ ${#packages[@]} -eq 0 ] || install_packages "${packages[@]}"
+}
+
+# Installs Python, and the packages of modules that are missing: MODULE=PACKAGE ...
+install_python() {
+  local pair
+  install_missing python3=python3
+  for pair in "$@"; do
+    python3 -c "import ${pair%%=*}" 2>/dev/null || install_packages "${pair##*=}"
+  done
+}
+
+install_rust_components() {
+  cargo fmt --version >/dev/null 2>&1 && cargo clippy --version >/dev/null 2>&1 && return
+  command -v rustup >/dev/null || fail "rustfmt and clippy are missing beside cargo"
+  rustup component add rustfmt clippy
+}
+
+install_lint_tools() {
+  install_missing shellcheck=shellcheck promtool=prometheus
+  install_python ensurepip=python3-venv yaml=python3-yaml
+  install_rust_components
+}
+
+# The code samples of the integration guide need the libraries.
+install_interop_tools() {
+  install_missing curl=curl promtool=prometheus php=php-cli node=nodejs
+  install_python ensurepip=python3-venv requests=python3-requests
+  [ -e /usr/share/php/Illuminate/Http ] || install_packages php-illuminate-http
+  [ -e /usr/share/php/GuzzleHttp ] || install_packages php-guzzlehttp-guzzle
+  command -v npm >/dev/null || [ -e /usr/share/nodejs/axios ] || install_packages node-axios
+}
+
+# The CQL server needs Java 17. Some Debian releases have only later versions, which do not work.
+# A scenario that lacks its tool says SKIPPED, so only CI insists on them.
+install_cluster_tools() {
+  (
+    install_missing ip=iproute2 nft=nftables prometheus=prometheus
+  ) || [ -z "${ZAJIL_TEST_REQUIRE_CQL:-}" ] || fail "the tools for clusters cannot be installed"
+  (
+    tests/cql/server java >/dev/null 2>&1 || install_packages openjdk-17-jre-headless || exit
+    install_missing mvn=maven && tests/cql/server install
+  ) || [ -z "${ZAJIL_TEST_REQUIRE_CQL:-}" ] || fail "no CQL server can be installed here"
+}

@@ -17,7 +17,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use zajil_model::id::Shard;
-use zajil_storage::{Store, StoreError};
+use zajil_storage::StoreError;
 use zajil_transport::SecretsError;
 
 use crate::directory::Directory;

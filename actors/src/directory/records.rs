@@ -6,12 +6,10 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
-use zajil_model::address::Address;
 use zajil_model::address_range::AddressRange;
 use zajil_model::id::{AccountId, ContactId, InstanceId, KeyId, TemplateId, UserId};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::{Country, Phone};
-use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

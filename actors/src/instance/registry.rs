@@ -71,7 +71,7 @@ impl InstanceRegistry {
         instance: &Arc<Instance>,
         parts: Vec<BatchId>,
     ) -> (Arc<InstanceHandle>, bool) {
-        let now = self.kind().0.clock.now();
+        let now = self.kind().0.node.clock.now();
         let handle = Arc::new(InstanceHandle::new(instance.id, instance.account, now));
         let start = InstanceArgs {
             handle: Arc::clone(&handle),

@@ -84,7 +84,7 @@ impl Instances {
     }
 
     fn owns_every_shard(&self) -> bool {
-        let ownership = self.node.ownership;
+        let ownership = &self.node.ownership;
         let here = |shard| matches!(ownership.locate(shard), ShardLocation::Local(_));
         ownership.is_alone() || Shard::all().all(here)
     }

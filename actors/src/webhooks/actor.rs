@@ -115,7 +115,7 @@ impl Actor for EndpointActor {
         progress.adapt(&record);
         let work = EndpointWork {
             ports: ports.clone(),
-            receiver: Receiver::open(&record, &channels)?,
+            receiver: Receiver::open(&record, &context.channels)?,
             slot: OwnSlot::default(),
             context: Arc::clone(context),
             record,

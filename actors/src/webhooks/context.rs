@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use zajil_egress::Egress;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::time::Timestamp;
-use zajil_storage::{MessageRecord, Store, StoreError};
+use zajil_storage::{MessageRecord, StoreError};
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::post_slots::PostSlots;

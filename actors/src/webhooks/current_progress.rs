@@ -13,7 +13,7 @@ use zajil_storage::StoreError;
 use super::actor::{EndpointMsg, EndpointState};
 use super::backlog::Unanswered;
 use super::progress::EndpointProgress;
-use super::{EndpointRecord, Endpoints};
+use super::{EndpointRecord, Webhooks};
 use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 /// Requests the current progress of an endpoint from its owner.

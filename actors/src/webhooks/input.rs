@@ -8,7 +8,7 @@ use zajil_model::webhook::{EventKind, Selection, StatusEvents};
 use zajil_transport::Secrets;
 
 use super::receiver::read_header;
-use super::{EndpointError, EndpointRecord, Endpoints};
+use super::{EndpointError, EndpointRecord, Webhooks};
 use crate::directory::DirectoryError;
 
 /// Maximum number of endpoints of an account. Each reads the whole change feed of the account.

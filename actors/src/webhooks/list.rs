@@ -23,14 +23,14 @@ pub(super) struct EndpointList {
 
 /// Key of the version. Its sort key is before those of all endpoints.
 fn version_row_key(account: AccountId) -> RowKey {
-    RowKey::new(Table::Webhooks, encode_number(account.get()), [])
+    RowKey::new(Table::Endpoints, encode_number(account.get()), [])
 }
 
 impl EndpointList {
     pub(super) async fn read(store: &dyn Store, account: AccountId) -> Result<Self, StoreError> {
         let partition = encode_number(account.get());
         // Use a single read, so that the version matches the endpoints.
-        let rows = store.rows(Table::Webhooks, &partition, None, SCAN_ROWS, false);
+        let rows = store.rows(Table::Endpoints, &partition, None, SCAN_ROWS, false);
         let (mut records, mut version) = (Vec::new(), None);
         for row in rows.await? {
             if row.key.sort.is_empty() {

@@ -6,6 +6,7 @@ use std::time::Duration;
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Day;
 use zajil_model::webhook::DeliveryProgress;
+use zajil_model::webhook::DisabledReason;
 use zajil_storage::{Condition, FEED_RETENTION, RowWrite, StoreError, WriteResult};
 
 use super::input::read_headers;
@@ -13,8 +14,8 @@ use super::list::EndpointList;
 use super::progress::{EndpointProgress, progress_row_key};
 use super::record::{ENDPOINT, FormerSecret, endpoint_row_key, shard_row_key};
 use super::{
-    DisabledReason, EndpointChange, EndpointError, EndpointRecord, EndpointSecret, NewEndpoint,
-    Webhooks, delivery_log,
+    EndpointChange, EndpointError, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks,
+    delivery_log,
 };
 use crate::directory::rows::{decode, encode, encode_number};
 use crate::feed;
@@ -45,6 +46,7 @@ impl Webhooks {
         self.check_instances(account, instances).await?;
         self.check_url(&new.url).await?;
         let (node, now) = (&self.0.context.node, self.0.context.now());
+        let channels = &self.0.context.channels;
         let id: EndpointId = self.0.ids.allocate().await?;
         let secret = EndpointSecret::random()?;
         let record = EndpointRecord {

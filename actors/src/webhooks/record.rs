@@ -57,7 +57,7 @@ impl EndpointRecord {
 }
 
 pub(super) fn endpoint_row_key(account: AccountId, id: EndpointId) -> RowKey {
-    entity_row_key(Table::Webhooks, account, id.get())
+    entity_row_key(Table::Endpoints, account, id.get())
 }
 
 pub(super) fn shard_partition(shard: Shard) -> [u8; 2] {

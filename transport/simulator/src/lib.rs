@@ -5,7 +5,6 @@
 //! recipient sees the message only once, as with the real WhatsApp.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;

@@ -11,10 +11,10 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoreError;
 
 use super::{api_key_row_key, hash_row_key};
-use crate::directory::cache::Cache;
 use crate::directory::records::ApiKey;
 use crate::directory::rows::{decode_number, load};
 use crate::directory::{AuthError, Directory, secret};
+use crate::runtime::cache::Cache;
 
 /// Maximum age of a cached key, and so the time until a revocation applies on all nodes.
 const CACHE_TTL: Duration = Duration::from_secs(5);

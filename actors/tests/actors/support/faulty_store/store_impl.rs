@@ -228,7 +228,7 @@ impl Store for FaultyStore {
         }
         let rows = self.inner.rows(table, partition, after, limit, reverse);
         let rows = rows.await;
-        if table == Table::Webhooks {
+        if table == Table::Endpoints {
             let time = self.webhook_read_ms.load(Ordering::Relaxed);
             tokio::time::sleep(Duration::from_millis(time)).await;
         }

@@ -1,7 +1,7 @@
 //! Checks the delivery guarantees: compares API responses with the messages that WhatsApp received.
 //!
 //! [`check`] is a pure function of the recorded evidence and shares no logic with the engine.
-//! `tests/checker.rs` tests it with evidence for each kind of fault.
+//! `tests/single/checker.rs` tests it with evidence for each kind of fault.
 //!
 //! The evidence contains frames. A frame is one attempt to send a message, as WhatsApp received it.
 

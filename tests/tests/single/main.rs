@@ -12,7 +12,7 @@ mod cloud_kills;
 mod cloud_media;
 mod cloud_messages;
 mod cloud_trouble;
-mod cloud_webhooks;
+mod cloud_callbacks;
 mod disk_trouble;
 mod idempotency;
 mod isolation;

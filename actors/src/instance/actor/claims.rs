@@ -3,8 +3,8 @@
 //! On such a channel, a message is submitted only when its attempt is in the log and every later
 //! owner is certain to see it. So a new owner finds every message that may have been sent. If the
 //! outcome is missing, the `on_ambiguous` setting of the message decides whether to send it again.
-//! An instance has at most [`MAX_CLAIMS`] claims without an outcome at a time. Other channels need
-//! no claims.
+//! An instance has at most [`MAX_CLAIMS`] claims at a time. A claim ends with its outcome, or when
+//! its answer is lost. Other channels need no claims.
 //!
 //! [`MAX_CLAIMS`]: zajil_model::lease::shard::MAX_CLAIMS
 

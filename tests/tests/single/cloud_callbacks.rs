@@ -1,4 +1,4 @@
-//! Webhooks from Meta: early, repeated, out of order, forged, or for unknown phone numbers.
+//! Callbacks from Meta: early, repeated, out of order, forged, or for unknown phone numbers.
 
 use anyhow::Result;
 use http::Method;
@@ -15,7 +15,7 @@ use zajil_tests::load::phone_number;
 use zajil_tests::operator::Pace;
 use zajil_tests::wait::seconds;
 
-/// Returns the body of a webhook about the first phone number.
+/// Returns the body of a callback about the first phone number.
 fn post(value: &Value) -> Value {
     let mut value = value.clone();
     value["messaging_product"] = json!("whatsapp");

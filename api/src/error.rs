@@ -70,7 +70,7 @@ pub(crate) enum ApiError {
     RecipientSuppressed,
     UnsupportedByChannel(String),
     NoOpenWindow,
-    WebhookRefused,
+    CallbackRefused,
     NotFound,
     MethodNotAllowed,
     TooSlow,
@@ -133,7 +133,7 @@ impl ApiError {
             Self::MissingPermission(_)
             | Self::IpNotAllowed
             | Self::RecipientSuppressed
-            | Self::WebhookRefused => StatusCode::FORBIDDEN,
+            | Self::CallbackRefused => StatusCode::FORBIDDEN,
             Self::NotFound => StatusCode::NOT_FOUND,
             Self::MethodNotAllowed => StatusCode::METHOD_NOT_ALLOWED,
             Self::TooSlow => StatusCode::REQUEST_TIMEOUT,
@@ -164,7 +164,7 @@ impl ApiError {
             Self::RecipientSuppressed => "recipient_suppressed",
             Self::UnsupportedByChannel(_) => "unsupported_by_channel",
             Self::NoOpenWindow => "no_open_window",
-            Self::WebhookRefused => "invalid_signature",
+            Self::CallbackRefused => "invalid_signature",
             Self::NotFound => "not_found",
             Self::MethodNotAllowed => "method_not_allowed",
             Self::TooSlow => "request_timeout",
@@ -201,7 +201,7 @@ impl ApiError {
             }
             Self::IpNotAllowed => "The API key may not be used from this address.".into(),
             Self::RecipientSuppressed => "The recipient opted out.".into(),
-            Self::WebhookRefused => {
+            Self::CallbackRefused => {
                 "No instance of this app has the secret that signed this request.".into()
             }
             Self::NotFound => "Not found.".into(),

@@ -237,13 +237,6 @@ impl WriteRequest {
     }
 }
 
-/// Releases an idempotency key after a request that did nothing.
-async fn release_ticket(ticket: Ticket) {
-    if let Err(error) = ticket.release().await {
-        tracing::warn!(%error, "cannot release an idempotency key");
-    }
-}
-
 /// Stores the response for repeated requests. A failure is only logged, because the request was
 /// carried out and its client needs the response.
 async fn store_response(ticket: Ticket, status: StatusCode, body: &[u8]) {

@@ -45,8 +45,7 @@ impl Webhooks {
         let instances = &new.selection.instances;
         self.check_instances(account, instances).await?;
         self.check_url(&new.url).await?;
-        let (node, now) = (&self.0.context.node, self.0.context.now());
-        let channels = &self.0.context.channels;
+        let (channels, now) = (&self.0.context.channels, self.0.context.now());
         let id: EndpointId = self.0.ids.allocate().await?;
         let secret = EndpointSecret::random()?;
         let record = EndpointRecord {

@@ -208,7 +208,7 @@ async fn owner_without_a_lease_reserves_no_ids() {
 async fn rejoined_node_applies_missed_opt_outs() {
     let cluster = TestCluster::new(2).await;
     let account = cluster.account().await;
-    let [away, other] = [1, 2].map(|node| cluster.engine(node).directory().clone());
+    let [away, other] = [1, 2].map(|node| cluster.engine(node).opt_outs().list().clone());
     let before = away.suppressions(account).await.unwrap();
     let opt_out = crate::support::opt_out(ANNA, cluster.clock.now());
     other.suppress(account, opt_out).await.unwrap();
@@ -224,7 +224,7 @@ async fn rejoined_node_applies_missed_opt_outs() {
 async fn late_opt_in_notification_does_not_undo_an_opt_out() {
     let cluster = TestCluster::new(2).await;
     let account = cluster.account().await;
-    let [here, other] = [1, 2].map(|node| cluster.engine(node).directory().clone());
+    let [here, other] = [1, 2].map(|node| cluster.engine(node).opt_outs().list().clone());
     let opt_out = crate::support::opt_out(ANNA, cluster.clock.now());
     let known = here.suppressions(account).await.unwrap();
     let notify = async || {

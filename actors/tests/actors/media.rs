@@ -41,12 +41,12 @@ impl World {
 
     /// Reports an inbound message with a file.
     async fn receive_file(&self) {
-        self.receive("wamid.1", None).await;
+        self.receive_as("wamid.1", None).await;
     }
 
     /// Reports an inbound message with this id and a file. `sha256` is the hash of the file, if the
     /// channel reports one.
-    async fn receive(&self, channel_id: &str, sha256: Option<[u8; 32]>) {
+    async fn receive_as(&self, channel_id: &str, sha256: Option<[u8; 32]>) {
         let message = InboundMessage {
             channel_id: channel_id.into(),
             sender: Sender {
@@ -213,7 +213,7 @@ async fn damaged_download_is_repeated() {
     world.whatsapp.files.set_inbound_file(b"two boxes, pl");
 
     let stated = Sha256::digest(whole).into();
-    world.receive("wamid.1", Some(stated)).await;
+    world.receive_as("wamid.1", Some(stated)).await;
     seconds(5).await;
     assert_eq!(world.inbound_file().await, None);
 
@@ -229,7 +229,7 @@ async fn file_that_arrives_unchanged_twice_is_kept_despite_its_hash() {
     seconds(1).await;
     world.whatsapp.files.set_inbound_file(b"two boxes, please");
 
-    world.receive("wamid.1", Some([7; 32])).await;
+    world.receive_as("wamid.1", Some([7; 32])).await;
     seconds(5).await;
     assert_eq!(world.inbound_state().await, InboundFile::Awaited);
 
@@ -244,7 +244,7 @@ async fn new_file_does_not_wait_for_a_backlog() {
     world.send(vec![text(ANNA, "hello")]).await;
     seconds(1).await;
     for n in 0..40 {
-        world.receive(&format!("wamid.{n}"), None).await;
+        world.receive_as(&format!("wamid.{n}"), None).await;
     }
     seconds(5).await;
     let files = &world.whatsapp.files;
@@ -254,7 +254,7 @@ async fn new_file_does_not_wait_for_a_backlog() {
     // at a time.
     seconds(60).await;
 
-    world.receive("wamid.new", None).await;
+    world.receive_as("wamid.new", None).await;
     seconds(150).await;
 
     let inbound = world.all_inbound().await;

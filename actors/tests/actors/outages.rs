@@ -76,5 +76,5 @@ async fn lost_answers_settle_while_the_instance_is_paused() {
 
     let lost = world.whatsapp.frames().len();
     assert_eq!(count(&world, &ids, Status::Unknown).await, lost);
-    assert_eq!(count(&world, &ids, Status::Queued).await, MESSAGES - lost);
+    assert_eq!(count(&world, &ids, Status::Pending).await, MESSAGES - lost);
 }

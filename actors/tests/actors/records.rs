@@ -11,4 +11,5 @@ mod keys;
 mod logins;
 mod ownership;
 mod quotas;
+mod support;
 mod uploads;

@@ -29,7 +29,7 @@ use zajil_model::id::{AccountId, Epoch, MessageId, RequestId};
 use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome, Status};
 use zajil_model::message::{DEFAULT_TTL_SECONDS, Lane, Message, OnAmbiguous, Payload};
-use zajil_model::pace::{PaceSpec, Per};
+use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::{Clock, Timestamp};

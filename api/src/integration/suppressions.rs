@@ -4,8 +4,7 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::directory;
-use zajil_actors::opt_outs::{Lifted, LiftedBy};
+use zajil_actors::opt_outs::{self, Lifted, LiftedBy};
 use zajil_actors::runtime::Barrier;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
@@ -57,8 +56,8 @@ pub(crate) struct Suppression {
     missing: Vec<String>,
 }
 
-impl From<directory::Suppression> for Suppression {
-    fn from(entry: directory::Suppression) -> Self {
+impl From<opt_outs::Suppression> for Suppression {
+    fn from(entry: opt_outs::Suppression) -> Self {
         Self {
             phone_number: entry.recipient.to_string(),
             scope: entry.scope.label(),
@@ -150,7 +149,7 @@ pub(crate) async fn create_suppression(
     let recipient = recipient.ok_or(ApiError::Internal)?;
     request
         .run_once(&api, &caller, async {
-            let entry = directory::Suppression {
+            let entry = opt_outs::Suppression {
                 recipient: recipient.clone(),
                 scope: body.scope.unwrap_or_default(),
                 reason: body.reason.map(|reason| reason.0),

@@ -1,18 +1,16 @@
 //! A full disk is reported and needs no restart. These scenarios mount a small file system.
 
-use std::fs::{self, File, OpenOptions};
+use std::fs::{self, File};
 use std::io::Write;
-use std::os::unix::fs::FileExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 
-use anyhow::{Context, Result, bail};
+use anyhow::Result;
 use rand::distr::{Alphanumeric, SampleString};
 use rand::rngs::StdRng;
 use serde_json::json;
-use zajil_tests::customer::{Customer, TextMessage};
+use zajil_tests::customer::Customer;
 use zajil_tests::load::{Load, phone_number};
-use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::operator::Pace;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
 use zajil_tests::test_run::{report_skipped, seeded_rng};

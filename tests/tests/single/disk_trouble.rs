@@ -3,22 +3,17 @@
 //! An incomplete end of the log is removed at the next start, because no request got a response for
 //! it. Any other damage prevents the start. A second node cannot use the same folder.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::Write;
+use std::fs::{self, OpenOptions};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
 use anyhow::{Context, Result, bail};
-use rand::distr::{Alphanumeric, SampleString};
 use rand::rngs::StdRng;
-use serde_json::json;
-use zajil_tests::customer::{Customer, TextMessage};
+use zajil_tests::customer::TextMessage;
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::node::{Node, NodeOptions};
-use zajil_tests::operator::Pace;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
-use zajil_tests::test_run::{report_skipped, seeded_rng};
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Returns where the groups in a log segment begin, and where the last one ends. A group is one

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use futures_util::future::try_join_all;
 use zajil_transport::{MediaIdError, MediaIds as _};
 
-use super::support::faulty_store::{FaultyStore, store_with_faults};
 use super::*;
+use crate::support::faulty_store::{FaultyStore, store_with_faults};
 
 /// A file that is stored in several parts.
 static LARGE: [u8; 1 << 20] = [7; 1 << 20];

@@ -220,7 +220,7 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
 async fn late_start_word_does_not_lift_a_newer_opt_out() {
     let node = Node::new();
     let account = node.account("acme").await.id;
-    let (directory, begin) = (&node.directory, node.clock.now());
+    let (opt_outs, begin) = (&node.opt_outs, node.clock.now());
     let person = Address::from(phone(1));
     // The person wrote STOP, START and STOP. The channel reports START last.
     for at in [0, 7_200] {
@@ -231,12 +231,12 @@ async fn late_start_word_does_not_lift_a_newer_opt_out() {
             source: "reply".to_owned(),
             created_at: begin + seconds(at),
         };
-        directory.suppress(account, stop).await.unwrap();
+        opt_outs.suppress(account, stop).await.unwrap();
     }
 
     for (at, expected) in [(3_600, Lifted::ByRecipientOnly), (7_200, Lifted::Yes)] {
         let start = LiftedBy::Recipient(OptOutScope::All, begin + seconds(at));
-        let lifted = directory.unsuppress(account, &person, start).await;
+        let lifted = opt_outs.unsuppress(account, &person, start).await;
         assert_eq!(lifted.unwrap(), expected);
     }
 }

@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use tokio_util::task::TaskTracker;
 use zajil_actors::channel::Channels;
-use zajil_actors::opt_outs::OptOutList;
 use zajil_actors::directory::records::DEFAULT_RATE_LIMIT;
 use zajil_actors::directory::{Account, Directory, NewInstance, NewKey, Permission};
+use zajil_actors::opt_outs::OptOutList;
 use zajil_actors::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
 use zajil_model::instance::{Instance, TransportKind, TransportSettings};
 use zajil_model::pace::PaceSpec;

@@ -260,7 +260,7 @@ fn settings(api: &ApiState, instance: &Instance) -> BTreeMap<&'static str, Optio
 /// `api.public_url`, this is only a path.
 fn webhook_url(api: &ApiState, instance: &Instance) -> Option<String> {
     let factory = api.engine.channels().get(instance.transport)?;
-    let route = factory.webhook_route(&instance.settings)?;
+    let route = factory.callback_route(&instance.settings)?;
     let origin = api.config.public_url.as_deref().unwrap_or_default();
     Some(format!(
         "{origin}/webhooks/{}/{}",

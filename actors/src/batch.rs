@@ -15,7 +15,7 @@ use zajil_model::id::{AccountId, BatchId, Epoch, MessageId, Shard};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Mono;
 use zajil_storage::query::ListPage;
-use zajil_storage::{ListFilter, ListRequest, StatusCounts, Store};
+use zajil_storage::{ListFilter, ListRequest, RowStore, StatusCounts};
 
 use crate::directory::{Page, PageRequest};
 use crate::runtime::owned_actors::OwnedActors;
@@ -196,7 +196,9 @@ impl Batches {
             ..ListFilter::default()
         };
         Ok(self
-            .store()
+            .0
+            .ports
+            .queries
             .list(ListRequest {
                 filter,
                 before,
@@ -209,8 +211,8 @@ impl Batches {
     /// # Errors
     /// `NotFound` if the account has no such batch.
     pub async fn record(&self, account: AccountId, id: BatchId) -> Result<BatchRecord, BatchError> {
-        let stored = store::load_record(self.store(), account, id).await?;
-        stored.map(|(record, _)| record).ok_or(BatchError::NotFound)
+        let stored = store::BATCHES.row(account, id).get(self.store()).await?;
+        stored.ok_or(BatchError::NotFound)
     }
 
     /// Returns refused rows in order, starting after the row `after`.
@@ -225,7 +227,8 @@ impl Batches {
         limit: usize,
     ) -> Result<Vec<RefusedRow>, BatchError> {
         self.record(account, id).await?;
-        Ok(store::refused(self.store(), id, after, limit).await?)
+        let scan = store::REFUSED.scan(id).after(after);
+        Ok(scan.page(self.store(), limit).await?)
     }
 
     /// Returns the batches of an account, newest first, and their exact number.
@@ -240,8 +243,8 @@ impl Batches {
         Ok(store::list(self.store(), account, page).await?)
     }
 
-    fn store(&self) -> &dyn Store {
-        &*self.0.ports.store
+    fn store(&self) -> &dyn RowStore {
+        &*self.0.ports.rows
     }
 
     /// Returns the actor of a batch, started if necessary.

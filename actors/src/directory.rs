@@ -6,20 +6,19 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use serde::de::DeserializeOwned;
 use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, Shard, TemplateId};
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::{Store, StoreError, Table};
+use zajil_storage::{RowStore, StoreError};
 
 use crate::channel::Channels;
+use crate::rows::UpdateError;
 use crate::runtime::EngineError;
 use crate::runtime::cache::Cache;
 use crate::runtime::ids::IdGenerator;
 use contacts::ContactLocks;
 use instances::InstanceCache;
 use keys::KeyCache;
-use rows::{SCAN_ROWS, decode, encode_number};
 use sessions::LoginLimiter;
 
 mod accounts;
@@ -33,7 +32,6 @@ mod keys;
 pub mod records;
 pub mod requests;
 pub mod routes;
-pub(crate) mod rows;
 mod secret;
 mod sessions;
 mod templates;
@@ -48,10 +46,6 @@ pub use requests::{
     Bootstrap, ContactChange, ContactFilter, KeySecret, Login, NewContact, NewInstance, NewKey,
     SessionUser,
 };
-
-/// Maximum number of attempts to change a row. An attempt fails only if another change of the row
-/// was faster, so more than a few failures indicate an error.
-pub(crate) const MAX_UPDATE_ATTEMPTS: usize = 16;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
@@ -104,7 +98,7 @@ pub struct Directory {
 }
 
 struct DirectoryInner {
-    store: Arc<dyn Store>,
+    store: Arc<dyn RowStore>,
     clock: Arc<dyn Clock>,
     ids: IdGenerator,
     tracker: TaskTracker,
@@ -130,7 +124,7 @@ impl fmt::Debug for Directory {
 
 impl Directory {
     pub fn new(
-        store: Arc<dyn Store>,
+        store: Arc<dyn RowStore>,
         clock: Arc<dyn Clock>,
         ids: IdGenerator,
         tracker: TaskTracker,
@@ -176,75 +170,13 @@ impl Directory {
         self.inner.defaults.clear();
     }
 
-    fn store(&self) -> &dyn Store {
+    fn store(&self) -> &dyn RowStore {
         &*self.inner.store
     }
 
     fn now(&self) -> Timestamp {
         self.inner.clock.now()
     }
-
-    /// Returns a page of the rows of an account, in descending order of their sort keys.
-    async fn newest_rows<T: DeserializeOwned>(
-        &self,
-        table: Table,
-        what: &'static str,
-        account: AccountId,
-        page: PageRequest,
-    ) -> Result<Vec<T>, StoreError> {
-        newest_rows(self.store(), table, what, account, page).await
-    }
-}
-
-/// Counts the rows of an account by reading them, `page_size` at a time.
-pub(crate) async fn count_rows(
-    store: &dyn Store,
-    table: Table,
-    account: AccountId,
-    page_size: usize,
-) -> Result<u64, StoreError> {
-    let partition = encode_number(account.get());
-    let mut count = 0;
-    let mut after: Option<Vec<u8>> = None;
-    loop {
-        let rows = store
-            .rows(table, &partition, after.as_deref(), page_size, false)
-            .await?;
-        count += rows.len() as u64;
-        match rows.into_iter().next_back() {
-            Some(last) => after = Some(last.key.sort),
-            None => return Ok(count),
-        }
-    }
-}
-
-/// Returns a page of the rows of an account, in descending order of their sort keys.
-pub(crate) async fn newest_rows<T: DeserializeOwned>(
-    store: &dyn Store,
-    table: Table,
-    what: &'static str,
-    account: AccountId,
-    page: PageRequest,
-) -> Result<Vec<T>, StoreError> {
-    let partition = encode_number(account.get());
-    let mut items = Vec::new();
-    let mut skip = usize::try_from(page.skip).unwrap_or(usize::MAX);
-    let mut after: Option<Vec<u8>> = None;
-    while items.len() < page.limit {
-        let limit = skip.saturating_add(page.limit - items.len()).min(SCAN_ROWS);
-        let rows = store
-            .rows(table, &partition, after.as_deref(), limit, true)
-            .await?;
-        for row in rows.iter().skip(skip) {
-            items.push(decode(what, &row.value)?);
-        }
-        skip = skip.saturating_sub(rows.len());
-        match rows.into_iter().next_back() {
-            Some(last) => after = Some(last.key.sort),
-            None => break,
-        }
-    }
-    Ok(items)
 }
 
 impl DirectoryError {
@@ -264,6 +196,17 @@ pub(crate) fn to_engine_error(error: DirectoryError, unavailable: &'static str) 
     match error {
         DirectoryError::Store(error) => EngineError::Store(error),
         _ => EngineError::Unavailable(unavailable),
+    }
+}
+
+impl From<UpdateError<Self>> for DirectoryError {
+    fn from(error: UpdateError<Self>) -> Self {
+        match error {
+            UpdateError::Missing(what) => Self::NotFound(what),
+            UpdateError::Refused(error) => error,
+            UpdateError::Conflict(_) | UpdateError::Busy => Self::Busy,
+            UpdateError::Store(error) => Self::Store(error),
+        }
     }
 }
 

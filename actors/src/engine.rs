@@ -1,5 +1,6 @@
 //! The engine of a node: creates its features, hands them out, and stops them.
 
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,11 +8,11 @@ use tokio::runtime::Handle;
 use zajil_cluster::{Cluster, Ownership};
 pub use zajil_cluster::{ClusterStatus, PeerStatus, Problem, ShardsStatus};
 use zajil_model::time::Clock;
-use zajil_storage::Store;
 pub use zajil_storage::{
     Cursor, Health, ListFilter, ListRequest, MessageRecord, StatusChange, StatusCounts, StoreError,
     TotalsFilter,
 };
+use zajil_storage::{MessageQueries, RowStore, Store};
 use zajil_transport::TransportFactory;
 use zajil_transport::secrets::SecretKeys;
 
@@ -92,9 +93,23 @@ impl Engine {
         Ok(engine)
     }
 
-    /// Returns the store for queries, which also reads from other nodes.
-    pub fn store(&self) -> &Arc<dyn Store> {
-        &self.0.node.query_store
+    pub fn rows(&self) -> &dyn RowStore {
+        &*self.0.node.store
+    }
+
+    /// Returns the queries about messages, which also read from other nodes.
+    pub fn queries(&self) -> &dyn MessageQueries {
+        &*self.0.node.queries
+    }
+
+    /// Writes a consistent copy of the store to a new file.
+    pub async fn backup(&self, file: &Path) -> Result<(), StoreError> {
+        self.0.node.store.backup(file).await
+    }
+
+    /// Flushes and closes the store. Call this last, after the drain.
+    pub async fn close_store(&self) -> Result<(), StoreError> {
+        self.0.node.store.close().await
     }
 
     pub fn ownership(&self) -> &Ownership {
@@ -114,12 +129,12 @@ impl Engine {
     }
 
     pub fn health(&self) -> Health {
-        self.store().health()
+        self.0.node.store.health()
     }
 
     /// Operations of the store that keep failing and are retried, one sentence each.
     pub fn stalled(&self) -> Vec<String> {
-        self.store().stalled()
+        self.0.node.store.stalled()
     }
 
     /// Whether sending is on hold after a restore or import.

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::EventKind;
-use zajil_storage::{Cursor, StatusChange, Store, StoreError};
+use zajil_storage::{Cursor, MessageQueries, RowStore, StatusChange, StoreError};
 
 use crate::feed::events::{AccountEvent, EventCursor, EventPage};
 
@@ -108,7 +108,8 @@ const BEHIND_ALL: Cursor = Cursor {
 /// # Errors
 /// An error of the store.
 pub async fn read(
-    store: &dyn Store,
+    rows: &dyn RowStore,
+    queries: &dyn MessageQueries,
     request: FeedRequest<'_>,
     now: Timestamp,
 ) -> Result<FeedPage, StoreError> {
@@ -124,7 +125,7 @@ pub async fn read(
     } else {
         Some(BEHIND_ALL)
     };
-    let statuses = store.changes(account, from, limit).await?;
+    let statuses = queries.changes(account, from, limit).await?;
     let mut page = FeedPage {
         events: Vec::new(),
         next: after,
@@ -147,7 +148,7 @@ pub async fn read(
             };
         }
         let filter = |event: &AccountEvent| types.contains(&FeedType::of(event));
-        others = events::read(store, account, from, now, limit, filter).await?;
+        others = events::read(rows, account, from, now, limit, filter).await?;
         (page.next.events, page.reached.events) = (Some(from), Some(from));
     }
     let (mut changes_left, mut others_left) = (statuses.changes.len(), others.events.len());
@@ -215,11 +216,11 @@ fn merge(
 /// # Errors
 /// An error of the store, or `NotOpen` while a shard has no owner.
 pub(crate) async fn end(
-    store: &dyn Store,
+    queries: &dyn MessageQueries,
     account: AccountId,
     now: Timestamp,
 ) -> Result<FeedCursor, StoreError> {
-    let end = store.changes(account, Some(BEHIND_ALL), 1).await?;
+    let end = queries.changes(account, Some(BEHIND_ALL), 1).await?;
     if end.upto == Cursor::default() {
         return Err(StoreError::NotOpen(Shard::of(0)));
     }
@@ -272,12 +273,14 @@ mod tests {
             events: Some(EventCursor { at, serial: 0 }),
         };
 
-        let page = read(&store, request(ahead), NOW).await.unwrap();
+        let page = read(&store, &store, request(ahead), NOW).await.unwrap();
         let message = MessageId::new(1).unwrap();
         let received = AccountEvent::Received { message };
         let written = events::write(&store, &Still, account, &received).await;
         let later = NOW + events::SETTLES_AFTER;
-        let next = read(&store, request(page.next), later).await.unwrap();
+        let next = read(&store, &store, request(page.next), later)
+            .await
+            .unwrap();
 
         assert_eq!((written, next.events.len()), (Ok(()), 1));
     }
@@ -333,7 +336,9 @@ mod tests {
             types: &[FeedType::Status],
         };
 
-        let page = read(&store, request, Timestamp::default()).await.unwrap();
+        let page = read(&store, &store, request, Timestamp::default())
+            .await
+            .unwrap();
 
         let end = store.changes(account, None, 1).await.unwrap().upto;
         assert!(end > Cursor::default());

@@ -22,7 +22,7 @@ use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
 use zajil_storage::{Store, StoreError};
 
-use crate::directory::rows::{decode, encode_number};
+use crate::rows::decode;
 use crate::runtime::ids::ShardClocks;
 use crate::runtime::shard_router::{OwnerError, ShardRouter};
 
@@ -274,9 +274,9 @@ impl Drop for KeyLock {
 
 fn key_hash(scope: Scope<'_>) -> KeyHash {
     let mut hash = Sha256::new();
-    hash.update(encode_number(scope.account.get()));
+    hash.update(scope.account.get().to_be_bytes());
     for part in [scope.method, scope.path, scope.key] {
-        hash.update(encode_number(part.len() as u64));
+        hash.update((part.len() as u64).to_be_bytes());
         hash.update(part.as_bytes());
     }
     hash.finalize().into()

@@ -10,10 +10,10 @@ use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use crate::channel;
-use crate::directory::rows::{SCAN_ROWS, decode, encode, load};
+use crate::rows::{SCAN_ROWS, TypedRow, TypedTable};
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InboundRecord {
@@ -33,23 +33,18 @@ pub struct Conversation {
     pub last_inbound_at: Timestamp,
 }
 
-pub(crate) fn list_partition(account: AccountId, day: Day) -> Vec<u8> {
-    [&account.get().to_be_bytes()[..], &day.0.to_be_bytes()].concat()
-}
+pub(crate) const MESSAGES: TypedTable<(AccountId, Day), MessageId, InboundRecord> =
+    TypedTable::new(Table::Inbound, "inbound message");
+const CONVERSATIONS: TypedTable<(InstanceId, Address), (), Conversation> =
+    TypedTable::new(Table::Conversations, "conversation");
 
-fn message_row_key(account: AccountId, id: MessageId) -> RowKey {
-    let partition = list_partition(account, id.tick().time().day());
-    RowKey::new(Table::Inbound, partition, id.get().to_be_bytes())
-}
-
-fn conversation_row_key(instance: InstanceId, person: &Address) -> RowKey {
-    let partition = [&instance.get().to_be_bytes()[..], &person.sort_key()].concat();
-    RowKey::new(Table::Conversations, partition, [])
+fn message_row(account: AccountId, id: MessageId) -> TypedRow<InboundRecord> {
+    MESSAGES.row((account, id.tick().time().day()), id)
 }
 
 /// Returns the id under which this message is already stored, or `None` if it is new.
 pub(crate) async fn stored_id(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
     message: &InboundMessage,
 ) -> Result<Option<MessageId>, StoreError> {
@@ -59,11 +54,11 @@ pub(crate) async fn stored_id(
 
 /// Returns the write that stores a message, or replaces the stored one.
 pub(crate) fn put(account: AccountId, record: &InboundRecord) -> RowWrite {
-    RowWrite::put(message_row_key(account, record.id), encode(record))
+    message_row(account, record.id).put(record)
 }
 
 pub(crate) async fn rows_of(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: &Instance,
     record: &InboundRecord,
 ) -> Result<Vec<RowWrite>, StoreError> {
@@ -82,7 +77,7 @@ pub(crate) async fn rows_of(
 /// Returns writes that store when a person last wrote. Returns none if a newer message is already
 /// stored: channels repeat failed callbacks for days, so an old message can arrive late.
 async fn conversation_rows(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
     message: &InboundMessage,
 ) -> Result<Vec<RowWrite>, StoreError> {
@@ -96,20 +91,19 @@ async fn conversation_rows(
             let conversation = Conversation {
                 last_inbound_at: message.at,
             };
-            let key = conversation_row_key(instance, &person);
-            rows.push(RowWrite::put(key, encode(&conversation)));
+            rows.push(CONVERSATIONS.row((instance, person), ()).put(&conversation));
         }
     }
     Ok(rows)
 }
 
 async fn last_inbound(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
     person: &Address,
 ) -> Result<Option<Timestamp>, StoreError> {
-    let row = conversation_row_key(instance, person);
-    let conversation: Option<Conversation> = load(store, "conversation", &row).await?;
+    let row = CONVERSATIONS.row((instance, person.clone()), ());
+    let conversation = row.get(store).await?;
     Ok(conversation.map(|conversation| conversation.last_inbound_at))
 }
 
@@ -120,7 +114,7 @@ async fn last_inbound(
 /// # Errors
 /// An error of the store.
 pub async fn has_written_since(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
     person: &Address,
     since: Timestamp,
@@ -137,11 +131,11 @@ pub async fn has_written_since(
 /// # Errors
 /// An error of the store.
 pub async fn find(
-    store: &dyn Store,
+    store: &dyn RowStore,
     account: AccountId,
     id: MessageId,
 ) -> Result<Option<InboundRecord>, StoreError> {
-    load(store, "inbound message", &message_row_key(account, id)).await
+    message_row(account, id).get(store).await
 }
 
 /// Returns messages with ids below `before` from the days `first` to `last`, newest first: at most
@@ -150,7 +144,7 @@ pub async fn find(
 /// # Errors
 /// An error of the store.
 pub async fn list(
-    store: &dyn Store,
+    store: &dyn RowStore,
     account: AccountId,
     before: Option<MessageId>,
     (first, last): (Day, Day),
@@ -160,30 +154,16 @@ pub async fn list(
     let newest = before.map_or(last, |id| id.tick().time().day().min(last));
     let mut records = Vec::new();
     for day in (first.0..=newest.0).rev() {
-        let partition = list_partition(account, Day(day));
-        let mut after = before.map(|id| id.get().to_be_bytes().to_vec());
-        loop {
-            let rows = store
-                .rows(
-                    Table::Inbound,
-                    &partition,
-                    after.as_deref(),
-                    SCAN_ROWS,
-                    true,
-                )
-                .await?;
-            for row in &rows {
-                let record: InboundRecord = decode("inbound message", &row.value)?;
+        let mut scan = MESSAGES.scan((account, Day(day))).reversed().after(before);
+        while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
+            for row in rows {
+                let record = row.value()?;
                 if filter(&record) {
                     records.push(record);
                 }
                 if records.len() >= limit {
                     return Ok(records);
                 }
-            }
-            match rows.into_iter().next_back() {
-                Some(last) => after = Some(last.key.sort),
-                None => break,
             }
         }
     }
@@ -198,6 +178,7 @@ mod tests {
     use zajil_storage::MemoryStore;
 
     use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
     const DAY: Duration = Duration::from_secs(86_400);
@@ -252,5 +233,23 @@ mod tests {
 
         assert!(wrote_today(&store, "+525512340000").await);
         assert!(wrote_today(&store, "+5575988250000").await);
+    }
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let message = MessageId::new(1 << 52).unwrap();
+        let day = message.tick().time().day().0.to_be_bytes();
+        let key = message_row(id(1), message).key;
+        assert_key(
+            &key,
+            Table::Inbound,
+            &[ONE, &day],
+            &[&[0, 16, 0, 0, 0, 0, 0, 0]],
+        );
+        let key = CONVERSATIONS
+            .row((id(1), "+966501234567".parse().unwrap()), ())
+            .key;
+        let digits = 966_501_234_567_u64.to_be_bytes();
+        assert_key(&key, Table::Conversations, &[ONE, &digits], &[]);
     }
 }

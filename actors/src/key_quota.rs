@@ -17,7 +17,7 @@ use tokio_util::task::TaskTracker;
 use zajil_model::id::{KeyId, Shard};
 pub use zajil_model::quota::Quota;
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::{Store, StoreError};
+use zajil_storage::{RowStore, StoreError};
 
 use crate::runtime::cache::Cache;
 use crate::runtime::owned_actors::OwnedActors;
@@ -105,7 +105,7 @@ impl fmt::Debug for KeyQuotas {
 impl KeyQuotas {
     /// Must be called within the Tokio runtime.
     pub fn start(
-        store: Arc<dyn Store>,
+        store: Arc<dyn RowStore>,
         clock: Arc<dyn Clock>,
         tracker: TaskTracker,
         shard_router: ShardRouter,

@@ -32,5 +32,6 @@ pub mod key_quota;
 pub mod media;
 pub mod metrics;
 pub mod opt_outs;
+mod rows;
 pub mod runtime;
 pub mod webhooks;

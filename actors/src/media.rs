@@ -22,7 +22,7 @@ use zajil_egress::Egress;
 use zajil_model::id::{InstanceId, MediaId};
 use zajil_model::message::MediaFile;
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::{Store, StoreError};
+use zajil_storage::{RowStore, StoreError};
 use zajil_transport::Unfit;
 
 use crate::directory::Directory;
@@ -104,7 +104,7 @@ struct Library {
 
 #[derive(Debug)]
 pub struct MediaPorts {
-    pub store: Arc<dyn Store>,
+    pub store: Arc<dyn RowStore>,
     pub clock: Arc<dyn Clock>,
     pub ids: IdGenerator,
     /// Knows the instances and their channels.
@@ -192,7 +192,7 @@ impl MediaLibrary {
         self.0.settings.get_or_init(|| settings);
     }
 
-    fn store(&self) -> &dyn Store {
+    fn store(&self) -> &dyn RowStore {
         &*self.0.ports.store
     }
 

@@ -272,15 +272,10 @@ async fn backup(
     if !file.is_absolute() {
         return Err(ApiError::field("file", "must be an absolute path."));
     }
-    ops.api
-        .engine
-        .store()
-        .backup(&file)
-        .await
-        .map_err(|error| {
-            tracing::error!(%error, "a backup failed");
-            ApiError::WrongState(format!("The backup failed: {error}.").into())
-        })?;
+    ops.api.engine.backup(&file).await.map_err(|error| {
+        tracing::error!(%error, "a backup failed");
+        ApiError::WrongState(format!("The backup failed: {error}.").into())
+    })?;
     envelope::data(json!({ "file": file }))
         .message("Backup written")
         .warnings(warnings)

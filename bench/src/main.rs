@@ -26,7 +26,6 @@ mod instant_transport;
 mod jitter;
 mod measure;
 mod node;
-mod null_store;
 mod progress;
 mod receivers;
 mod result;

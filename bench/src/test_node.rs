@@ -29,13 +29,12 @@ use zajil_node::runtime::{build_node_runtime, build_sending_runtime};
 use zajil_node::telemetry;
 use zajil_simulator::SimulatorFactory;
 use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
-use zajil_storage::{Store, StoreError, Totals, TotalsFilter};
+use zajil_storage::{MemoryStore, Store, StoreError, Totals, TotalsFilter};
 use zajil_transport::TransportFactory;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
 use crate::concurrent;
 use crate::instant_transport::{InstantTransports, SubmitLog};
-use crate::null_store::NullStore;
 use crate::workload::{BULK, MessageGenerator, instance_name};
 
 mod transport;
@@ -56,7 +55,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub(crate) enum StoreKind {
-    /// Discards messages: see [`NullStore`].
+    /// Discards messages: see [`MemoryStore::discarding_appends`].
     Nothing,
     /// The embedded store in this folder.
     Folder(PathBuf),
@@ -146,7 +145,7 @@ impl TestNode {
     ) -> Result<Self> {
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let store: Arc<dyn Store> = match store_kind {
-            StoreKind::Nothing => Arc::new(NullStore::default()),
+            StoreKind::Nothing => Arc::new(MemoryStore::discarding_appends()),
             StoreKind::Folder(dir) => Arc::new(open_embedded_store(dir, &clock)?),
         };
         let tasks = TaskTracker::new();
@@ -378,7 +377,7 @@ impl TestNode {
     pub(crate) async fn totals(&self) -> Result<Totals, StoreError> {
         let instances = self.instances.iter().map(|instance| instance.id).collect();
         self.engine
-            .store()
+            .queries()
             .totals(TotalsFilter {
                 instances,
                 ..TotalsFilter::default()
@@ -402,7 +401,7 @@ impl TestNode {
         }
         self.engine.drain(CLOSE_TIMEOUT).await;
         self.tasks.close();
-        self.engine.store().close().await?;
+        self.engine.close_store().await?;
         Ok(())
     }
 }

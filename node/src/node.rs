@@ -261,7 +261,7 @@ impl Node {
             );
         }
         let time_limit = time.at_most(STORE_CLOSE_TIMEOUT);
-        let closed = timeout(time_limit, self.engine.store().close()).await;
+        let closed = timeout(time_limit, self.engine.close_store()).await;
         NodeEndpoints::remove(&self.config.data_dir);
         let within = time_limit.as_secs_f32();
         closed

@@ -26,8 +26,8 @@ use crate::row::is_violated;
 use crate::transfer::ExportSource;
 use crate::{
     Append, AppendCallback, ChangePage, Cursor, ExpiryRange, Health, ListPage, ListRequest,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowWrite, ShardOpened, Store,
-    StoreError, Table, Totals, TotalsFilter, WriteResult,
+    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
+    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 
 /// Accepted chunks by their position in the log (LSN).
@@ -62,6 +62,7 @@ struct MemoryWriter {
 pub struct MemoryStore {
     projection: Arc<Projection<MapKv, MemoryChunks>>,
     writer: Mutex<MemoryWriter>,
+    discards_appends: bool,
 }
 
 impl Default for MemoryStore {
@@ -83,6 +84,16 @@ impl MemoryStore {
         Self {
             projection: Arc::new(projection),
             writer: Mutex::default(),
+            discards_appends: false,
+        }
+    }
+
+    /// Returns a store that keeps rows, but confirms appends without storing them. A benchmark uses
+    /// it to measure a node without the cost of storing messages.
+    pub fn discarding_appends() -> Self {
+        Self {
+            discards_appends: true,
+            ..Self::new()
         }
     }
 
@@ -101,6 +112,9 @@ impl MemoryStore {
     }
 
     fn try_append(&self, append: Append) -> Result<(), StoreError> {
+        if self.discards_appends {
+            return Ok(());
+        }
         let records = codec::encode(append.entries)?;
         let mut writer = self.writer.lock();
         if writer.closed {
@@ -162,7 +176,47 @@ impl MemoryStore {
 }
 
 #[async_trait]
-impl Store for MemoryStore {
+impl RowStore for MemoryStore {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+        let mut writer = self.writer.lock();
+        if writer.closed {
+            return Err(StoreError::Closed);
+        }
+        for write in &rows {
+            let current = self.projection.row(&write.key)?.map(|row| row.value);
+            if is_violated(&write.condition, current.as_deref()) {
+                return Ok(WriteResult::Conflict {
+                    key: write.key.clone(),
+                    current,
+                });
+            }
+        }
+        self.apply(
+            &mut writer,
+            vec![encode_single(Record::Rows(codec::changes(rows)))],
+        )?;
+        Ok(WriteResult::Applied)
+    }
+
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+        self.projection.row(key)
+    }
+
+    async fn rows(
+        &self,
+        table: Table,
+        partition: &[u8],
+        after: Option<&[u8]>,
+        limit: usize,
+        reverse: bool,
+    ) -> Result<Vec<Row>, StoreError> {
+        self.projection
+            .rows(table, partition, after, limit, Direction::of(reverse))
+    }
+}
+
+#[async_trait]
+impl MessageLog for MemoryStore {
     async fn open_shard(
         &self,
         shard: Shard,
@@ -216,51 +270,6 @@ impl Store for MemoryStore {
         done(self.try_append(append));
     }
 
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-        let mut writer = self.writer.lock();
-        if writer.closed {
-            return Err(StoreError::Closed);
-        }
-        for write in &rows {
-            let current = self.projection.row(&write.key)?.map(|row| row.value);
-            if is_violated(&write.condition, current.as_deref()) {
-                return Ok(WriteResult::Conflict {
-                    key: write.key.clone(),
-                    current,
-                });
-            }
-        }
-        self.apply(
-            &mut writer,
-            vec![encode_single(Record::Rows(codec::changes(rows)))],
-        )?;
-        Ok(WriteResult::Applied)
-    }
-
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
-        self.projection.row(key)
-    }
-
-    async fn rows(
-        &self,
-        table: Table,
-        partition: &[u8],
-        after: Option<&[u8]>,
-        limit: usize,
-        reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
-        self.projection
-            .rows(table, partition, after, limit, Direction::of(reverse))
-    }
-
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        self.projection.message(id)
-    }
-
-    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        self.projection.messages(ids)
-    }
-
     async fn queued_chunks(
         &self,
         instance: InstanceId,
@@ -304,6 +313,17 @@ impl Store for MemoryStore {
     async fn backlogs(&self) -> Result<Vec<QueueBacklog>, StoreError> {
         Ok(self.projection.backlogs())
     }
+}
+
+#[async_trait]
+impl MessageQueries for MemoryStore {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+        self.projection.message(id)
+    }
+
+    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+        self.projection.messages(ids)
+    }
 
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
         self.projection.list(&request)
@@ -335,7 +355,10 @@ impl Store for MemoryStore {
         };
         self.projection.recipients(queue, after, limit)
     }
+}
 
+#[async_trait]
+impl Store for MemoryStore {
     async fn apply_retention(
         &self,
         now: Timestamp,

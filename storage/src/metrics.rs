@@ -33,7 +33,7 @@ const CQL_IN_FLIGHT: &str = "zajil_cql_requests_in_flight";
 /// Operation labels of calls that can fail because the disk is full.
 const OPERATIONS: [&str; 3] = ["append", "write", "own"];
 
-/// Operation label of failed reads. Errors of [`Store::row`](crate::Store::row) are not counted.
+/// Operation label of failed reads. Errors of [`row`](crate::RowStore::row) are not counted.
 pub(crate) const READ: &str = "read";
 
 /// Describes and registers the metrics of the store, so that they exist before the first event.

@@ -9,7 +9,8 @@ use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::{Chunk, Message};
 use zajil_model::time::{Day, Timestamp};
 
-use crate::StatusCounts;
+/// Number of messages by status, indexed by `Status as usize`.
+pub type StatusCounts = [u64; Status::COUNT];
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct MessageRecord {

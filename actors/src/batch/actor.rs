@@ -20,8 +20,8 @@ use super::job::{BatchJob, BatchReply};
 use super::record::BatchRecord;
 use super::reports::{self, BatchReports};
 use super::{BatchError, BatchPorts, BatchShared, notify, rate, store};
-use crate::directory::rows::decode;
 use crate::feed::events;
+use crate::rows::Version;
 use crate::runtime::Barrier;
 
 /// Maximum number of waiting commands: people repeat a command a few times, not more.
@@ -51,7 +51,7 @@ pub(super) enum BatchMsg {
 pub(super) struct PendingUpdate {
     job: BatchJob,
     record: BatchRecord,
-    bytes: Vec<u8>,
+    bytes: Version,
     round: u32,
 }
 
@@ -62,7 +62,7 @@ pub(super) struct BatchActor {
 
 pub(super) struct BatchActorState {
     /// Content of the batch's database row, as last read or written.
-    stored: Vec<u8>,
+    stored: Version,
     /// An update is being stored, or instances are being notified.
     busy: bool,
     counting: bool,
@@ -75,12 +75,12 @@ pub(super) struct BatchActorState {
 impl Actor for BatchActor {
     type Msg = BatchMsg;
     type State = BatchActorState;
-    type Arguments = Vec<u8>;
+    type Arguments = Version;
 
     async fn pre_start(
         &self,
         _myself: ActorRef<BatchMsg>,
-        stored: Vec<u8>,
+        stored: Version,
     ) -> Result<BatchActorState, ActorProcessingErr> {
         let state = self.shared.record().life.state;
         // The previous actor may have stored an update without notifying the instances.
@@ -186,11 +186,13 @@ impl BatchActor {
         round: u32,
     ) {
         state.busy = true;
-        let (write, bytes) = store::change(&record, state.stored.clone());
+        let row = store::BATCHES.row(record.account, record.id);
+        let write = row.replace(state.stored.clone(), &record);
+        let bytes = write.value.clone();
         let mut writes = vec![write];
         if record.life.state == BatchState::Finished {
             // All messages are settled, so no instance needs a notification.
-            writes.push(store::remove_active(record.id));
+            writes.push(store::ACTIVE.row((), record.id).delete());
         }
         let before = self.shared.record().life.state;
         let event = state
@@ -205,7 +207,7 @@ impl BatchActor {
         });
         let (ports, myself) = (self.ports.clone(), myself.clone());
         self.ports.tracker.spawn(async move {
-            let (store, clock) = (&*ports.store, &*ports.clock);
+            let (store, clock) = (&*ports.rows, &*ports.clock);
             let written = match &event {
                 Some(event) => events::write_with(store, clock, account, event, writes).await,
                 None => store.write(writes).await,
@@ -239,9 +241,9 @@ impl BatchActor {
                 ..
             }) if round < MAX_UPDATE_ATTEMPTS => {
                 state.busy = false;
-                match decode("batch", &current) {
+                match store::BATCHES.decode(&current) {
                     Ok(record) => {
-                        state.stored = current;
+                        state.stored = Some(current);
                         *self.shared.record.write() = Arc::new(record);
                         self.begin(myself, state, job, round + 1);
                     }
@@ -295,7 +297,8 @@ impl BatchActor {
             };
             if missing.is_empty() && record.life.state == BatchState::Cancelled {
                 // All instances have confirmed, so nothing is left to do after a restart.
-                if let Err(error) = ports.store.write(vec![store::remove_active(record.id)]).await {
+                let delete = store::ACTIVE.row((), record.id).delete();
+                if let Err(error) = ports.rows.write(vec![delete]).await {
                     tracing::warn!(batch = %record.id, %error, "cannot remove a cancelled batch from the unfinished ones");
                 }
             }
@@ -368,10 +371,10 @@ impl BatchActor {
         record: &BatchRecord,
     ) {
         state.counting = true;
-        let (store, filter) = (Arc::clone(&self.ports.store), record.totals_filter());
+        let (queries, filter) = (Arc::clone(&self.ports.queries), record.totals_filter());
         let myself = myself.clone();
         self.ports.tracker.spawn(async move {
-            let totals = store.totals(filter).await;
+            let totals = queries.totals(filter).await;
             myself.send_message(BatchMsg::Counted(totals)).ok();
         });
     }

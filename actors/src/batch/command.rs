@@ -97,8 +97,8 @@ impl Batches {
         id: BatchId,
         command: BatchCommand,
     ) -> Result<BatchUpdate, BatchError> {
-        let stored = store::load_record(self.store(), account, id).await?;
-        let (record, _) = stored.ok_or(BatchError::NotFound)?;
+        let stored = store::BATCHES.row(account, id).get(self.store()).await?;
+        let record = stored.ok_or(BatchError::NotFound)?;
         let request = RunBatchCommand {
             account,
             id,

@@ -45,18 +45,14 @@ impl Batches {
     }
 
     async fn unfinished(&self, account: AccountId) -> Result<Vec<BatchId>, StoreError> {
-        let (mut batches, mut after) = (Vec::new(), None);
-        loop {
-            // `active` returns the oldest batches first.
-            let (active, next) = store::active(self.store(), after).await?;
+        // The scan returns the oldest batches first.
+        let (mut batches, mut scan) = (Vec::new(), store::ACTIVE.scan(()));
+        while let Some(active) = store::next_active(self.store(), &mut scan).await? {
             let own = active.into_iter().filter(|(owner, _)| *owner == account);
             batches.extend(own.map(|(_, batch)| batch));
             batches.drain(..batches.len().saturating_sub(MAX_UNFINISHED));
-            match next {
-                Some(next) => after = Some(next),
-                None => return Ok(batches),
-            }
         }
+        Ok(batches)
     }
 
     /// Counts the messages of a batch if it is a draft. Otherwise returns 0.
@@ -66,12 +62,11 @@ impl Batches {
         batch: BatchId,
         filter: &TotalsFilter,
     ) -> Result<Totals, StoreError> {
-        let stored = match store::load_record(self.store(), account, batch).await {
+        let record = match store::BATCHES.row(account, batch).get(self.store()).await {
             // Skip a damaged row, so that the account still gets the totals of its other batches.
             Err(StoreError::Corrupt { .. }) => None,
             stored => stored?,
         };
-        let record = stored.map(|(record, _)| record);
         let Some(draft) = record.filter(|record| record.life.state == BatchState::Draft) else {
             return Ok(Totals::default());
         };
@@ -79,6 +74,6 @@ impl Batches {
         own.instances
             .retain(|instance| filter.instances.contains(instance));
         (own.from, own.to) = (filter.from, filter.to);
-        self.store().totals(own).await
+        self.0.ports.queries.totals(own).await
     }
 }

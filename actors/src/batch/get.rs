@@ -41,7 +41,7 @@ impl Batches {
 
     pub(super) async fn view(&self, shared: &BatchShared) -> Result<BatchView, BatchError> {
         let record = shared.record();
-        let totals = self.store().totals(record.totals_filter()).await?;
+        let totals = self.0.ports.queries.totals(record.totals_filter()).await?;
         *shared.counts.lock() = totals.all;
         let now = self.0.ports.clock.mono();
         let rate = {

@@ -8,11 +8,12 @@ use ractor::{ActorCell, ActorProcessingErr};
 use zajil_model::batch::BatchState;
 use zajil_model::id::{AccountId, BatchId, Epoch, Shard};
 use zajil_model::time::Timestamp;
-use zajil_storage::{Store, StoreError};
+use zajil_storage::{RowStore, StoreError};
 
 use super::actor::{BatchActor, BatchMsg};
 use super::record::{BatchRecord, Progress};
 use super::{BatchError, BatchHandle, BatchPorts, BatchShared, store};
+use crate::rows::Version;
 use crate::runtime::owned_actors::{
     ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
 };
@@ -35,25 +36,26 @@ const MAX_FAILURES: u32 = 10;
 pub(super) struct LoadedBatch {
     epoch: Epoch,
     record: BatchRecord,
-    stored: Vec<u8>,
+    stored: Version,
     progress: Progress,
 }
 
 impl LoadedBatch {
     pub(super) async fn load(
-        store: &dyn Store,
+        store: &dyn RowStore,
         epoch: Epoch,
         account: AccountId,
         id: BatchId,
     ) -> Result<Box<Self>, BatchError> {
-        let loaded = store::load_record(store, account, id).await?;
-        let (record, stored) = loaded.ok_or(BatchError::NotFound)?;
-        let (progress, _) = store::load_progress(store, id).await?;
+        let row = store::BATCHES.row(account, id);
+        let (record, stored) = row.get_with_version(store).await?;
+        let record = record.ok_or(BatchError::NotFound)?;
+        let progress = store::PROGRESS.row(id, ()).get(store).await?;
         Ok(Box::new(Self {
             epoch,
             record,
             stored,
-            progress,
+            progress: progress.unwrap_or_default(),
         }))
     }
 
@@ -174,10 +176,11 @@ impl OwnedActors<BatchKind> {
     /// be read, skips it until the next search.
     pub(super) async fn open_due_batches(&self) {
         let ports = &self.kind().ports;
-        let (mut after, mut failures) = (None, 0);
+        let (mut scan, mut failures) = (store::ACTIVE.scan(()), 0);
         loop {
-            let (active, next) = match store::active(&*ports.store, after).await {
-                Ok(page) => page,
+            let active = match store::next_active(&*ports.rows, &mut scan).await {
+                Ok(Some(page)) => page,
+                Ok(None) => return,
                 Err(error) => {
                     tracing::warn!(%error, "cannot search for batches with work");
                     return;
@@ -202,10 +205,6 @@ impl OwnedActors<BatchKind> {
                     return;
                 }
             }
-            match next {
-                Some(next) => after = Some(next),
-                None => return,
-            }
         }
     }
 
@@ -216,7 +215,7 @@ impl OwnedActors<BatchKind> {
         id: BatchId,
     ) -> Result<(), BatchError> {
         let ports = &self.kind().ports;
-        match LoadedBatch::load(&*ports.store, epoch, account, id).await {
+        match LoadedBatch::load(&*ports.rows, epoch, account, id).await {
             // An error means that the shard moves or the node stops.
             Ok(loaded) if loaded.has_work(ports.clock.now()) => drop(self.open_batch(loaded)),
             Ok(_) | Err(BatchError::NotFound) => {}

@@ -16,7 +16,7 @@ use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::message::Message;
-use zajil_storage::{Append, Entry, Store, StoreError};
+use zajil_storage::{Append, Entry, MessageQueries, StoreError};
 
 use super::record::BatchRecord;
 use super::upload::{chunk, chunks};
@@ -126,7 +126,7 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
     let (batch, instance) = (part.batch, part.instance);
     let shard = instance.shard();
     let epoch = ports.clocks.ensure_available(shard, 1).await?;
-    let progress = store::load_part_progress(&*ports.store, batch, instance).await?;
+    let progress = store::load_part_progress(ports, batch, instance).await?;
     let (next_row, complete_from, mut earlier) = progress.map_or((0, 0, Vec::new()), |progress| {
         (progress.next_row, progress.complete_from, progress.rows)
     });
@@ -140,7 +140,7 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
     // earlier request contains such rows.
     let rows = part.rows.into_iter();
     let rows = rows.filter(|(row, _)| *row >= complete_from).collect();
-    let fresh = missing_rows(&*ports.store, rows, &stored).await?;
+    let fresh = missing_rows(&*ports.queries, rows, &stored).await?;
     let (numbers, messages): (Vec<u64>, Vec<Message>) = fresh.into_iter().unzip();
     if let Some(first) = numbers.first().copied() {
         let of = (part.account, batch);
@@ -185,7 +185,7 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
 /// may have changed its rows, or a recipient may have opted in again. Every accepted row must have
 /// a message: the batch counts the rows, and would otherwise never finish.
 async fn missing_rows(
-    store: &dyn Store,
+    queries: &dyn MessageQueries,
     mut rows: Vec<(u64, Message)>,
     stored: &[MessageId],
 ) -> Result<Vec<(u64, Message)>, StoreError> {
@@ -193,7 +193,7 @@ async fn missing_rows(
         return Ok(rows);
     }
     let mut recipients: FxHashMap<Address, usize> = FxHashMap::default();
-    for record in store.messages(stored).await?.into_iter().flatten() {
+    for record in queries.messages(stored).await?.into_iter().flatten() {
         let recipient = record.message().recipient.duplicate_key();
         *recipients.entry(recipient).or_default() += 1;
     }
@@ -221,6 +221,6 @@ async fn append(
         entries,
     };
     let done = move |result| drop(reply.send(result));
-    ports.store.append(append, Box::new(done));
+    ports.log.append(append, Box::new(done));
     answer.await.map_err(|_| StoreError::Closed)?
 }

@@ -78,7 +78,7 @@ impl BatchReports {
 
 /// Writes an event about progress.
 pub(super) async fn write_progress(ports: BatchPorts, record: &BatchRecord, event: AccountEvent) {
-    let (store, clock) = (&*ports.store, &*ports.clock);
+    let (store, clock) = (&*ports.rows, &*ports.clock);
     for _ in 0..MAX_ATTEMPTS {
         let written = events::write(store, clock, record.account, &event).await;
         let Err(error) = written else { return };

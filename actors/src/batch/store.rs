@@ -8,12 +8,13 @@
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::BatchState;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
-use zajil_storage::{Condition, RowKey, RowWrite, Store, StoreError, Table, TotalsFilter};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table, TotalsFilter};
 
+use super::BatchPorts;
 use super::port::{PartPhase, PartState};
 use super::record::{BatchRecord, Progress, RefusedRow};
-use crate::directory::rows::{decode, decode_number, encode, encode_number, entity_row_key};
-use crate::directory::{Page, PageRequest, count_rows, newest_rows};
+use crate::directory::{Page, PageRequest};
+use crate::rows::{Scan, ScannedRow, TypedTable};
 
 /// Number of batches that are read at a time.
 const BATCH_PAGE_SIZE: usize = 500;
@@ -22,69 +23,32 @@ const BATCH_PAGE_SIZE: usize = 500;
 /// other is needed.
 const BLOCK_PAGE_SIZE: usize = 4;
 
-fn record_row_key(account: AccountId, id: BatchId) -> RowKey {
-    entity_row_key(Table::Batches, account, id.get())
-}
+pub(super) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> =
+    TypedTable::new(Table::Batches, "batch");
+pub(super) const PROGRESS: TypedTable<BatchId, (), Progress> =
+    TypedTable::new(Table::Batches, "progress of a batch").prefixed("progress");
+const ACCOUNTS: TypedTable<BatchId, (), AccountId> =
+    TypedTable::plain(Table::BatchOwners, "owner of a batch");
 
-fn progress_row_key(id: BatchId) -> RowKey {
-    let partition = [b"progress".as_slice(), &encode_number(id.get())].concat();
-    RowKey::new(Table::Batches, partition, [])
-}
+/// Unfinished batches of all accounts.
+pub(super) const ACTIVE: TypedTable<(), BatchId, AccountId> =
+    TypedTable::plain(Table::Meta, "unfinished batch").prefixed("active batches");
 
-fn batch_account_row_key(id: BatchId) -> RowKey {
-    RowKey::new(Table::BatchOwners, encode_number(id.get()), [])
-}
+/// Progress of a part after each block, by the id of the block's last message.
+const PARTS: TypedTable<(BatchId, InstanceId), u64, PartProgressRow> =
+    TypedTable::new(Table::Batches, "progress of a batch part").prefixed("filled");
 
-fn active_row_key(id: BatchId) -> RowKey {
-    RowKey::new(Table::Meta, *b"active batches", encode_number(id.get()))
-}
+/// Refused rows of an upload, by their number.
+pub(super) const REFUSED: TypedTable<BatchId, u64, RefusedRow> =
+    TypedTable::new(Table::RefusedRows, "refused row");
 
 pub(super) fn new_rows(record: &BatchRecord) -> Vec<RowWrite> {
-    let account = encode_number(record.account.get()).to_vec();
-    let row = RowWrite::put(record_row_key(record.account, record.id), encode(record));
+    let (account, id) = (record.account, record.id);
     vec![
-        row.when(Condition::Absent),
-        RowWrite::put(batch_account_row_key(record.id), account.clone()),
-        RowWrite::put(active_row_key(record.id), account),
+        BATCHES.row(account, id).insert(record),
+        ACCOUNTS.row(id, ()).put(&account),
+        ACTIVE.row((), id).put(&account),
     ]
-}
-
-/// Returns a write for a changed batch, and the new content of its row. The write applies only if
-/// the row still equals `before`.
-pub(super) fn change(record: &BatchRecord, before: Vec<u8>) -> (RowWrite, Vec<u8>) {
-    let bytes = encode(record);
-    let put = RowWrite::put(record_row_key(record.account, record.id), bytes.clone());
-    (put.when(Condition::Is(before)), bytes)
-}
-
-/// Removes a batch from the list of unfinished ones.
-pub(super) fn remove_active(id: BatchId) -> RowWrite {
-    RowWrite::delete(active_row_key(id))
-}
-
-/// Stores the progress of an upload without a condition.
-pub(super) fn put_progress(id: BatchId, progress: &Progress) -> RowWrite {
-    RowWrite::put(progress_row_key(id), encode(progress))
-}
-
-/// Stores the progress of an upload if the row still equals `before`. So a late write of a former
-/// owner changes nothing.
-pub(super) fn update_progress(
-    id: BatchId,
-    before: Option<Vec<u8>>,
-    progress: &Progress,
-) -> RowWrite {
-    let before = before.map_or(Condition::Absent, Condition::Is);
-    put_progress(id, progress).when(before)
-}
-
-fn part_partition(id: BatchId, instance: InstanceId) -> Vec<u8> {
-    [
-        b"filled".as_slice(),
-        &encode_number(id.get()),
-        &encode_number(instance.get()),
-    ]
-    .concat()
 }
 
 /// Progress of the part of an instance.
@@ -126,22 +90,22 @@ impl PartProgress {
         }
     }
 
-    fn encode(&self) -> Vec<u8> {
+    fn to_row(&self) -> PartProgressRow {
         let (mut row, mut tick) = (0, 0);
         let steps = self.rows.iter().map(|(next, id)| {
             let step = (next.wrapping_sub(row), id.tick().0.saturating_sub(tick));
             (row, tick) = (*next, id.tick().0);
             step
         });
-        encode(&PartProgressRow {
+        PartProgressRow {
             upto: self.next_row,
             from: Some(self.complete_from),
             rows: steps.collect(),
-        })
+        }
     }
 
-    fn decode(bytes: &[u8], shard: Shard) -> Result<Self, StoreError> {
-        let PartProgressRow { upto, from, rows } = decode("progress of a batch part", bytes)?;
+    fn from_row(stored: PartProgressRow, shard: Shard) -> Result<Self, StoreError> {
+        let PartProgressRow { upto, from, rows } = stored;
         let (mut row, mut tick) = (0_u64, 0_u64);
         let rows = rows.into_iter().map(|(rows, ticks)| {
             row = row.wrapping_add(rows);
@@ -171,135 +135,55 @@ pub(super) fn put_part_progress(
     instance: InstanceId,
     progress: &PartProgress,
 ) -> RowWrite {
-    let sort = encode_number(progress.last().map_or(0, MessageId::get));
-    let key = RowKey::new(Table::Batches, part_partition(id, instance), sort);
-    RowWrite::put(key, progress.encode())
+    let last = progress.last().map_or(0, MessageId::get);
+    PARTS.row((id, instance), last).put(&progress.to_row())
 }
 
 /// Returns the progress of a part, or `None` if the part is empty. A progress row is valid if the
 /// log contains the last message that the row lists.
 pub(super) async fn load_part_progress(
-    store: &dyn Store,
+    ports: &BatchPorts,
     id: BatchId,
     instance: InstanceId,
 ) -> Result<Option<PartProgress>, StoreError> {
-    let (partition, mut before) = (part_partition(id, instance), None::<Vec<u8>>);
-    loop {
-        let before_this = before.as_deref();
-        let rows = store.rows(
-            Table::Batches,
-            &partition,
-            before_this,
-            BLOCK_PAGE_SIZE,
-            true,
-        );
-        let rows = rows.await?;
-        for row in &rows {
-            let progress = PartProgress::decode(&row.value, instance.shard())?;
+    let mut scan = PARTS.scan((id, instance)).reversed();
+    while let Some(rows) = scan.next(&*ports.rows, BLOCK_PAGE_SIZE).await? {
+        for row in rows {
+            let progress = PartProgress::from_row(row.value()?, instance.shard())?;
             if let Some(last) = progress.last()
-                && store.message(last).await?.is_some()
+                && ports.queries.message(last).await?.is_some()
             {
                 return Ok(Some(progress));
             }
         }
-        match rows.into_iter().next_back() {
-            Some(oldest) => before = Some(oldest.key.sort),
-            None => return Ok(None),
-        }
     }
-}
-
-pub(super) fn put_refused_row(id: BatchId, row: &RefusedRow) -> RowWrite {
-    let key = RowKey::new(
-        Table::RefusedRows,
-        encode_number(id.get()),
-        encode_number(row.row),
-    );
-    RowWrite::put(key, encode(row))
-}
-
-/// Returns a batch and the content of its row.
-pub(super) async fn load_record(
-    store: &dyn Store,
-    account: AccountId,
-    id: BatchId,
-) -> Result<Option<(BatchRecord, Vec<u8>)>, StoreError> {
-    let Some(row) = store.row(&record_row_key(account, id)).await? else {
-        return Ok(None);
-    };
-    Ok(Some((decode("batch", &row.value)?, row.value)))
-}
-
-/// Returns the progress of an upload and the content of its row.
-pub(super) async fn load_progress(
-    store: &dyn Store,
-    id: BatchId,
-) -> Result<(Progress, Option<Vec<u8>>), StoreError> {
-    match store.row(&progress_row_key(id)).await? {
-        Some(row) => Ok((decode("progress of a batch", &row.value)?, Some(row.value))),
-        None => Ok((Progress::default(), None)),
-    }
-}
-
-/// Returns refused rows in order, starting after the row `after`.
-pub(super) async fn refused(
-    store: &dyn Store,
-    id: BatchId,
-    after: Option<u64>,
-    limit: usize,
-) -> Result<Vec<RefusedRow>, StoreError> {
-    let after = after.map(encode_number);
-    let after = after.as_ref().map(<[u8; 8]>::as_slice);
-    let rows = store
-        .rows(
-            Table::RefusedRows,
-            &encode_number(id.get()),
-            after,
-            limit,
-            false,
-        )
-        .await?;
-    rows.iter()
-        .map(|row| decode("refused row", &row.value))
-        .collect()
+    Ok(None)
 }
 
 /// Returns the batches of an account, newest first.
 pub(super) async fn list(
-    store: &dyn Store,
+    store: &dyn RowStore,
     account: AccountId,
     page: PageRequest,
 ) -> Result<Page<BatchRecord>, StoreError> {
-    let items = newest_rows(store, Table::Batches, "batch", account, page).await?;
+    let scan = || BATCHES.scan(account);
     Ok(Page {
-        items,
-        total: count_rows(store, Table::Batches, account, BATCH_PAGE_SIZE).await?,
+        items: scan()
+            .reversed()
+            .page_at(store, page.skip, page.limit)
+            .await?,
+        total: scan().count(store, BATCH_PAGE_SIZE).await?,
     })
 }
 
-/// Returns a page of unfinished batches, and the cursor for the next page.
-pub(super) async fn active(
-    store: &dyn Store,
-    after: Option<Vec<u8>>,
-) -> Result<(Vec<(AccountId, BatchId)>, Option<Vec<u8>>), StoreError> {
-    let rows = store
-        .rows(
-            Table::Meta,
-            b"active batches",
-            after.as_deref(),
-            BATCH_PAGE_SIZE,
-            false,
-        )
-        .await?;
-    let named = rows.iter().filter_map(|row| {
-        let account = decode_number(&row.value).and_then(AccountId::new)?;
-        Some((
-            account,
-            decode_number(&row.key.sort).and_then(BatchId::new)?,
-        ))
-    });
-    let named = named.collect();
-    Ok((named, rows.into_iter().next_back().map(|row| row.key.sort)))
+/// Returns the next page of a scan of [`ACTIVE`], without damaged rows, or `None` at its end.
+pub(super) async fn next_active(
+    store: &dyn RowStore,
+    scan: &mut Scan<BatchId, AccountId>,
+) -> Result<Option<Vec<(AccountId, BatchId)>>, StoreError> {
+    let rows = scan.next(store, BATCH_PAGE_SIZE).await?;
+    let named = |row: &ScannedRow<_, _>| row.value().ok().zip(row.sort());
+    Ok(rows.map(|rows| rows.iter().filter_map(named).collect()))
 }
 
 /// Returns the state of a batch for the instances that send it, or `None` if the batch does not
@@ -308,21 +192,14 @@ pub(super) async fn active(
 /// # Errors
 /// An error of the store.
 pub async fn part_state(
-    store: &dyn Store,
+    store: &dyn RowStore,
     batch: BatchId,
 ) -> Result<Option<PartState>, StoreError> {
-    let Some(owner) = store.row(&batch_account_row_key(batch)).await? else {
+    let Some(account) = ACCOUNTS.row(batch, ()).get(store).await? else {
         return Ok(None);
     };
-    let Some(account) = decode_number(&owner.value).and_then(AccountId::new) else {
-        let detail = "not an id".to_owned();
-        return Err(StoreError::Corrupt {
-            what: "owner of a batch",
-            detail,
-        });
-    };
-    let stored = load_record(store, account, batch).await?;
-    Ok(stored.map(|(record, _)| record.part_state()))
+    let record = BATCHES.row(account, batch).get(store).await?;
+    Ok(record.map(|record| record.part_state()))
 }
 
 impl BatchRecord {
@@ -351,5 +228,39 @@ impl BatchRecord {
             from: None,
             to: None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(
+            &BATCHES.row(id(1), id(2)).key,
+            Table::Batches,
+            &[ONE],
+            &[TWO],
+        );
+        let progress = PROGRESS.row(id(2), ()).key;
+        assert_key(&progress, Table::Batches, &[b"progress", TWO], &[]);
+        assert_key(
+            &ACCOUNTS.row(id(2), ()).key,
+            Table::BatchOwners,
+            &[TWO],
+            &[],
+        );
+        let active = ACTIVE.row((), id(2)).key;
+        assert_key(&active, Table::Meta, &[b"active batches"], &[TWO]);
+        let part = PARTS.row((id(1), id(2)), 3).key;
+        assert_key(&part, Table::Batches, &[b"filled", ONE, TWO], &[THREE]);
+        assert_key(
+            &REFUSED.row(id(1), 2).key,
+            Table::RefusedRows,
+            &[ONE],
+            &[TWO],
+        );
     }
 }

@@ -11,7 +11,7 @@ use zajil_model::instance::Instance;
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::Country;
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::{StatusCounts, Store, StoreError};
+use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreError};
 
 use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
@@ -138,7 +138,10 @@ pub struct BatchUpdate {
 
 #[derive(Clone, Debug)]
 pub struct BatchPorts {
-    pub store: Arc<dyn Store>,
+    pub rows: Arc<dyn RowStore>,
+    pub log: Arc<dyn MessageLog>,
+    /// Must also read the messages that other nodes own.
+    pub queries: Arc<dyn MessageQueries>,
     pub clock: Arc<dyn Clock>,
     /// Issues the ids of messages.
     pub clocks: Arc<ShardClocks>,

@@ -25,6 +25,7 @@ use super::{
     BatchError, BatchHandle, BatchPorts, BatchShared, Batches, SHOWN_REFUSALS, part_append, store,
 };
 use crate::directory::Directory;
+use crate::rows::Version;
 
 /// Maximum number of rows in a block, which is stored as a whole.
 pub const BLOCK_ROWS: usize = 1_000;
@@ -45,7 +46,7 @@ pub(super) struct UploadCache {
     /// the store.
     recipients: Option<FxHashSet<Address>>,
     /// Content of the progress row, as last read or written.
-    progress_row: Option<Vec<u8>>,
+    progress_row: Version,
 }
 
 impl UploadCache {
@@ -186,8 +187,9 @@ impl LocalUpload {
         if self.cache.recipients.is_some() {
             return Ok(());
         }
-        let store = &*self.ports.store;
-        let (progress, progress_row) = store::load_progress(store, self.record.id).await?;
+        let row = store::PROGRESS.row(self.record.id, ());
+        let (progress, progress_row) = row.get_with_version(&*self.ports.rows).await?;
+        let progress = progress.unwrap_or_default();
         let mut recipients = FxHashSet::default();
         if self.record.duplicates == Duplicates::Skip && progress.accepted > 0 {
             for (instance, _) in &self.senders {
@@ -206,9 +208,9 @@ impl LocalUpload {
         instance: InstanceId,
         progress: Progress,
     ) -> Result<FxHashSet<Address>, BatchError> {
-        let (store, batch) = (&*self.ports.store, self.record.id);
+        let (ports, batch) = (&self.ports, self.record.id);
         loop {
-            let part_progress = store::load_part_progress(store, batch, instance).await?;
+            let part_progress = store::load_part_progress(ports, batch, instance).await?;
             // Ignore messages that the stored progress does not cover, because the client sends
             // their rows again. Such messages come from an interrupted block, or from a late append
             // of a former owner.
@@ -221,7 +223,7 @@ impl LocalUpload {
             // the part has a progress row by now, read again.
             let may_be_first = part_progress.is_none() && !recipients.is_empty();
             if !may_be_first
-                || store::load_part_progress(store, batch, instance)
+                || store::load_part_progress(ports, batch, instance)
                     .await?
                     .is_none()
             {
@@ -237,10 +239,10 @@ impl LocalUpload {
         instance: InstanceId,
         selects: impl Fn(MessageId) -> bool,
     ) -> Result<FxHashSet<Address>, StoreError> {
-        let (store, batch) = (&self.ports.store, self.record.id);
+        let (queries, batch) = (&self.ports.queries, self.record.id);
         let (mut recipients, mut after) = (FxHashSet::default(), None);
         loop {
-            let page = store
+            let page = queries
                 .recipients(instance, batch, after, RECIPIENT_PAGE_SIZE)
                 .await?;
             let selected = page.iter().filter(|(id, _)| selects(*id));
@@ -292,7 +294,7 @@ impl LocalUpload {
         let recipients = self.cache.recipients.take();
         let refused_rows = refused
             .iter()
-            .map(|row| store::put_refused_row(self.record.id, row))
+            .map(|row| store::REFUSED.row(self.record.id, row.row).put(row))
             .collect();
         if self.ports.shard_router.ownership().is_alone() {
             self.append_block(messages, &progress, refused_rows, block)
@@ -323,10 +325,12 @@ impl LocalUpload {
         // Store the progress last. If this write does not happen, the client repeats the block, and
         // only missing rows are added.
         let before = self.cache.progress_row.take();
-        let progress_row = store::update_progress(self.record.id, before, progress);
+        // With this condition, a late write of a former owner changes nothing.
+        let row = store::PROGRESS.row(self.record.id, ());
+        let progress_row = row.replace(before, progress);
         let bytes = progress_row.value.clone();
         let rows = std::iter::once(progress_row).chain(refused_rows).collect();
-        match self.ports.store.write(rows).await? {
+        match self.ports.rows.write(rows).await? {
             WriteResult::Applied => {
                 self.cache.progress_row = bytes;
                 Ok(())
@@ -358,7 +362,7 @@ impl LocalUpload {
                 entries.push(Entry::Accept(chunk));
             }
         }
-        let progress_row = store::put_progress(batch, progress);
+        let progress_row = store::PROGRESS.row(batch, ()).put(progress);
         let rows = std::iter::once(progress_row).chain(refused_rows).collect();
         entries.push(Entry::Rows(rows));
         let shard = instances
@@ -381,7 +385,7 @@ impl LocalUpload {
             drop(block);
             done.send(result).ok();
         };
-        self.ports.store.append(
+        self.ports.log.append(
             Append {
                 shard,
                 epoch,

@@ -7,7 +7,9 @@
 use sha2::{Digest, Sha256};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
-use zajil_storage::{RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+
+use crate::rows::{TypedRow, TypedTable};
 
 /// Number of days for which the rows are stored. Meta repeats an event for up to 7 days, and most
 /// replies arrive within that time.
@@ -21,25 +23,19 @@ pub(crate) const SEARCHED_DAYS: i32 = 7;
 /// not limited.
 const HASH_BYTES: usize = 16;
 
-fn message_id_row_key(instance: InstanceId, day: Day, channel_id: &str) -> RowKey {
-    let hash = Sha256::digest(channel_id.as_bytes());
-    let partition = partition(instance, day);
-    RowKey::new(Table::ChannelIds, partition, &hash[..HASH_BYTES])
-}
+/// Our ids by the hash of the channel's id.
+pub(crate) const MESSAGE_IDS: TypedTable<(InstanceId, Day), [u8; HASH_BYTES], MessageId> =
+    TypedTable::plain(Table::ChannelIds, "id of a message");
 
-pub(crate) fn partition(instance: InstanceId, day: Day) -> Vec<u8> {
-    [&instance.get().to_be_bytes()[..], &day.0.to_be_bytes()].concat()
-}
+/// The channel's ids by ours, in the same partitions as [`MESSAGE_IDS`]. The keys never collide,
+/// because our id is shorter than a hash.
+const CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> =
+    TypedTable::plain(Table::ChannelIds, "channel's id of a message");
 
-/// Returns the key of the row that stores the channel's id of a message. Rows for both directions
-/// share a partition. Their keys never collide, because this sort key is shorter than the hash in
-/// [`message_id_row_key`].
-fn channel_id_row_key(instance: InstanceId, day: Day, id: MessageId) -> RowKey {
-    RowKey::new(
-        Table::ChannelIds,
-        partition(instance, day),
-        id.get().to_be_bytes(),
-    )
+fn message_id_row(instance: InstanceId, day: Day, channel_id: &str) -> TypedRow<MessageId> {
+    let digest = Sha256::digest(channel_id.as_bytes());
+    let hash = *digest.first_chunk().expect("a digest has 32 bytes");
+    MESSAGE_IDS.row((instance, day), hash)
 }
 
 /// Returns the write that stores our id of a message under the channel's id.
@@ -49,8 +45,7 @@ pub(crate) fn put_message_id(
     channel_id: &str,
     id: MessageId,
 ) -> RowWrite {
-    let value = id.get().to_be_bytes().to_vec();
-    RowWrite::put(message_id_row_key(instance, day, channel_id), value)
+    message_id_row(instance, day, channel_id).put(&id)
 }
 
 /// Returns the write that stores the channel's id of a message under our id.
@@ -60,25 +55,21 @@ pub(crate) fn put_channel_id(
     channel_id: &str,
     id: MessageId,
 ) -> RowWrite {
-    let value = channel_id.as_bytes().to_vec();
-    RowWrite::put(channel_id_row_key(instance, day, id), value)
+    let row = CHANNEL_IDS.row((instance, day), id);
+    row.put(&channel_id.to_owned())
 }
 
 /// Returns the channel's id of a message that was sent in the last [`RETENTION_DAYS`] days.
 pub(crate) async fn channel_id_of(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
     newest: Day,
     id: MessageId,
 ) -> Result<Option<Box<str>>, StoreError> {
     for ago in 0..RETENTION_DAYS {
-        if let Some(row) = store
-            .row(&channel_id_row_key(instance, Day(newest.0 - ago), id))
-            .await?
-        {
-            return Ok(String::from_utf8(row.value)
-                .ok()
-                .map(String::into_boxed_str));
+        let row = CHANNEL_IDS.row((instance, Day(newest.0 - ago)), id);
+        if let Some(channel_id) = row.get_if_intact(store).await? {
+            return Ok(Some(channel_id.into()));
         }
     }
     Ok(None)
@@ -86,22 +77,19 @@ pub(crate) async fn channel_id_of(
 
 /// Returns our id of the message with this channel id, if it was stored on `day`.
 pub(crate) async fn message_id_on_day(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
     day: Day,
     channel_id: &str,
 ) -> Result<Option<MessageId>, StoreError> {
-    let stored = store
-        .row(&message_id_row_key(instance, day, channel_id))
-        .await?;
-    let bytes = stored.and_then(|row| row.value.try_into().ok());
-    Ok(bytes.and_then(|bytes| MessageId::new(u64::from_be_bytes(bytes))))
+    let row = message_id_row(instance, day, channel_id);
+    row.get_if_intact(store).await
 }
 
 /// Like [`message_id_on_day`], but searches [`RETENTION_DAYS`] days: `newest` first, then the days
 /// before it.
 pub(crate) async fn message_id_of(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
     newest: Day,
     channel_id: &str,
@@ -113,4 +101,22 @@ pub(crate) async fn message_id_of(
         }
     }
     Ok(None)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let day = [0, 0, 0, 2];
+        let ours = put_message_id(id(1), Day(2), "abc", id(3));
+        let hash = 0xba78_16bf_8f01_cfea_4141_40de_5dae_2223_u128.to_be_bytes();
+        assert_key(&ours.key, Table::ChannelIds, &[ONE, &day], &[&hash]);
+        assert_eq!(ours.value.unwrap(), THREE);
+        let theirs = put_channel_id(id(1), Day(2), "abc", id(3));
+        assert_key(&theirs.key, Table::ChannelIds, &[ONE, &day], &[THREE]);
+        assert_eq!(theirs.value.unwrap(), b"abc");
+    }
 }

@@ -6,17 +6,19 @@ use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use zajil_model::id::{AccountId, UserId};
-use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
 use super::records::{Account, AccountDefaults, User};
-use super::rows::{
-    decode, encode, encode_number, entity_row_key, load, load_all, unique_name_row_key,
-};
-use super::{Directory, DirectoryError, MAX_UPDATE_ATTEMPTS, check_length};
+use super::{Directory, DirectoryError, check_length};
+use crate::rows::{Change, TypedTable};
 
-/// Kinds of names in the table `UniqueNames`: names of accounts, and email addresses of users.
-const ACCOUNT_NAME: &str = "account";
-pub(super) const EMAIL: &str = "email";
+pub(super) const ACCOUNTS: TypedTable<(), AccountId, Account> =
+    TypedTable::new(Table::Accounts, "account");
+const NAMES: TypedTable<String, (), AccountId> =
+    TypedTable::plain(Table::UniqueNames, "account name").prefixed("account\0");
+const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(Table::Users, "user");
+pub(super) const EMAILS: TypedTable<String, (), (AccountId, UserId)> =
+    TypedTable::plain(Table::UniqueNames, "email").prefixed("email\0");
 
 /// Maximum age of cached defaults. Cached API keys have the same limit.
 const CACHE_TTL: Duration = Duration::from_secs(5);
@@ -36,29 +38,18 @@ const MAX_NAME: usize = 255;
 /// Maximum length of an email address, in characters (RFC 5321).
 pub(super) const MAX_EMAIL: usize = 254;
 
-pub(super) fn account_row_key(id: AccountId) -> RowKey {
-    RowKey::new(Table::Accounts, [], encode_number(id.get()))
-}
-
 pub(super) fn account_rows(account: &Account) -> [RowWrite; 2] {
-    let name = unique_name_row_key(ACCOUNT_NAME, None, account.name.as_bytes());
     [
-        RowWrite::put(name, encode_number(account.id.get()).to_vec()).when(Condition::Absent),
-        RowWrite::put(account_row_key(account.id), encode(account)).when(Condition::Absent),
+        NAMES.row(account.name.clone(), ()).insert(&account.id),
+        ACCOUNTS.row((), account.id).insert(account),
     ]
 }
 
 pub(super) fn user_rows(user: &User) -> [RowWrite; 2] {
-    let mut ids = encode_number(user.account.get()).to_vec();
-    ids.extend_from_slice(&encode_number(user.id.get()));
-    let email = unique_name_row_key(EMAIL, None, user.email.as_bytes());
+    let email = EMAILS.row(user.email.clone(), ());
     [
-        RowWrite::put(email, ids).when(Condition::Absent),
-        RowWrite::put(
-            entity_row_key(Table::Users, user.account, user.id.get()),
-            encode(user),
-        )
-        .when(Condition::Absent),
+        email.insert(&(user.account, user.id)),
+        USERS.row(user.account, user.id).insert(user),
     ]
 }
 
@@ -127,7 +118,7 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn account(&self, id: AccountId) -> Result<Option<Account>, DirectoryError> {
-        Ok(load(self.store(), "account", &account_row_key(id)).await?)
+        Ok(ACCOUNTS.row((), id).get(self.store()).await?)
     }
 
     /// Changes an account. Other nodes use its new defaults after [`CACHE_TTL`] at the latest.
@@ -139,21 +130,15 @@ impl Directory {
         id: AccountId,
         change: impl Fn(&mut Account) + Send,
     ) -> Result<Account, DirectoryError> {
-        let row = account_row_key(id);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let stored = self.store().row(&row).await?;
-            let stored = stored.ok_or(DirectoryError::NotFound("account"))?.value;
-            let mut account: Account = decode("account", &stored)?;
-            change(&mut account);
-            let put = RowWrite::put(row.clone(), encode(&account)).when(Condition::Is(stored));
-            if self.store().write(vec![put]).await? == WriteResult::Applied {
-                let until = self.inner.clock.mono() + CACHE_TTL;
-                let defaults = &self.inner.defaults;
-                defaults.insert_written(id, (AccountDefaults::from(&account), until));
-                return Ok(account);
-            }
-        }
-        Err(DirectoryError::Busy)
+        let put = move |account: &mut Account| {
+            change(account);
+            Ok(Change::Put(Vec::new()))
+        };
+        let (_, account) = ACCOUNTS.row((), id).update(self.store(), put).await?;
+        let until = self.inner.clock.mono() + CACHE_TTL;
+        let defaults = &self.inner.defaults;
+        defaults.insert_written(id, (AccountDefaults::from(&account), until));
+        Ok(account)
     }
 
     /// # Errors
@@ -177,7 +162,7 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn stop_words(&self, id: AccountId) -> Result<Vec<String>, StoreError> {
-        let account: Option<Account> = load(self.store(), "account", &account_row_key(id)).await?;
+        let account = ACCOUNTS.row((), id).get(self.store()).await?;
         Ok(account.map_or_else(Vec::new, |account| account.stop_words))
     }
 
@@ -186,7 +171,7 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn accounts(&self) -> Result<Vec<Account>, DirectoryError> {
-        Ok(load_all(self.store(), "account", Table::Accounts, &[]).await?)
+        Ok(ACCOUNTS.scan(()).all(self.store()).await?)
     }
 
     /// Creates a user. The email is unique in the whole store.
@@ -228,12 +213,7 @@ impl Directory {
         account: AccountId,
         id: UserId,
     ) -> Result<Option<User>, DirectoryError> {
-        Ok(load(
-            self.store(),
-            "user",
-            &entity_row_key(Table::Users, account, id.get()),
-        )
-        .await?)
+        Ok(USERS.row(account, id).get(self.store()).await?)
     }
 
     /// Returns the users of an account, oldest first.
@@ -241,13 +221,7 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn users(&self, account: AccountId) -> Result<Vec<User>, DirectoryError> {
-        Ok(load_all(
-            self.store(),
-            "user",
-            Table::Users,
-            &encode_number(account.get()),
-        )
-        .await?)
+        Ok(USERS.scan(account).all(self.store()).await?)
     }
 
     /// Returns the argon2id hash of a password. Runs on a thread for blocking work.
@@ -298,5 +272,21 @@ fn failed(operation: &'static str, error: &dyn std::fmt::Display) -> StoreError 
     StoreError::Io {
         operation,
         reason: error.to_string(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(&ACCOUNTS.row((), id(1)).key, Table::Accounts, &[], &[ONE]);
+        assert_key(&USERS.row(id(1), id(2)).key, Table::Users, &[ONE], &[TWO]);
+        let name = NAMES.row("shop".to_owned(), ()).key;
+        assert_key(&name, Table::UniqueNames, &[b"account\0shop"], &[]);
+        let email = EMAILS.row("a@b".to_owned(), ()).key;
+        assert_key(&email, Table::UniqueNames, &[b"email\0a@b"], &[]);
     }
 }

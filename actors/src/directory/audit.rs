@@ -3,11 +3,15 @@
 use std::sync::atomic::Ordering;
 
 use zajil_model::id::AccountId;
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{StoreError, Table};
 
 use super::records::AuditLine;
-use super::rows::{decode, decode_number, encode, encode_number};
 use super::{Directory, DirectoryError};
+use crate::rows::{ScannedRow, TypedTable};
+
+/// Lines by their time in microseconds and a counter.
+const LINES: TypedTable<AccountId, (u64, u64), AuditLine> =
+    TypedTable::new(Table::Audit, "audit line");
 
 /// Maximum number of lines on a page.
 const MAX_PAGE: usize = 200;
@@ -16,15 +20,11 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn audit(&self, account: AccountId, line: AuditLine) -> Result<(), DirectoryError> {
-        let mut sort = encode_number(line.at.as_micros().unsigned_abs()).to_vec();
+        let at = line.at.as_micros().unsigned_abs();
         // Distinguishes lines of the same microsecond.
         let order = self.inner.audit_line_count.fetch_add(1, Ordering::Relaxed);
-        sort.extend_from_slice(&encode_number(order));
-        let row = RowKey::new(Table::Audit, encode_number(account.get()), sort);
-        self.store()
-            .write(vec![RowWrite::put(row, encode(&line))])
-            .await?;
-        Ok(())
+        let row = LINES.row(account, (at, order));
+        Ok(row.set(self.store(), &line).await?)
     }
 
     /// Returns up to 200 lines that are older than the cursor, newest first, and the cursor for the
@@ -40,36 +40,34 @@ impl Directory {
     ) -> Result<(Vec<AuditLine>, Option<String>), DirectoryError> {
         let before = before.map(read_cursor).transpose()?;
         let limit = limit.clamp(1, MAX_PAGE);
-        let partition = encode_number(account.get());
-        let rows = self
-            .store()
-            .rows(Table::Audit, &partition, before.as_deref(), limit, true)
-            .await?;
+        let mut scan = LINES.scan(account).reversed().after(before);
+        let rows = scan.next(self.store(), limit).await?.unwrap_or_default();
         let last = rows.last().filter(|_| rows.len() == limit);
-        let next = last.and_then(|row| write_cursor(&row.key.sort));
-        let lines = rows.iter().map(|row| decode("audit line", &row.value));
+        let next = last.and_then(ScannedRow::sort);
+        let next = next.map(|(at, order)| format!("{at}-{order}"));
+        let lines = rows.iter().map(ScannedRow::value);
         Ok((lines.collect::<Result<_, StoreError>>()?, next))
     }
 }
 
-fn write_cursor(sort: &[u8]) -> Option<String> {
-    Some(format!(
-        "{}-{}",
-        decode_number(sort)?,
-        decode_number(sort.get(8..)?)?
-    ))
-}
-
-fn read_cursor(text: &str) -> Result<Vec<u8>, DirectoryError> {
+fn read_cursor(text: &str) -> Result<(u64, u64), DirectoryError> {
     let numbers = text
         .split_once('-')
         .and_then(|(at, order)| Some((at.parse::<u64>().ok()?, order.parse::<u64>().ok()?)));
-    let Some((at, order)) = numbers else {
-        let message = "The selected cursor is invalid.".to_owned();
-        return Err(DirectoryError::Field {
-            field: "cursor",
-            message,
-        });
-    };
-    Ok([encode_number(at), encode_number(order)].concat())
+    numbers.ok_or_else(|| DirectoryError::Field {
+        field: "cursor",
+        message: "The selected cursor is invalid.".to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let line = LINES.row(id(1), (2, 3)).key;
+        assert_key(&line, Table::Audit, &[ONE], &[TWO, THREE]);
+    }
 }

@@ -3,20 +3,25 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use zajil_model::id::AccountId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::pace::PaceSpec;
-use zajil_storage::{Condition, RowKey, RowWrite, Table, WriteResult};
+use zajil_storage::{Table, WriteResult};
 use zajil_transport::DEFAULT_RATE;
 use zajil_transport::Secrets;
 
-use super::accounts::{account_rows, user_rows};
+use super::accounts::{ACCOUNTS, account_rows, user_rows};
 use super::instances::put_instance;
 use super::keys::{key_rows, make_key};
 use super::records::{Account, DEFAULT_RATE_LIMIT, Permission, User};
 use super::requests::{Bootstrap, NewInstance, NewKey};
-use super::rows::encode;
 use super::{Directory, DirectoryError, secret};
+use crate::rows::TypedTable;
+
+/// Only one node can insert this row, so only one creates a first account.
+const FIRST_START: TypedTable<(), (), AccountId> =
+    TypedTable::new(Table::Meta, "first start").prefixed("first start");
 
 const INSTANCE_NAME: &str = "my-instance";
 
@@ -34,8 +39,7 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn plan_bootstrap(&self) -> Result<Option<Bootstrap>, DirectoryError> {
-        let accounts = self.store().rows(Table::Accounts, &[], None, 1, false);
-        if accounts.await?.is_empty() {
+        if ACCOUNTS.scan(()).next(self.store(), 1).await?.is_none() {
             self.generate_bootstrap().await.map(Some)
         } else {
             Ok(None)
@@ -48,9 +52,7 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn apply_bootstrap(&self, planned: &Bootstrap) -> Result<bool, DirectoryError> {
-        let marker = RowKey::new(Table::Meta, *b"first start", []);
-        let mut writes =
-            vec![RowWrite::put(marker, encode(&planned.account.id)).when(Condition::Absent)];
+        let mut writes = vec![FIRST_START.row((), ()).insert(&planned.account.id)];
         writes.extend(account_rows(&planned.account));
         writes.extend(user_rows(&planned.user));
         writes.extend(key_rows(&planned.key));
@@ -112,5 +114,17 @@ impl Directory {
             key_text,
             instance: Arc::new(instance),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::assert_key;
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let marker = FIRST_START.row((), ()).key;
+        assert_key(&marker, Table::Meta, &[b"first start"], &[]);
     }
 }

@@ -4,18 +4,21 @@ use std::collections::BTreeSet;
 
 use zajil_model::channel_template::{ChannelTemplate, TemplateStatus};
 use zajil_model::id::InstanceId;
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{RowKey, RowWrite, Table};
 
 use super::Directory;
-use super::rows::{encode, encode_number, load, load_all};
+use crate::rows::{Terminated, TypedRow, TypedTable};
+
+/// Templates by name and language.
+const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
+    TypedTable::new(Table::ChannelTemplates, "channel template");
 
 /// Number of rows per write. A business account has up to 6,000 templates of several kilobytes
 /// each, which is too much for one write.
 const ROW_BATCH_SIZE: usize = 100;
 
-fn template_row_key(instance: InstanceId, name: &str, language: &str) -> RowKey {
-    let sort = [name.as_bytes(), &[0], language.as_bytes()].concat();
-    RowKey::new(Table::ChannelTemplates, encode_number(instance.get()), sort)
+fn template_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<ChannelTemplate> {
+    TEMPLATES.row(instance, (Terminated(name.to_owned()), language.to_owned()))
 }
 
 impl Directory {
@@ -27,9 +30,7 @@ impl Directory {
         &self,
         instance: InstanceId,
     ) -> Result<Vec<ChannelTemplate>, super::DirectoryError> {
-        let partition = encode_number(instance.get());
-        let table = Table::ChannelTemplates;
-        Ok(load_all(self.store(), "channel template", table, &partition).await?)
+        Ok(TEMPLATES.scan(instance).all(self.store()).await?)
     }
 
     /// Stores a template status that the channel reported. Ignores a template that is not stored
@@ -40,15 +41,11 @@ impl Directory {
         (name, language): (&str, &str),
         status: TemplateStatus,
     ) -> Result<(), super::DirectoryError> {
-        let key = template_row_key(instance, name, language);
-        let stored: Option<ChannelTemplate> = load(self.store(), "channel template", &key).await?;
-        let Some(template) = stored else {
-            return Ok(());
-        };
-        let changed = encode(&ChannelTemplate { status, ..template });
-        self.store()
-            .write(vec![RowWrite::put(key, changed)])
-            .await?;
+        let row = template_row(instance, name, language);
+        if let Some(template) = row.get(self.store()).await? {
+            let changed = ChannelTemplate { status, ..template };
+            row.set(self.store(), &changed).await?;
+        }
         Ok(())
     }
 
@@ -59,23 +56,27 @@ impl Directory {
         templates: &[ChannelTemplate],
     ) -> Result<(), super::DirectoryError> {
         let stored = self.channel_templates(instance).await?;
-        let key_of = |template: &ChannelTemplate| {
-            template_row_key(instance, &template.name, &template.language)
-        };
-        let current: BTreeSet<RowKey> = templates.iter().map(key_of).collect();
-        let deletes = stored
-            .iter()
-            .map(key_of)
-            .filter(|key| !current.contains(key))
-            .map(RowWrite::delete);
-        let puts = templates
-            .iter()
-            .map(|template| RowWrite::put(key_of(template), encode(template)));
+        let row_of = |it: &ChannelTemplate| template_row(instance, &it.name, &it.language);
+        let current: BTreeSet<RowKey> = templates.iter().map(|it| row_of(it).key).collect();
+        let stored = stored.iter().map(|template| row_of(template).delete());
+        let deletes = stored.filter(|delete| !current.contains(&delete.key));
+        let puts = templates.iter().map(|it| row_of(it).put(it));
         let writes: Vec<RowWrite> = deletes.chain(puts).collect();
         for batch in writes.chunks(ROW_BATCH_SIZE) {
-            let written: Result<_, StoreError> = self.store().write(batch.to_vec()).await;
-            written?;
+            self.store().write(batch.to_vec()).await?;
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let template = template_row(id(1), "hello", "en").key;
+        assert_key(&template, Table::ChannelTemplates, &[ONE], &[b"hello\0en"]);
     }
 }

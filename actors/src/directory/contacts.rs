@@ -7,18 +7,23 @@
 use tokio::sync::{MutexGuard, Semaphore};
 use zajil_model::id::{AccountId, ContactId, Shard};
 use zajil_model::phone::Phone;
-use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
 use super::records::{Contact, Page, PageRequest};
 use super::requests::{ContactChange, ContactFilter, NewContact};
-use super::rows::{
-    SCAN_ROWS, decode, decode_number, encode, encode_number, entity_row_key, load,
-    unique_name_row_key,
-};
-use super::{Directory, DirectoryError, MAX_UPDATE_ATTEMPTS, check_at_most};
+use super::{Directory, DirectoryError, check_at_most};
+use crate::rows::{Change, MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
 
-/// Kind of the rows in the table `UniqueNames` that keep phone numbers of contacts unique.
-const PHONE: &str = "contact";
+const CONTACTS: TypedTable<AccountId, ContactId, Contact> =
+    TypedTable::new(Table::Contacts, "contact");
+
+/// Keeps the phone numbers of an account's contacts unique.
+const PHONES: TypedTable<(AccountId, u64), (), ContactId> =
+    TypedTable::plain(Table::UniqueNames, "phone of a contact").prefixed("contact\0");
+
+/// Numbers of contacts by [`part_of`]. A damaged number counts as 0, so that it blocks no change.
+const COUNTS: TypedTable<AccountId, u64, u64> =
+    TypedTable::plain(Table::Meta, "number of contacts").prefixed("contacts");
 
 /// Number of rows over which the contact count of an account is split.
 const COUNT_PARTS: u64 = 16;
@@ -53,28 +58,13 @@ impl ContactLocks {
     }
 }
 
-fn contact_row_key(account: AccountId, id: ContactId) -> RowKey {
-    entity_row_key(Table::Contacts, account, id.get())
-}
-
-fn phone_row_key(account: AccountId, phone: Phone) -> RowKey {
-    unique_name_row_key(PHONE, Some(account), &encode_number(phone.digits()))
-}
-
-fn put_phone(account: AccountId, contact: &Contact) -> RowWrite {
-    let row = phone_row_key(account, contact.phone);
-    RowWrite::put(row, encode_number(contact.id.get()).to_vec()).when(Condition::Absent)
+fn phone_row(account: AccountId, phone: Phone) -> TypedRow<ContactId> {
+    PHONES.row((account, phone.digits()), ())
 }
 
 /// Returns the number of the count row that includes a contact.
 const fn part_of(id: ContactId) -> u64 {
     id.tick().0 % COUNT_PARTS
-}
-
-fn counts_partition(account: AccountId) -> Vec<u8> {
-    let mut partition = b"contacts".to_vec();
-    partition.extend_from_slice(&encode_number(account.get()));
-    partition
 }
 
 impl ContactFilter {
@@ -139,13 +129,13 @@ impl Directory {
         let _counting = self.inner.contacts.counting(account, part).await;
         for _ in 0..MAX_UPDATE_ATTEMPTS {
             let writes = vec![
-                put_phone(account, &contact),
-                RowWrite::put(contact_row_key(account, contact.id), encode(&contact)),
+                phone_row(account, contact.phone).insert(&contact.id),
+                CONTACTS.row(account, contact.id).put(&contact),
                 self.update_count(account, part, 1).await?,
             ];
             match self.store().write(writes).await? {
                 WriteResult::Applied => return Ok(contact),
-                WriteResult::Conflict { key, .. } if key.table == Table::UniqueNames => {
+                WriteResult::Conflict { key, .. } if PHONES.matches(&key) => {
                     return Err(DirectoryError::taken("phone_number"));
                 }
                 WriteResult::Conflict { .. } => {}
@@ -161,7 +151,7 @@ impl Directory {
         account: AccountId,
         id: ContactId,
     ) -> Result<Option<Contact>, DirectoryError> {
-        Ok(load(self.store(), "contact", &contact_row_key(account, id)).await?)
+        Ok(CONTACTS.row(account, id).get(self.store()).await?)
     }
 
     /// Returns a page of the matching contacts, newest first, and how many match in total.
@@ -174,10 +164,9 @@ impl Directory {
         filter: &ContactFilter,
         page: PageRequest,
     ) -> Result<Page<Contact>, DirectoryError> {
+        let mut scan = CONTACTS.scan(account).reversed();
         if filter.is_empty() {
-            let items = self
-                .newest_rows(Table::Contacts, "contact", account, page)
-                .await?;
+            let items = scan.page_at(self.store(), page.skip, page.limit).await?;
             return Ok(Page {
                 items,
                 total: self.contact_count(account).await?,
@@ -190,21 +179,9 @@ impl Directory {
             items: Vec::new(),
             total: 0,
         };
-        let mut after: Option<Vec<u8>> = None;
-        loop {
-            let partition = encode_number(account.get());
-            let rows = self
-                .store()
-                .rows(
-                    Table::Contacts,
-                    &partition,
-                    after.as_deref(),
-                    SCAN_ROWS,
-                    true,
-                )
-                .await?;
-            for row in &rows {
-                let contact: Contact = decode("contact", &row.value)?;
+        while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
+            for row in rows {
+                let contact = row.value()?;
                 if filter.matches(&contact) {
                     if results.total >= page.skip && results.items.len() < page.limit {
                         results.items.push(contact);
@@ -212,11 +189,8 @@ impl Directory {
                     results.total += 1;
                 }
             }
-            match rows.into_iter().next_back() {
-                Some(last) => after = Some(last.key.sort),
-                None => return Ok(results),
-            }
         }
+        Ok(results)
     }
 
     /// Changes the given fields of a contact.
@@ -230,28 +204,21 @@ impl Directory {
         id: ContactId,
         change: ContactChange,
     ) -> Result<Contact, DirectoryError> {
-        let row = contact_row_key(account, id);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let stored = self.store().row(&row).await?;
-            let stored = stored.ok_or(DirectoryError::NotFound("contact"))?;
-            let before: Contact = decode("contact", &stored.value)?;
-            let contact = change.applied(before.clone());
-            check(&contact)?;
-            let put = RowWrite::put(row.clone(), encode(&contact));
-            let mut writes = vec![put.when(Condition::Is(stored.value))];
-            if contact.phone != before.phone {
-                writes.push(RowWrite::delete(phone_row_key(account, before.phone)));
-                writes.push(put_phone(account, &contact));
+        let put = |contact: &mut Contact| {
+            let former = contact.phone;
+            change.apply(contact);
+            check(contact)?;
+            let mut writes = Vec::new();
+            if contact.phone != former {
+                writes.push(phone_row(account, former).delete());
+                writes.push(phone_row(account, contact.phone).insert(&id));
             }
-            match self.store().write(writes).await? {
-                WriteResult::Applied => return Ok(contact),
-                WriteResult::Conflict { key, .. } if key.table == Table::UniqueNames => {
-                    return Err(DirectoryError::taken("phone_number"));
-                }
-                WriteResult::Conflict { .. } => {}
-            }
+            Ok(Change::Put(writes))
+        };
+        match CONTACTS.row(account, id).update(self.store(), put).await {
+            Err(UpdateError::Conflict(_)) => Err(DirectoryError::taken("phone_number")),
+            updated => Ok(updated?.1),
         }
-        Err(DirectoryError::Busy)
     }
 
     /// # Errors
@@ -261,16 +228,15 @@ impl Directory {
         account: AccountId,
         id: ContactId,
     ) -> Result<(), DirectoryError> {
-        let row = contact_row_key(account, id);
+        let row = CONTACTS.row(account, id);
         let part = part_of(id);
         let _counting = self.inner.contacts.counting(account, part).await;
         for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let stored = self.store().row(&row).await?;
-            let stored = stored.ok_or(DirectoryError::NotFound("contact"))?;
-            let contact: Contact = decode("contact", &stored.value)?;
+            let (contact, version) = row.get_with_version(self.store()).await?;
+            let contact = contact.ok_or(DirectoryError::NotFound("contact"))?;
             let writes = vec![
-                RowWrite::delete(row.clone()).when(Condition::Is(stored.value)),
-                RowWrite::delete(phone_row_key(account, contact.phone)),
+                row.delete_version(version),
+                phone_row(account, contact.phone).delete(),
                 self.update_count(account, part, -1).await?,
             ];
             if self.store().write(writes).await? == WriteResult::Applied {
@@ -281,16 +247,10 @@ impl Directory {
     }
 
     async fn contact_count(&self, account: AccountId) -> Result<u64, StoreError> {
-        let partition = counts_partition(account);
-        let parts = COUNT_PARTS as usize;
-        let rows = self
-            .store()
-            .rows(Table::Meta, &partition, None, parts, false)
-            .await?;
-        Ok(rows
-            .iter()
-            .filter_map(|row| decode_number(&row.value))
-            .sum())
+        let mut scan = COUNTS.scan(account);
+        let rows = scan.next(self.store(), COUNT_PARTS as usize).await?;
+        let counts = rows.iter().flatten().filter_map(|row| row.value().ok());
+        Ok(counts.sum())
     }
 
     /// Returns a write that adds `by` to one of the count rows.
@@ -300,17 +260,15 @@ impl Directory {
         part: u64,
         by: i64,
     ) -> Result<RowWrite, StoreError> {
-        let row = RowKey::new(Table::Meta, counts_partition(account), encode_number(part));
-        let stored = self.store().row(&row).await?.map(|row| row.value);
-        let count = stored.as_deref().and_then(decode_number).unwrap_or(0);
-        let count = count.saturating_add_signed(by);
-        let condition = stored.map_or(Condition::Absent, Condition::Is);
-        Ok(RowWrite::put(row, encode_number(count).to_vec()).when(condition))
+        let row = COUNTS.row(account, part);
+        let version = row.get_bytes(self.store()).await?;
+        let count = row.decode(&version).unwrap_or(None).unwrap_or(0);
+        Ok(row.replace(version, &count.saturating_add_signed(by)))
     }
 }
 
 impl ContactChange {
-    fn applied(&self, mut contact: Contact) -> Contact {
+    fn apply(&self, contact: &mut Contact) {
         if let Some(phone) = self.phone {
             contact.phone = phone;
         }
@@ -323,6 +281,27 @@ impl ContactChange {
         if let Some(group_id) = self.group_id {
             contact.group_id = group_id;
         }
-        contact
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let contact = CONTACTS.row(id(1), id(2)).key;
+        assert_key(&contact, Table::Contacts, &[ONE], &[TWO]);
+        let phone = phone_row(id(1), "+966501234567".parse().unwrap()).key;
+        let digits = 966_501_234_567_u64.to_be_bytes();
+        assert_key(
+            &phone,
+            Table::UniqueNames,
+            &[b"contact\0", ONE, &digits],
+            &[],
+        );
+        let count = COUNTS.row(id(1), 2).key;
+        assert_key(&count, Table::Meta, &[b"contacts", ONE], &[TWO]);
     }
 }

@@ -5,11 +5,11 @@
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use zajil_model::id::{InstanceId, Shard};
-use zajil_storage::Table;
+use zajil_model::id::Shard;
 
-use super::rows::{SCAN_ROWS, decode_number, encode_number};
+use super::instances::INSTANCES;
 use super::{Directory, DirectoryError};
+use crate::rows::{SCAN_ROWS, ScannedRow};
 
 #[derive(Debug, Default)]
 pub(super) struct InstanceCount {
@@ -67,23 +67,10 @@ impl Directory {
         let version = self.inner.instances.count.version();
         let mut count = 0;
         for account in self.accounts().await? {
-            let partition = encode_number(account.id.get());
-            let mut after: Option<Vec<u8>> = None;
-            loop {
-                let after_key = after.as_deref();
-                let rows =
-                    self.store()
-                        .rows(Table::Instances, &partition, after_key, SCAN_ROWS, false);
-                let rows = rows.await?;
-                let ids = rows.iter().filter_map(|row| decode_number(&row.key.sort));
-                let here = ids
-                    .filter_map(InstanceId::new)
-                    .filter(|id| counts(id.shard()));
-                count += here.count() as u64;
-                match rows.into_iter().next_back() {
-                    Some(last) => after = Some(last.key.sort),
-                    None => break,
-                }
+            let mut scan = INSTANCES.scan(account.id);
+            while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
+                let ids = rows.iter().filter_map(ScannedRow::sort);
+                count += ids.filter(|id| counts(id.shard())).count() as u64;
             }
         }
         Ok(self.inner.instances.count.set_counted(version, count))

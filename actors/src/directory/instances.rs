@@ -5,15 +5,13 @@ use std::sync::Arc;
 use tokio::sync::MutexGuard;
 use zajil_model::id::{AccountId, InstanceId, Shard};
 use zajil_model::instance::{DesiredSession, Instance, SealedSecrets};
-use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{RowKey, RowWrite, Table, WriteResult};
 use zajil_transport::{Secrets, SecretsError};
 
 use super::instance_count::InstanceCount;
 use super::requests::NewInstance;
-use super::rows::{
-    decode, decode_number, encode, encode_number, entity_row_key, load, unique_name_row_key,
-};
-use super::{Directory, DirectoryError, MAX_UPDATE_ATTEMPTS, check_length};
+use super::{Directory, DirectoryError, check_length};
+use crate::rows::{Change, TypedRow, TypedTable, UpdateError};
 use crate::runtime::cache::Cache;
 use crate::runtime::shard_locks::ShardLocks;
 
@@ -23,8 +21,12 @@ const CACHE_CAPACITY: usize = 200_000;
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 100;
 
-/// Kind of instance names in the table `UniqueNames`.
-const UNIQUE_NAME_KIND: &str = "instance";
+pub(super) const INSTANCES: TypedTable<AccountId, InstanceId, Instance> =
+    TypedTable::new(Table::Instances, "instance");
+const ACCOUNTS: TypedTable<InstanceId, (), AccountId> =
+    TypedTable::plain(Table::InstanceOwners, "instance account");
+const NAMES: TypedTable<(AccountId, String), (), InstanceId> =
+    TypedTable::plain(Table::UniqueNames, "instance name").prefixed("instance\0");
 
 #[derive(Debug)]
 pub(super) struct InstanceCache {
@@ -60,33 +62,16 @@ impl InstanceCache {
     }
 }
 
-fn instance_row_key(account: AccountId, id: InstanceId) -> RowKey {
-    entity_row_key(Table::Instances, account, id.get())
-}
-
-fn instance_account_row_key(id: InstanceId) -> RowKey {
-    RowKey::new(Table::InstanceOwners, encode_number(id.get()), [])
-}
-
-fn name_row_key(account: AccountId, name: &str) -> RowKey {
-    unique_name_row_key(UNIQUE_NAME_KIND, Some(account), name.as_bytes())
-}
-
-fn put_name(instance: &Instance) -> RowWrite {
-    let row = name_row_key(instance.account, &instance.name);
-    RowWrite::put(row, encode_number(instance.id.get()).to_vec()).when(Condition::Absent)
+fn name_row(account: AccountId, name: &str) -> TypedRow<InstanceId> {
+    NAMES.row((account, name.to_owned()), ())
 }
 
 pub(super) fn put_instance(instance: &Instance) -> [RowWrite; 3] {
-    let row = instance_row_key(instance.account, instance.id);
-    let account_row = RowWrite::put(
-        instance_account_row_key(instance.id),
-        encode_number(instance.account.get()).to_vec(),
-    );
+    let (account, id) = (instance.account, instance.id);
     [
-        put_name(instance),
-        RowWrite::put(row, encode(instance)).when(Condition::Absent),
-        account_row.when(Condition::Absent),
+        name_row(account, &instance.name).insert(&id),
+        INSTANCES.row(account, id).insert(instance),
+        ACCOUNTS.row(id, ()).insert(&account),
     ]
 }
 
@@ -97,8 +82,11 @@ fn secrets_fault(error: &SecretsError) -> DirectoryError {
     }
 }
 
-/// Error for a phone number that another instance of the account uses.
-fn number_taken() -> DirectoryError {
+/// Error for a name or a phone number that another instance of the account uses.
+fn taken(conflict: &RowKey) -> DirectoryError {
+    if NAMES.matches(conflict) {
+        return DirectoryError::taken("instance_name");
+    }
     DirectoryError::Field {
         field: "transport_settings",
         message: "The number is connected to another instance of this account.".to_owned(),
@@ -144,17 +132,13 @@ impl Directory {
         let instance = Arc::new(instance);
         let mut rows = Vec::from(put_instance(&instance));
         rows.extend(self.put_routes(&instance));
-        let name = name_row_key(account, &instance.name);
         match self.store().write(rows).await? {
             WriteResult::Applied => {
                 self.inner.instances.count.on_created();
                 self.cache_instance(&instance);
                 Ok(instance)
             }
-            WriteResult::Conflict { key, .. } if key == name => {
-                Err(DirectoryError::taken("instance_name"))
-            }
-            WriteResult::Conflict { .. } => Err(number_taken()),
+            WriteResult::Conflict { key, .. } => Err(taken(&key)),
         }
     }
 
@@ -215,8 +199,7 @@ impl Directory {
             return Ok(Some(instance).filter(|instance| instance.account == account));
         }
         let version = cache.version();
-        let row = instance_row_key(account, id);
-        let stored: Option<Instance> = load(self.store(), "instance", &row).await?;
+        let stored = INSTANCES.row(account, id).get(self.store()).await?;
         Ok(stored.map(|instance| {
             let instance = Arc::new(instance);
             cache.insert_read(version, id, Arc::clone(&instance));
@@ -235,16 +218,10 @@ impl Directory {
         if let Some(instance) = self.inner.instances.by_id.get(&id) {
             return Ok(Some(instance));
         }
-        let Some(row) = self.store().row(&instance_account_row_key(id)).await? else {
-            return Ok(None);
-        };
-        let account = decode_number(&row.value)
-            .and_then(AccountId::new)
-            .ok_or_else(|| StoreError::Corrupt {
-                what: "instance account",
-                detail: "not an id".to_owned(),
-            })?;
-        self.instance_of(account, id).await
+        match ACCOUNTS.row(id, ()).get(self.store()).await? {
+            Some(account) => self.instance_of(account, id).await,
+            None => Ok(None),
+        }
     }
 
     /// Returns the instances of an account with ids above `after`, in order of their ids.
@@ -257,17 +234,11 @@ impl Directory {
         after: Option<InstanceId>,
         limit: usize,
     ) -> Result<Vec<Arc<Instance>>, DirectoryError> {
-        let partition = encode_number(account.get());
-        let after = after.map(|id| encode_number(id.get()));
-        let after = after.as_ref().map(<[u8; 8]>::as_slice);
-        let rows = self
-            .store()
-            .rows(Table::Instances, &partition, after, limit, false)
-            .await?;
-        let decoded = rows
-            .iter()
-            .map(|row| decode("instance", &row.value).map(Arc::new));
-        Ok(decoded.collect::<Result<_, StoreError>>()?)
+        let page = INSTANCES
+            .scan(account)
+            .after(after)
+            .page(self.store(), limit);
+        Ok(page.await?.into_iter().map(Arc::new).collect())
     }
 
     /// Applies `change` to the stored instance, and retries if another change was faster. The id,
@@ -322,45 +293,29 @@ impl Directory {
         change: impl Fn(&mut Instance) -> Result<(), DirectoryError> + Send + Sync,
     ) -> Result<Arc<Instance>, DirectoryError> {
         let _update_lock = self.inner.instances.lock_for_update(id).await;
-        let row = instance_row_key(account, id);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let (stored, before) = self.stored_instance(&row).await?;
-            let mut instance = before.clone();
-            change(&mut instance)?;
+        let put = |instance: &mut Instance| {
+            let before = instance.clone();
+            change(instance)?;
             (instance.id, instance.account, instance.created_at) = (id, account, before.created_at);
-            let put = RowWrite::put(row.clone(), encode(&instance));
-            let mut writes = vec![put.when(Condition::Is(stored))];
-            writes.extend(self.move_routes(&before, &instance));
-            let renamed = instance.name != before.name;
-            if renamed {
+            let mut writes = self.move_routes(&before, instance);
+            if instance.name != before.name {
                 check_instance_name(&instance.name)?;
-                writes.push(RowWrite::delete(name_row_key(account, &before.name)));
-                writes.push(put_name(&instance));
+                writes.push(name_row(account, &before.name).delete());
+                writes.push(name_row(account, &instance.name).insert(&id));
             }
-            match self.store().write(writes).await? {
-                WriteResult::Applied => {
-                    let instance = Arc::new(instance);
-                    if renamed {
-                        self.inner
-                            .instances
-                            .by_name
-                            .forget(&(account, before.name.into()));
-                    }
-                    self.cache_instance(&instance);
-                    return Ok(instance);
-                }
-                WriteResult::Conflict { key, .. }
-                    if key == name_row_key(account, &instance.name) =>
-                {
-                    return Err(DirectoryError::taken("instance_name"));
-                }
-                WriteResult::Conflict { key, .. } if key != row => {
-                    return Err(number_taken());
-                }
-                WriteResult::Conflict { .. } => {}
-            }
+            Ok(Change::Put(writes))
+        };
+        let (before, instance) = match INSTANCES.row(account, id).update(self.store(), put).await {
+            Err(UpdateError::Conflict(key)) => return Err(taken(&key)),
+            updated => updated?,
+        };
+        if instance.name != before.name {
+            let by_name = &self.inner.instances.by_name;
+            by_name.forget(&(account, before.name.into()));
         }
-        Err(DirectoryError::Busy)
+        let instance = Arc::new(instance);
+        self.cache_instance(&instance);
+        Ok(instance)
     }
 
     /// Deletes the rows of an instance. The engine stops its actor.
@@ -373,36 +328,17 @@ impl Directory {
         id: InstanceId,
     ) -> Result<Arc<Instance>, DirectoryError> {
         let _update_lock = self.inner.instances.lock_for_update(id).await;
-        let row = instance_row_key(account, id);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let (stored, instance) = self.stored_instance(&row).await?;
-            let mut writes = vec![
-                RowWrite::delete(row.clone()).when(Condition::Is(stored)),
-                RowWrite::delete(name_row_key(account, &instance.name)),
-                RowWrite::delete(instance_account_row_key(id)),
-            ];
-            writes.extend(self.delete_routes(&instance));
-            if self.store().write(writes).await? == WriteResult::Applied {
-                self.inner.instances.count.on_deleted();
-                self.inner.instances.by_id.forget(&id);
-                self.inner
-                    .instances
-                    .by_name
-                    .forget(&(account, instance.name.clone().into()));
-                return Ok(Arc::new(instance));
-            }
-        }
-        Err(DirectoryError::Busy)
-    }
-
-    async fn stored_instance(&self, row: &RowKey) -> Result<(Vec<u8>, Instance), DirectoryError> {
-        let stored = self
-            .store()
-            .row(row)
-            .await?
-            .ok_or(DirectoryError::NotFound("instance"))?;
-        let instance = decode("instance", &stored.value)?;
-        Ok((stored.value, instance))
+        let delete = |instance: &mut Instance| {
+            let name = name_row(account, &instance.name);
+            let mut writes = vec![name.delete(), ACCOUNTS.row(id, ()).delete()];
+            writes.extend(self.delete_routes(instance));
+            Ok(Change::Delete(writes))
+        };
+        let row = INSTANCES.row(account, id);
+        let (instance, _) = row.update(self.store(), delete).await?;
+        self.inner.instances.count.on_deleted();
+        self.forget_instance(&instance);
+        Ok(Arc::new(instance))
     }
 
     async fn instance_id_by_name(
@@ -416,10 +352,7 @@ impl Directory {
         let cache = &self.inner.instances.by_name;
         let key = (account, Box::from(name));
         let version = cache.version();
-        let row = self.store().row(&name_row_key(account, name)).await?;
-        let id = row
-            .and_then(|row| decode_number(&row.value))
-            .and_then(InstanceId::new);
+        let id = name_row(account, name).get_if_intact(self.store()).await?;
         if let Some(id) = id {
             cache.insert_read(version, key, id);
         }
@@ -442,9 +375,8 @@ impl Directory {
         &self,
         changed: &Instance,
     ) -> Result<Arc<Instance>, DirectoryError> {
-        let row = instance_row_key(changed.account, changed.id);
-        let stored: Option<Instance> = load(self.store(), "instance", &row).await?;
-        let Some(instance) = stored.map(Arc::new) else {
+        let row = INSTANCES.row(changed.account, changed.id);
+        let Some(instance) = row.get(self.store()).await?.map(Arc::new) else {
             return Ok(Arc::new(Instance {
                 wanted: DesiredSession::Disconnected,
                 ..changed.clone()
@@ -494,5 +426,21 @@ impl NewInstance {
             phone: None,
             created_at: now,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let instance = INSTANCES.row(id(1), id(2)).key;
+        assert_key(&instance, Table::Instances, &[ONE], &[TWO]);
+        let account = ACCOUNTS.row(id(2), ()).key;
+        assert_key(&account, Table::InstanceOwners, &[TWO], &[]);
+        let name = name_row(id(1), "a").key;
+        assert_key(&name, Table::UniqueNames, &[b"instance\0", ONE, b"a"], &[]);
     }
 }

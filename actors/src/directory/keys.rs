@@ -5,16 +5,20 @@ use std::time::Duration;
 
 use zajil_model::id::{AccountId, KeyId};
 use zajil_model::time::Timestamp;
-use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
 use super::records::{ApiKey, FormerHash, MAX_RATE_LIMIT};
 use super::requests::{KeySecret, NewKey};
-use super::rows::{decode, encode, encode_number, entity_row_key, load, load_all};
-use super::{Directory, DirectoryError, MAX_UPDATE_ATTEMPTS, check_length, secret};
+use super::{Directory, DirectoryError, check_length, secret};
+use crate::rows::{Change, TypedTable};
 
 mod authenticate;
 
 pub(super) use authenticate::KeyCache;
+
+const KEYS: TypedTable<AccountId, KeyId, ApiKey> = TypedTable::new(Table::Keys, "key");
+const HASHES: TypedTable<[u8; 32], (), (AccountId, KeyId)> =
+    TypedTable::plain(Table::KeyHashes, "key hash");
 
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 255;
@@ -29,23 +33,12 @@ const MAX_KEYS: usize = 10_000;
 /// Maximum overlap of a rotation: 90 days.
 const MAX_OVERLAP_S: u32 = 90 * 86_400;
 
-fn hash_row_key(hash: &[u8; 32]) -> RowKey {
-    RowKey::new(Table::KeyHashes, *hash, [])
-}
-
-fn api_key_row_key(account: AccountId, id: KeyId) -> RowKey {
-    entity_row_key(Table::Keys, account, id.get())
-}
-
 fn put_hash(key: &ApiKey) -> RowWrite {
-    let mut ids = encode_number(key.account.get()).to_vec();
-    ids.extend_from_slice(&encode_number(key.id.get()));
-    RowWrite::put(hash_row_key(&key.hash), ids).when(Condition::Absent)
+    HASHES.row(key.hash, ()).insert(&(key.account, key.id))
 }
 
 pub(super) fn key_rows(key: &ApiKey) -> [RowWrite; 2] {
-    let row = RowWrite::put(api_key_row_key(key.account, key.id), encode(key));
-    [put_hash(key), row.when(Condition::Absent)]
+    [put_hash(key), KEYS.row(key.account, key.id).insert(key)]
 }
 
 pub(super) fn make_key(
@@ -149,13 +142,7 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn keys(&self, account: AccountId) -> Result<Vec<ApiKey>, DirectoryError> {
-        Ok(load_all(
-            self.store(),
-            "key",
-            Table::Keys,
-            &encode_number(account.get()),
-        )
-        .await?)
+        Ok(KEYS.scan(account).all(self.store()).await?)
     }
 
     /// # Errors
@@ -165,7 +152,7 @@ impl Directory {
         account: AccountId,
         id: KeyId,
     ) -> Result<Option<ApiKey>, DirectoryError> {
-        Ok(load(self.store(), "key", &api_key_row_key(account, id)).await?)
+        Ok(KEYS.row(account, id).get(self.store()).await?)
     }
 
     /// Revokes a key: at once on this node, and within 5 s on all others. Revoking it again changes
@@ -223,7 +210,7 @@ impl Directory {
                 key.hash = secret::hash(&text);
                 (key.prefix, key.last4) = secret::display_parts(&text);
                 let mut writes = vec![put_hash(key)];
-                writes.extend(oldest.map(|hash| RowWrite::delete(hash_row_key(&hash))));
+                writes.extend(oldest.map(|hash| HASHES.row(hash, ()).delete()));
                 Ok(writes)
             })
             .await?;
@@ -240,25 +227,27 @@ impl Directory {
         id: KeyId,
         change: impl Fn(&mut ApiKey) -> Result<Vec<RowWrite>, DirectoryError>,
     ) -> Result<(ApiKey, ApiKey), DirectoryError> {
-        let row = api_key_row_key(account, id);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let stored = self
-                .store()
-                .row(&row)
-                .await?
-                .ok_or(DirectoryError::NotFound("key"))?;
-            let before: ApiKey = decode("key", &stored.value)?;
-            let mut key = before.clone();
-            let mut writes = change(&mut key)?;
-            if key == before {
-                return Ok((before, key));
+        let put = move |key: &mut ApiKey| {
+            let before = key.clone();
+            let writes = change(key)?;
+            if *key == before {
+                return Ok(Change::Keep);
             }
-            let put = RowWrite::put(row.clone(), encode(&key));
-            writes.push(put.when(Condition::Is(stored.value)));
-            if self.store().write(writes).await? == WriteResult::Applied {
-                return Ok((before, key));
-            }
-        }
-        Err(DirectoryError::Busy)
+            Ok(Change::Put(writes))
+        };
+        Ok(KEYS.row(account, id).update(self.store(), put).await?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(&KEYS.row(id(1), id(2)).key, Table::Keys, &[ONE], &[TWO]);
+        let hash = HASHES.row([7; 32], ()).key;
+        assert_key(&hash, Table::KeyHashes, &[&[7; 32]], &[]);
     }
 }

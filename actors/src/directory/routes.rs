@@ -6,11 +6,18 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{Instance, TransportKind};
-use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table};
-use zajil_transport::CallbackRoute;
+use zajil_storage::{RowWrite, StoreError, Table};
 
 use super::Directory;
-use super::rows::{SCAN_ROWS, decode, encode, encode_number, load_all, unique_name_row_key};
+use crate::rows::{SCAN_ROWS, Terminated, ToBytes as _, TypedRow, TypedTable};
+
+/// Routes by transport and app, sorted by number and instance.
+const ROUTES: TypedTable<(Terminated, String), (Terminated, InstanceId), Route> =
+    TypedTable::new(Table::WebhookRoutes, "webhook route");
+
+/// Instances by transport, account and number. Prevents an account from connecting a number twice.
+const NUMBERS: TypedTable<(Terminated, AccountId, String), (), InstanceId> =
+    TypedTable::plain(Table::UniqueNames, "number of an instance");
 
 /// Identifies a signing secret without revealing it.
 pub type SignerId = [u8; 8];
@@ -29,25 +36,17 @@ pub struct Route {
     pub signer: SignerId,
 }
 
-fn partition(kind: TransportKind, app: &str) -> Vec<u8> {
-    [kind.label().as_bytes(), &[0], app.as_bytes()].concat()
+fn partition(kind: TransportKind, app: &str) -> (Terminated, String) {
+    (Terminated(kind.label().to_owned()), app.to_owned())
 }
 
-fn route_row_key(instance: &Instance, route: &CallbackRoute) -> RowKey {
-    let sort = [
-        route.number.as_bytes(),
-        &[0],
-        &encode_number(instance.id.get()),
-    ]
-    .concat();
-    let partition = partition(instance.transport, &route.app);
-    RowKey::new(Table::WebhookRoutes, partition, sort)
+fn route_row(kind: TransportKind, app: &str, number: &str, id: InstanceId) -> TypedRow<Route> {
+    ROUTES.row(partition(kind, app), (Terminated(number.to_owned()), id))
 }
 
-/// Key of the row that prevents an account from connecting a number twice.
-fn number_row_key(instance: &Instance, number: &str) -> RowKey {
-    let kind = instance.transport.label();
-    unique_name_row_key(kind, Some(instance.account), number.as_bytes())
+fn number_row(kind: TransportKind, account: AccountId, number: &str) -> TypedRow<InstanceId> {
+    let kind = Terminated(kind.label().to_owned());
+    NUMBERS.row((kind, account, number.to_owned()), ())
 }
 
 pub fn signer_id(secret: &str) -> SignerId {
@@ -59,66 +58,61 @@ impl Directory {
     /// Returns the writes of two rows: one assigns callback events to the instance, and the other
     /// keeps its number unique in the account.
     pub(super) fn put_routes(&self, instance: &Instance) -> Vec<RowWrite> {
-        let reserve = |key| {
-            let id = encode_number(instance.id.get()).to_vec();
-            RowWrite::put(key, id).when(Condition::Absent)
-        };
-        let number_row = self.number_row_key(instance).map(reserve);
-        number_row
-            .into_iter()
-            .chain(self.put_route(instance))
-            .collect()
+        let number = self
+            .number_row(instance)
+            .map(|row| row.insert(&instance.id));
+        number.into_iter().chain(self.put_route(instance)).collect()
     }
 
     /// Returns the writes that delete the rows of `put_routes`.
     pub(super) fn delete_routes(&self, instance: &Instance) -> Vec<RowWrite> {
-        let rows = [self.number_row_key(instance), self.route_row_key(instance)];
-        rows.into_iter().flatten().map(RowWrite::delete).collect()
+        let number = self.number_row(instance).map(|row| row.delete());
+        number
+            .into_iter()
+            .chain(self.delete_route(instance))
+            .collect()
     }
 
     /// Returns the writes that update the rows of `put_routes` after a change of the instance.
     pub(super) fn move_routes(&self, before: &Instance, after: &Instance) -> Vec<RowWrite> {
         let mut writes = Vec::new();
-        if self.number_row_key(before) != self.number_row_key(after) {
-            writes.extend(self.number_row_key(before).map(RowWrite::delete));
-            let puts = self.put_routes(after);
-            writes.extend(
-                puts.into_iter()
-                    .filter(|it| it.key.table != Table::WebhookRoutes),
-            );
+        let (old, new) = (self.number_row(before), self.number_row(after));
+        if old.as_ref().map(|row| &row.key) != new.as_ref().map(|row| &row.key) {
+            writes.extend(old.map(|row| row.delete()));
+            writes.extend(new.map(|row| row.insert(&after.id)));
         }
         let channels = &self.inner.channels;
         if channels.route_of(before) != channels.route_of(after) || before.secrets != after.secrets
         {
             let put = self.put_route(after);
-            let old = self.route_row_key(before);
-            let stale = old.filter(|old| put.as_ref().is_none_or(|put| put.key != *old));
-            writes.extend(stale.map(RowWrite::delete));
+            let old = self.delete_route(before);
+            let stale = old.filter(|old| put.as_ref().is_none_or(|put| put.key != old.key));
+            writes.extend(stale);
             writes.extend(put);
         }
         writes
     }
 
-    fn number_row_key(&self, instance: &Instance) -> Option<RowKey> {
+    fn number_row(&self, instance: &Instance) -> Option<TypedRow<InstanceId>> {
         let number = self.inner.channels.number_of(instance)?;
-        Some(number_row_key(instance, &number))
+        Some(number_row(instance.transport, instance.account, &number))
     }
 
-    fn route_row_key(&self, instance: &Instance) -> Option<RowKey> {
+    fn delete_route(&self, instance: &Instance) -> Option<RowWrite> {
         let route = self.inner.channels.route_of(instance)?;
-        Some(route_row_key(instance, &route))
+        Some(route_row(instance.transport, &route.app, &route.number, instance.id).delete())
     }
 
     fn put_route(&self, instance: &Instance) -> Option<RowWrite> {
         let route = self.inner.channels.route_of(instance)?;
-        let row = Route {
+        let value = Route {
             instance: instance.id,
             account: instance.account,
             business: route.account.clone(),
             number: route.number.clone(),
             signer: self.signer_of(instance),
         };
-        Some(RowWrite::put(route_row_key(instance, &route), encode(&row)))
+        Some(route_row(instance.transport, &route.app, &route.number, instance.id).put(&value))
     }
 
     fn signer_of(&self, instance: &Instance) -> SignerId {
@@ -141,14 +135,12 @@ impl Directory {
         number: &str,
         signer: SignerId,
     ) -> Result<bool, StoreError> {
-        let (table, partition) = (Table::WebhookRoutes, partition(kind, app));
-        let after = [number.as_bytes(), &[0]].concat();
-        let rows = self
-            .store()
-            .rows(table, &partition, Some(&after), SCAN_ROWS, false)
-            .await?;
-        for row in rows.iter().filter(|row| row.key.sort.starts_with(&after)) {
-            if decode::<Route>("webhook route", &row.value)?.signer == signer {
+        let first = Terminated(number.to_owned());
+        let mut scan = ROUTES.scan(partition(kind, app)).beginning_with(&first);
+        let prefix = first.to_bytes();
+        let rows = scan.next(self.store(), SCAN_ROWS).await?;
+        for row in rows.iter().flatten() {
+            if row.raw.key.sort.starts_with(&prefix) && row.value()?.signer == signer {
                 return Ok(true);
             }
         }
@@ -171,13 +163,31 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn routes(&self, kind: TransportKind, app: &str) -> Result<Vec<Route>, StoreError> {
-        let partition = partition(kind, app);
-        load_all(
-            self.store(),
-            "webhook route",
+        ROUTES.scan(partition(kind, app)).all(self.store()).await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let kind = TransportKind::SIMULATOR;
+        let route = route_row(kind, "app", "7", id(2)).key;
+        assert_key(
+            &route,
             Table::WebhookRoutes,
-            &partition,
-        )
-        .await
+            &[b"simulator\0app"],
+            &[b"7\0", TWO],
+        );
+        let number = number_row(kind, id(1), "7").key;
+        assert_key(
+            &number,
+            Table::UniqueNames,
+            &[b"simulator\0", ONE, b"7"],
+            &[],
+        );
     }
 }

@@ -9,13 +9,20 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::{OnceCell, Semaphore, SemaphorePermit};
 use zajil_model::id::{AccountId, UserId};
 use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{RowWrite, Table};
 
-use super::accounts::{EMAIL, MAX_EMAIL, MAX_PASSWORD, normal_email};
+use super::accounts::{EMAILS, MAX_EMAIL, MAX_PASSWORD, normal_email};
 use super::requests::{Login, SessionUser};
-use super::rows::{decode_number, encode, encode_number, load, unique_name_row_key};
 use super::{Directory, DirectoryError, LoginError, secret};
+use crate::rows::TypedTable;
 use crate::runtime::cache::Cache;
+
+/// Sessions by the hash of their token.
+const SESSIONS: TypedTable<[u8; 32], (), SessionRow> = TypedTable::new(Table::Sessions, "session");
+
+/// Hashes of the sessions of a user, sorted by the end of the session.
+const LISTED: TypedTable<UserId, (Timestamp, [u8; 32]), [u8; 32]> =
+    TypedTable::plain(Table::Sessions, "session of a user").prefixed("user");
 
 /// Duration of a session: a working day.
 const SESSION_LENGTH: Duration = Duration::from_secs(12 * 3_600);
@@ -97,23 +104,6 @@ impl LoginFailures {
     }
 }
 
-fn session_row_key(token: &str) -> RowKey {
-    RowKey::new(Table::Sessions, secret::hash(token), [])
-}
-
-/// Partition with the sessions of a user, sorted by their end.
-fn of_user(user: UserId) -> Vec<u8> {
-    let mut partition = b"user".to_vec();
-    partition.extend_from_slice(&encode_number(user.get()));
-    partition
-}
-
-fn listed_row_key(user: UserId, expires_at: Timestamp, hash: &[u8; 32]) -> RowKey {
-    let mut sort = encode_number(expires_at.as_micros().unsigned_abs()).to_vec();
-    sort.extend_from_slice(hash);
-    RowKey::new(Table::Sessions, of_user(user), sort)
-}
-
 impl Directory {
     /// Signs a user in. Failures for an email from one IP address increase the delay before the
     /// next attempt.
@@ -158,12 +148,12 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn logout(&self, token: &str) -> Result<(), DirectoryError> {
-        let row = session_row_key(token);
-        if let Some(session) = load::<SessionRow>(self.store(), "session", &row).await? {
-            let listed = listed_row_key(session.user, session.expires_at, &secret::hash(token));
-            self.store()
-                .write(vec![RowWrite::delete(row), RowWrite::delete(listed)])
-                .await?;
+        let hash = secret::hash(token);
+        let row = SESSIONS.row(hash, ());
+        if let Some(session) = row.get(self.store()).await? {
+            let listed = LISTED.row(session.user, (session.expires_at, hash));
+            let deletes = vec![row.delete(), listed.delete()];
+            self.store().write(deletes).await?;
         }
         Ok(())
     }
@@ -173,8 +163,8 @@ impl Directory {
     /// # Errors
     /// An error of the store.
     pub async fn session(&self, token: &str) -> Result<Option<SessionUser>, DirectoryError> {
-        let session: Option<SessionRow> =
-            load(self.store(), "session", &session_row_key(token)).await?;
+        let row = SESSIONS.row(secret::hash(token), ());
+        let session = row.get(self.store()).await?;
         let Some(session) = session.filter(|session| self.now() < session.expires_at) else {
             return Ok(None);
         };
@@ -195,27 +185,10 @@ impl Directory {
     }
 
     async fn user_of_email(&self, email: &str) -> Result<Option<super::User>, DirectoryError> {
-        let Some(row) = self
-            .store()
-            .row(&unique_name_row_key(EMAIL, None, email.as_bytes()))
-            .await?
-        else {
-            return Ok(None);
-        };
-        let ids = (
-            decode_number(&row.value),
-            row.value.get(8..).and_then(decode_number),
-        );
-        let ids = (ids.0.and_then(AccountId::new), ids.1.and_then(UserId::new));
-        let (Some(account), Some(user)) = ids else {
-            let detail = "not two ids".to_owned();
-            return Err(StoreError::Corrupt {
-                what: "email",
-                detail,
-            }
-            .into());
-        };
-        self.user(account, user).await
+        match EMAILS.row(email.to_owned(), ()).get(self.store()).await? {
+            Some((account, user)) => self.user(account, user).await,
+            None => Ok(None),
+        }
     }
 
     async fn dummy_hash(&self) -> Result<String, DirectoryError> {
@@ -235,10 +208,9 @@ impl Directory {
             expires_at,
         };
         let mut writes = self.ended_sessions(user.id).await?;
-        let row = session_row_key(&token);
-        writes.push(RowWrite::put(row.clone(), encode(&session)));
-        let listed = listed_row_key(user.id, expires_at, &secret::hash(&token));
-        writes.push(RowWrite::put(listed, row.partition));
+        let hash = secret::hash(&token);
+        writes.push(SESSIONS.row(hash, ()).put(&session));
+        writes.push(LISTED.row(user.id, (expires_at, hash)).put(&hash));
         self.store().write(writes).await?;
         Ok(Login {
             token,
@@ -250,22 +222,16 @@ impl Directory {
     /// Returns writes that delete the expired sessions of a user. If there is no room for another
     /// session, they also delete the oldest one.
     async fn ended_sessions(&self, user: UserId) -> Result<Vec<RowWrite>, DirectoryError> {
-        let partition = of_user(user);
-        let listed = self
-            .store()
-            .rows(Table::Sessions, &partition, None, SESSIONS_PER_USER, false)
-            .await?;
-        let now = encode_number(self.now().as_micros().unsigned_abs());
+        let mut scan = LISTED.scan(user);
+        let listed = scan.next(self.store(), SESSIONS_PER_USER).await?;
+        let (listed, now) = (listed.unwrap_or_default(), self.now());
         let mut writes = Vec::new();
         let too_many = (listed.len() + 1).saturating_sub(SESSIONS_PER_USER);
         for (index, row) in listed.into_iter().enumerate() {
-            if index < too_many || row.key.sort.as_slice() < now.as_slice() {
-                writes.push(RowWrite::delete(RowKey::new(
-                    Table::Sessions,
-                    row.value,
-                    [],
-                )));
-                writes.push(RowWrite::delete(row.key));
+            if let Some((end, hash)) = row.sort()
+                && (index < too_many || end < now)
+            {
+                writes.extend([SESSIONS.row(hash, ()).delete(), row.delete()]);
             }
         }
         Ok(writes)
@@ -280,5 +246,19 @@ impl From<DirectoryError> for LoginError {
                 Self::Wait(1)
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let session = SESSIONS.row([7; 32], ()).key;
+        assert_key(&session, Table::Sessions, &[&[7; 32]], &[]);
+        let listed = LISTED.row(id(1), (Timestamp::from_micros(2), [7; 32])).key;
+        assert_key(&listed, Table::Sessions, &[b"user", ONE], &[TWO, &[7; 32]]);
     }
 }

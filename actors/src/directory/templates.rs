@@ -7,11 +7,11 @@ use std::sync::Arc;
 
 use zajil_model::id::{AccountId, TemplateId};
 use zajil_model::message::limits::MAX_CONTENT;
-use zajil_storage::{Condition, RowKey, RowWrite, Table, WriteResult};
+use zajil_storage::{Table, WriteResult};
 
 use super::records::{Page, PageRequest, StoredTemplate};
-use super::rows::{SCAN_ROWS, encode, encode_number, entity_row_key, load, unique_name_row_key};
-use super::{Directory, DirectoryError, check_length, count_rows};
+use super::{Directory, DirectoryError, check_length};
+use crate::rows::{SCAN_ROWS, TypedTable};
 
 /// Maximum number of cached templates. With texts of usual length, they take a few megabytes.
 pub(super) const CACHE_CAPACITY: usize = 5_000;
@@ -22,12 +22,10 @@ const MAX_TEMPLATES: u64 = 10_000;
 /// Maximum length of a name, in characters.
 const MAX_NAME: usize = 255;
 
-/// Kind of template names in the table `UniqueNames`.
-const UNIQUE_NAME_KIND: &str = "template";
-
-fn template_row_key(account: AccountId, id: TemplateId) -> RowKey {
-    entity_row_key(Table::Templates, account, id.get())
-}
+const TEMPLATES: TypedTable<AccountId, TemplateId, StoredTemplate> =
+    TypedTable::new(Table::Templates, "template");
+const NAMES: TypedTable<(AccountId, String), (), TemplateId> =
+    TypedTable::plain(Table::UniqueNames, "template name").prefixed("template\0");
 
 impl Directory {
     /// Creates a template. Its name is unique in its account.
@@ -55,15 +53,11 @@ impl Directory {
             content: content.to_owned(),
             created_at: self.now(),
         });
-        let id = encode_number(template.id.get()).to_vec();
-        let row = template_row_key(account, template.id);
         let writes = vec![
-            RowWrite::put(
-                unique_name_row_key(UNIQUE_NAME_KIND, Some(account), name.as_bytes()),
-                id,
-            )
-            .when(Condition::Absent),
-            RowWrite::put(row, encode(&*template)).when(Condition::Absent),
+            NAMES
+                .row((account, name.to_owned()), ())
+                .insert(&template.id),
+            TEMPLATES.row(account, template.id).insert(&template),
         ];
         match self.store().write(writes).await? {
             WriteResult::Applied => Ok(template),
@@ -83,8 +77,7 @@ impl Directory {
             return Ok(Some(template));
         }
         let version = cache.version();
-        let row = template_row_key(account, id);
-        let stored: Option<StoredTemplate> = load(self.store(), "template", &row).await?;
+        let stored = TEMPLATES.row(account, id).get(self.store()).await?;
         let template = stored.map(Arc::new);
         if let Some(template) = &template {
             cache.insert_read(version, (account, id), Arc::clone(template));
@@ -102,9 +95,8 @@ impl Directory {
         account: AccountId,
         page: PageRequest,
     ) -> Result<Page<StoredTemplate>, DirectoryError> {
-        let items = self
-            .newest_rows(Table::Templates, "template", account, page)
-            .await?;
+        let scan = TEMPLATES.scan(account).reversed();
+        let items = scan.page_at(self.store(), page.skip, page.limit).await?;
         Ok(Page {
             items,
             total: self.template_count(account).await?,
@@ -112,6 +104,21 @@ impl Directory {
     }
 
     async fn template_count(&self, account: AccountId) -> Result<u64, DirectoryError> {
-        Ok(count_rows(self.store(), Table::Templates, account, SCAN_ROWS).await?)
+        let scan = TEMPLATES.scan(account);
+        Ok(scan.count(self.store(), SCAN_ROWS).await?)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let template = TEMPLATES.row(id(1), id(2)).key;
+        assert_key(&template, Table::Templates, &[ONE], &[TWO]);
+        let name = NAMES.row((id(1), "a".to_owned()), ()).key;
+        assert_key(&name, Table::UniqueNames, &[b"template\0", ONE, b"a"], &[]);
     }
 }

@@ -4,15 +4,14 @@ use std::time::Duration;
 
 use zajil_model::id::AccountId;
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{FEED_RETENTION, Table};
+use zajil_storage::FEED_RETENTION;
 
 use super::Engine;
 use crate::channel;
-use crate::channel::ids::SEARCHED_DAYS;
+use crate::channel::ids::{MESSAGE_IDS, SEARCHED_DAYS};
 use crate::directory::DirectoryError;
-use crate::directory::rows::delete_partition;
-use crate::feed::events;
-use crate::inbound;
+use crate::feed::events::EVENTS;
+use crate::inbound::MESSAGES;
 
 const INSTANCE_BATCH_SIZE: usize = 1_000;
 
@@ -58,16 +57,14 @@ impl Engine {
         if !self.0.node.ownership.owns(account.shard()) {
             return Ok(());
         }
-        let store = &**self.store();
+        let store = self.rows();
         let days: Vec<Day> = days_before((now - FEED_RETENTION).day()).collect();
         for day in &days {
-            let partition = events::partition(account, *day);
-            delete_partition(store, Table::Events, &partition).await?;
+            EVENTS.delete_partition(store, (account, *day)).await?;
         }
         self.webhooks().delete_log(account, &days).await?;
         for day in days_before((now - retention).day()) {
-            let partition = inbound::list_partition(account, day);
-            delete_partition(store, Table::Inbound, &partition).await?;
+            MESSAGES.delete_partition(store, (account, day)).await?;
         }
         self.media().delete_expired(account).await?;
         Ok(())
@@ -75,7 +72,7 @@ impl Engine {
 
     /// Deletes old channel ids of the instances that this node owns.
     async fn delete_old_ids(&self, account: AccountId, oldest: Day) -> Result<(), DirectoryError> {
-        let (store, mut after) = (&**self.store(), None);
+        let (store, mut after) = (self.rows(), None);
         loop {
             let directory = self.directory();
             let instances = directory
@@ -91,8 +88,9 @@ impl Engine {
                     continue;
                 }
                 for day in days_before(oldest) {
-                    let partition = channel::ids::partition(instance.id, day);
-                    delete_partition(store, Table::ChannelIds, &partition).await?;
+                    MESSAGE_IDS
+                        .delete_partition(store, (instance.id, day))
+                        .await?;
                 }
                 self.media().delete_expired_ids(instance.id).await?;
             }

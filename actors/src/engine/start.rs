@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::transfer::wa_key_row_key;
-use zajil_storage::{Condition, RowWrite, Store, StoreError, WriteResult};
+use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, WriteResult};
 
 use super::features::Features;
 use super::{EnginePorts, StartError};
@@ -109,7 +109,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
     let (store, clock) = (ports.store.clone(), ports.clock.clone());
     let (tasks, opening) = (TaskTracker::new(), ports.cluster_access.opening());
     let shard_router = ShardRouter::new(ports.cluster_access.clone());
-    let query_store: Arc<dyn Store> = match opening {
+    let queries: Arc<dyn MessageQueries> = match opening {
         OpenMode::OnDemand => store.clone(),
         OpenMode::ByOwner => {
             let (store, shard_router) = (store.clone(), shard_router.clone());
@@ -128,7 +128,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         metrics: Metrics::new(),
         seed: AtomicU64::new(ports.seed),
         store,
-        query_store,
+        queries,
         clock,
         shard_router,
         tasks,
@@ -155,7 +155,9 @@ async fn start_batches(
     instances: &Instances,
 ) -> Batches {
     let ports = BatchPorts {
-        store: node.query_store.clone(),
+        rows: node.store.clone(),
+        log: node.store.clone(),
+        queries: node.queries.clone(),
         clock: node.clock.clone(),
         clocks: node.clocks.clone(),
         ids: IdGenerator::new(node.clocks.clone()),
@@ -171,7 +173,7 @@ async fn start_batches(
 
 /// Returns the secret key from which the WhatsApp ids of messages are computed. The first start
 /// creates the key, and it never changes.
-async fn wa_key(store: &dyn Store) -> Result<WaIdKey, StartError> {
+async fn wa_key(store: &dyn RowStore) -> Result<WaIdKey, StartError> {
     let key = wa_key_row_key();
     let parse = |bytes: &[u8]| {
         let detail = format!("{} bytes instead of 32", bytes.len());

@@ -19,7 +19,7 @@ impl Engine {
         if !self.0.node.is_newest_format_readable().await? {
             return Ok(false);
         }
-        self.store().allow_format(StoredFormat::NEWEST);
+        self.0.node.store.allow_format(StoredFormat::NEWEST);
         if !self.ownership().is_alone() {
             self.0.idempotency.let_owners_decide().await?;
         }

@@ -27,11 +27,12 @@ use zajil_model::suppression::OptOutScope;
 use zajil_model::time::{Clock, Day, Mono, Timestamp};
 use zajil_model::webhook::EventKind;
 use zajil_storage::{
-    FEED_RETENTION, RowKey, RowWrite, StatusCounts, Store, StoreError, Table, WriteResult,
+    FEED_RETENTION, RowStore, RowWrite, StatusCounts, StoreError, Table, WriteResult,
 };
 
-use crate::directory::rows::{SCAN_ROWS, decode, encode};
 use zajil_model::webhook::DisabledReason;
+
+use crate::rows::{SCAN_ROWS, TypedTable};
 
 /// Time by which readers stay behind the slowest known clock. It covers the duration of a write,
 /// and the clock of a node that does not respond, which may be even slower.
@@ -137,38 +138,19 @@ pub struct EventPage {
     pub reached: EventCursor,
 }
 
-impl EventCursor {
-    fn sort_key(self) -> [u8; 16] {
-        let mut key = [0; 16];
-        key[..8].copy_from_slice(&self.at.as_micros().to_be_bytes());
-        key[8..].copy_from_slice(&self.serial.to_be_bytes());
-        key
-    }
-
-    fn of(sort_key: &[u8]) -> Option<Self> {
-        let (at, serial) = sort_key.split_first_chunk()?;
-        Some(Self {
-            at: Timestamp::from_micros(i64::from_be_bytes(*at)),
-            serial: u64::from_be_bytes(serial.try_into().ok()?),
-        })
-    }
-}
-
-pub(crate) fn partition(account: AccountId, day: Day) -> Vec<u8> {
-    [&account.get().to_be_bytes()[..], &day.0.to_be_bytes()].concat()
-}
+/// Events by the fields of their [`EventCursor`].
+pub(crate) const EVENTS: TypedTable<(AccountId, Day), (Timestamp, u64), AccountEvent> =
+    TypedTable::new(Table::Events, "event");
 
 fn put(account: AccountId, at: Timestamp, event: &AccountEvent) -> RowWrite {
-    let serial = rand::random();
-    let sort = EventCursor { at, serial }.sort_key();
-    let key = RowKey::new(Table::Events, partition(account, at.day()), sort);
-    RowWrite::put(key, encode(event))
+    let row = EVENTS.row((account, at.day()), (at, rand::random()));
+    row.put(event)
 }
 
 /// # Errors
 /// The store fails, or is so slow that readers might miss the event.
 pub(crate) async fn write(
-    store: &dyn Store,
+    store: &dyn RowStore,
     clock: &dyn Clock,
     account: AccountId,
     event: &AccountEvent,
@@ -181,7 +163,7 @@ pub(crate) async fn write(
 /// # Errors
 /// The store fails, or is so slow that readers might miss the events.
 pub(crate) async fn write_all(
-    store: &dyn Store,
+    store: &dyn RowStore,
     clock: &dyn Clock,
     account: AccountId,
     events: &[AccountEvent],
@@ -213,7 +195,7 @@ fn is_late(clock: &dyn Clock, at: Timestamp, begun: Mono) -> bool {
 /// # Errors
 /// An error of the store.
 pub(crate) async fn write_with(
-    store: &dyn Store,
+    store: &dyn RowStore,
     clock: &dyn Clock,
     account: AccountId,
     event: &AccountEvent,
@@ -237,7 +219,7 @@ pub(crate) async fn write_with(
 /// # Errors
 /// An error of the store.
 pub async fn read(
-    store: &dyn Store,
+    store: &dyn RowStore,
     account: AccountId,
     after: EventCursor,
     now: Timestamp,
@@ -252,17 +234,15 @@ pub async fn read(
         reached: after,
     };
     'days: for day in first.0..=settled.day().0 {
-        let partition = partition(account, Day(day));
+        let from = Some((page.next.at, page.next.serial));
+        let mut scan = EVENTS.scan((account, Day(day))).after(from);
         // Read only one row first. Most readers find nothing new, and the store finds that out with
         // the least effort for a single row.
         let mut count = 1;
-        loop {
-            let from = page.next.sort_key();
-            let rows = store
-                .rows(Table::Events, &partition, Some(&from), count, false)
-                .await?;
-            for row in &rows {
-                let cursor = EventCursor::of(&row.key.sort).unwrap_or(page.next);
+        while let Some(rows) = scan.next(store, count).await? {
+            for row in rows {
+                let cursor = row.sort().map(|(at, serial)| EventCursor { at, serial });
+                let cursor = cursor.unwrap_or(page.next);
                 if cursor.at > settled {
                     break 'days;
                 }
@@ -270,14 +250,11 @@ pub async fn read(
                     page.reached = page.next;
                     return Ok(page);
                 }
-                let event: AccountEvent = decode("event", &row.value)?;
+                let event = row.value()?;
                 if filter(&event) {
                     page.events.push((cursor, event));
                 }
                 page.next = cursor;
-            }
-            if rows.is_empty() {
-                break;
             }
             count = SCAN_ROWS;
         }
@@ -297,6 +274,7 @@ mod tests {
     use zajil_storage::MemoryStore;
 
     use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     const ACCOUNT: u64 = 7;
 
@@ -328,13 +306,8 @@ mod tests {
 
     async fn put(store: &MemoryStore, at: Timestamp, event: &AccountEvent) {
         let account = AccountId::new(ACCOUNT).unwrap();
-        let key = RowKey::new(
-            Table::Events,
-            partition(account, at.day()),
-            cursor(at).sort_key(),
-        );
-        let written = store.write(vec![RowWrite::put(key, encode(event))]).await;
-        written.unwrap();
+        let row = EVENTS.row((account, at.day()), (at, cursor(at).serial));
+        row.set(store, event).await.unwrap();
     }
 
     async fn page(store: &MemoryStore, after: EventCursor, now: Timestamp) -> EventPage {
@@ -397,5 +370,12 @@ mod tests {
         assert_eq!(quiet.next, EventCursor::default());
         assert_eq!(quiet.reached.at, now - SETTLES_AFTER);
         assert_eq!(next.events, [(cursor(now), received(1))]);
+    }
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let at = Timestamp::from_micros(2);
+        let event = EVENTS.row((id(1), Day(2)), (at, 3)).key;
+        assert_key(&event, Table::Events, &[ONE, &[0, 0, 0, 2]], &[TWO, THREE]);
     }
 }

@@ -12,7 +12,7 @@ use zajil_storage::idempotency::{DAY_PARTS, RESPONSE_TTL, day_list, first_releas
 use zajil_storage::{Condition, RowWrite, StoreError, Table};
 
 use super::{Idempotency, StoredResponse};
-use crate::directory::rows::decode;
+use crate::rows::{ScannedRow, TypedTable, decode};
 
 /// Interval between searches for old responses.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(3_600);
@@ -54,11 +54,11 @@ impl Idempotency {
             // tombstones for ten days, and refuses to read a list with more than 100,000 of them.
             // Delete the entries of the other lists in spite of such an error.
             let list = first_release_list(day);
-            let swept = self.sweep_list(Table::Idempotency, &list, now).await;
+            let swept = self.sweep_list(Table::Idempotency, list, now).await;
             first_release = first_release.and(swept);
             for part in 0..DAY_PARTS {
                 let list = day_list(day, part);
-                self.sweep_list(Table::IdempotencyDays, &list, now).await?;
+                self.sweep_list(Table::IdempotencyDays, list, now).await?;
             }
         }
         first_release
@@ -67,35 +67,29 @@ impl Idempotency {
     async fn sweep_list(
         &self,
         table: Table,
-        partition: &[u8],
+        partition: Vec<u8>,
         now: Timestamp,
     ) -> Result<(), StoreError> {
-        let (store, mut after) = (&self.0.store, None::<Vec<u8>>);
-        loop {
-            let last = after.as_deref();
-            let entries = store
-                .rows(table, partition, last, SWEEP_ROWS, false)
-                .await?;
-            let Some(last) = entries.last() else {
-                break;
-            };
-            after = Some(last.key.sort.clone());
+        // The store defines the bytes of these keys, because its import and expiry depend on them.
+        let lists = TypedTable::<Vec<u8>, Vec<u8>, ()>::plain(table, "listed idempotency key");
+        let (store, mut scan) = (&*self.0.store, lists.scan(partition));
+        while let Some(entries) = scan.next(store, SWEEP_ROWS).await? {
             for entry in &entries {
                 if self.0.tracker.is_closed() {
                     return Ok(());
                 }
-                self.delete_old(&entry.key.sort, now).await?;
+                self.delete_old(&entry.raw.key.sort, now).await?;
             }
             // Delete the list entries last. A response whose entry is missing would never be found
             // again.
-            let entries = entries.into_iter().map(|entry| RowWrite::delete(entry.key));
+            let entries = entries.into_iter().map(ScannedRow::delete);
             store.write(entries.collect()).await?;
         }
         // Delete the whole partition, too. Its single tombstone replaces those of the entries,
         // which the next sweep would otherwise read. `Table::Idempotency` has conditional writes,
         // so its partitions must not be deleted.
-        if after.is_some() && table == Table::IdempotencyDays {
-            store.delete_partition(table, partition).await?;
+        if table == Table::IdempotencyDays {
+            scan.delete_partition(store).await?;
         }
         Ok(())
     }

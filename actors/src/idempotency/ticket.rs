@@ -7,7 +7,7 @@ use zajil_storage::StoreError;
 use super::replace::ReplaceStoredResponse;
 use super::reservation::CheckReservation;
 use super::{Idempotency, IdempotencyError, KeyLock, StoredResponse};
-use crate::directory::rows::encode;
+use crate::rows::encode;
 use crate::runtime::ids::ReservedIds;
 
 /// Unlocks the key when dropped. If no response was stored until then, because the request failed

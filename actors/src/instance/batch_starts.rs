@@ -9,7 +9,7 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::id::BatchId;
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
-use zajil_storage::{QueueBacklog, Store};
+use zajil_storage::{QueueBacklog, RowStore};
 
 use crate::batch::{PartPhase, part_state};
 
@@ -24,7 +24,7 @@ impl BatchStarts {
     /// Returns when the batches with a backlog started. Drafts are not included.
     pub(super) async fn read(
         &self,
-        store: &dyn Store,
+        store: &dyn RowStore,
         work: &[QueueBacklog],
     ) -> FxHashMap<BatchId, Timestamp> {
         let batches = work.iter().filter_map(|work| match work.queue {
@@ -47,7 +47,7 @@ impl BatchStarts {
 }
 
 /// Returns when a batch started. `None` for a draft, or if its row cannot be read now.
-async fn started_at(store: &dyn Store, batch: BatchId) -> Option<Timestamp> {
+async fn started_at(store: &dyn RowStore, batch: BatchId) -> Option<Timestamp> {
     match part_state(store, batch).await {
         Ok(Some(part)) if part.phase == PartPhase::Held => None,
         // A draft that was cancelled has no start. Use the earliest possible time, so that its rows

@@ -7,7 +7,7 @@ use zajil_model::id::Shard;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
 use zajil_storage::transfer::{held_row_key, unfinished_row_key};
-use zajil_storage::{RowWrite, Store, StoreError};
+use zajil_storage::{RowStore, RowWrite, StoreError};
 
 use crate::instance::Instances;
 use crate::instance::actor::InstanceMsg;
@@ -17,7 +17,7 @@ const NOT_ALL: &str =
     "other nodes own some shards: stop them until the release is done, or use --resend";
 
 /// Returns when the store was restored or imported. `None` if sending is not on hold.
-async fn restored_at(store: &dyn Store) -> Result<Option<Timestamp>, StoreError> {
+async fn restored_at(store: &dyn RowStore) -> Result<Option<Timestamp>, StoreError> {
     let Some(row) = store.row(&held_row_key()).await? else {
         return Ok(None);
     };
@@ -32,12 +32,12 @@ async fn restored_at(store: &dyn Store) -> Result<Option<Timestamp>, StoreError>
 }
 
 /// Whether an import into the store was interrupted.
-pub(crate) async fn is_unfinished(store: &dyn Store) -> Result<bool, StoreError> {
+pub(crate) async fn is_unfinished(store: &dyn RowStore) -> Result<bool, StoreError> {
     Ok(store.row(&unfinished_row_key()).await?.is_some())
 }
 
 /// Whether the store puts sending on hold, after a restore or an import.
-pub(crate) async fn is_restored(store: &dyn Store) -> Result<bool, StoreError> {
+pub(crate) async fn is_restored(store: &dyn RowStore) -> Result<bool, StoreError> {
     Ok(store.row(&held_row_key()).await?.is_some())
 }
 

@@ -15,14 +15,17 @@ use tokio_util::task::TaskTracker;
 use zajil_model::id::KeyId;
 use zajil_model::quota::{QuotaDecision, QuotaReservation, QuotaWindow};
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::{Condition, RowKey, RowWrite, Store, StoreError, Table, WriteResult};
+use zajil_storage::{RowStore, StoreError, Table, WriteResult};
 
 use super::{Quota, QuotaError, QuotaOperation, QuotaRequest};
-use crate::directory::rows::{decode, encode, encode_number};
+use crate::rows::{TypedRow, TypedTable, Version};
+
+const RESERVATIONS: TypedTable<KeyId, (), QuotaReservation> =
+    TypedTable::new(Table::Buckets, "bucket");
 
 #[derive(Clone, Debug)]
 pub(super) struct QuotaPorts {
-    pub(super) store: Arc<dyn Store>,
+    pub(super) store: Arc<dyn RowStore>,
     pub(super) clock: Arc<dyn Clock>,
     pub(super) tracker: TaskTracker,
 }
@@ -73,7 +76,7 @@ pub(super) enum QuotaMsg {
     /// The reservation is nearly used up. Contains the limit of the key.
     Low(u64),
     /// Content of the row.
-    Loaded(Result<Option<Vec<u8>>, StoreError>),
+    Loaded(Result<Version, StoreError>),
     Written(QuotaReservation, Result<RowWriteOutcome, StoreError>),
     /// Store the exact count and stop, because the key is idle or its shard moves.
     Passivate,
@@ -81,8 +84,8 @@ pub(super) enum QuotaMsg {
 
 /// Result of a write, with the content that the row has now.
 pub(super) enum RowWriteOutcome {
-    Applied(Vec<u8>),
-    Conflict(Option<Vec<u8>>),
+    Applied(Version),
+    Conflict(Version),
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,7 +100,7 @@ enum RowState {
 pub(super) struct QuotaActorState {
     row: RowState,
     /// Content of the row, as last read or written.
-    stored: Option<Vec<u8>>,
+    stored: Version,
     /// Requests that wait for the row. Their permits limit their number.
     waiting: VecDeque<QuotaRequest>,
     /// Stop after the current read or write of the row.
@@ -158,8 +161,8 @@ impl Actor for QuotaActor {
 }
 
 impl QuotaActor {
-    fn row_key(&self) -> RowKey {
-        RowKey::new(Table::Buckets, encode_number(self.key.get()), [])
+    fn row(&self) -> TypedRow<QuotaReservation> {
+        RESERVATIONS.row(self.key, ())
     }
 
     /// Counts a request, or queues it until more requests are reserved.
@@ -207,17 +210,8 @@ impl QuotaActor {
     }
 
     /// Restores the count from the content of the row. The whole reservation counts as used.
-    fn recover(
-        &self,
-        myself: &ActorRef<QuotaMsg>,
-        state: &mut QuotaActorState,
-        stored: Option<Vec<u8>>,
-    ) {
-        let saved = stored
-            .as_deref()
-            .map(|bytes| decode("bucket", bytes))
-            .transpose();
-        match saved {
+    fn recover(&self, myself: &ActorRef<QuotaMsg>, state: &mut QuotaActorState, stored: Version) {
+        match self.row().decode(&stored) {
             Ok(saved) => {
                 self.counter.lock().window = Some(QuotaWindow::recovered(saved));
                 state.stored = stored;
@@ -246,14 +240,14 @@ impl QuotaActor {
                     myself.stop(None);
                 } else {
                     // Requests arrived during the write. Continue from the written count.
-                    self.recover(myself, state, Some(stored));
+                    self.recover(myself, state, stored);
                 }
             }
             Ok(RowWriteOutcome::Applied(stored)) => {
                 if let Some(window) = &mut self.counter.lock().window {
                     window.reserved(reservation);
                 }
-                state.stored = Some(stored);
+                state.stored = stored;
                 state.row = RowState::Idle;
                 self.count_waiting(myself, state);
             }
@@ -287,9 +281,9 @@ impl QuotaActor {
     }
 
     fn read(&self, myself: ActorRef<QuotaMsg>) {
-        let (store, row) = (Arc::clone(&self.ports.store), self.row_key());
+        let (store, row) = (Arc::clone(&self.ports.store), self.row());
         self.ports.tracker.spawn(async move {
-            let loaded = store.row(&row).await.map(|row| row.map(|row| row.value));
+            let loaded = row.get_bytes(&*store).await;
             // An error means that the actor has stopped. No request waits for it then.
             myself.send_message(QuotaMsg::Loaded(loaded)).ok();
         });
@@ -303,12 +297,8 @@ impl QuotaActor {
         row: RowState,
     ) {
         state.row = row;
-        let bytes = encode(&reservation);
-        let condition = state
-            .stored
-            .clone()
-            .map_or(Condition::Absent, Condition::Is);
-        let write = RowWrite::put(self.row_key(), bytes.clone()).when(condition);
+        let write = self.row().replace(state.stored.clone(), &reservation);
+        let bytes = write.value.clone();
         let (store, myself) = (Arc::clone(&self.ports.store), myself.clone());
         self.ports.tracker.spawn(async move {
             let written = store.write(vec![write]).await.map(|written| match written {
@@ -329,5 +319,21 @@ impl QuotaActorState {
         for request in self.waiting.drain(..) {
             request.reply.send(Err(why.clone())).ok();
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(
+            &RESERVATIONS.row(id(1), ()).key,
+            Table::Buckets,
+            &[ONE],
+            &[],
+        );
     }
 }

@@ -12,16 +12,18 @@ use tokio::sync::{Semaphore, watch};
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
 use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{StoreError, Table};
 use zajil_transport::{MediaIdError, MediaIds};
 
 use super::MediaLibrary;
-use crate::directory::rows::{encode, encode_number, load};
+use crate::rows::TypedTable;
 use crate::runtime::cache::Cache;
 
 mod upload;
 
-const CHANNEL_FILE: &str = "file at the channel";
+/// Uploaded files by their SHA-256.
+const CHANNEL_FILES: TypedTable<InstanceId, [u8; 32], ChannelFile> =
+    TypedTable::new(Table::ChannelMedia, "file at the channel");
 
 /// An id is not used in the last hour of its validity, because the message with the id may still
 /// wait before it is sent.
@@ -154,12 +156,11 @@ impl MediaLibrary {
             return Ok(Some(file));
         }
         let version = cache.version();
-        let stored: Option<ChannelFile> =
-            match load(self.store(), CHANNEL_FILE, &row_key(key)).await {
-                // The next upload replaces the corrupt row.
-                Err(StoreError::Corrupt { .. }) => None,
-                stored => stored?,
-            };
+        let stored = match CHANNEL_FILES.row(key.0, key.1).get(self.store()).await {
+            // The next upload replaces the corrupt row.
+            Err(StoreError::Corrupt { .. }) => None,
+            stored => stored?,
+        };
         if let Some(stored) = &stored {
             cache.insert_read(version, key, stored.clone());
         }
@@ -223,7 +224,7 @@ impl MediaLibrary {
             Ok(file) => {
                 self.0.metrics.uploaded_to_channel();
                 let id = file.id.clone();
-                let row = RowWrite::put(row_key(key), encode(&file));
+                let row = CHANNEL_FILES.row(key.0, key.1).put(&file);
                 files.uploaded.insert_written(key, file);
                 if let Err(error) = self.store().write(vec![row]).await {
                     // The next owner of the instance uploads the file again.
@@ -241,10 +242,18 @@ impl MediaLibrary {
     }
 }
 
-fn row_key((instance, sha256): FileKey) -> RowKey {
-    RowKey::new(Table::ChannelMedia, encode_number(instance.get()), sha256)
-}
-
 fn temporary(error: &dyn Display) -> MediaIdError {
     MediaIdError::Temporary(error.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let file = CHANNEL_FILES.row(id(1), [7; 32]).key;
+        assert_key(&file, Table::ChannelMedia, &[ONE], &[&[7; 32]]);
+    }
 }

@@ -6,23 +6,16 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowWrite, WriteResult};
 
 use super::draft::Draft;
-use super::rows::{
-    CONTENT, ContentRecord, FILE, FileRecord, RowVersion, SPACE, UsedSpace, content_key, file_key,
-    read, space_key,
-};
+use super::rows::{CONTENTS, ContentRecord, FILES, FileRecord, SPACE, UsedSpace};
 use super::{MediaError, MediaLibrary, StoredMedia};
-use crate::directory::rows::encode;
-
-/// Maximum number of attempts to change rows that other requests change at the same time. Each
-/// failed attempt means that another change succeeded.
-pub(super) const MAX_CHANGE_ATTEMPTS: usize = 16;
+use crate::rows::{MAX_UPDATE_ATTEMPTS, Version};
 
 /// A file and its content, as they were read.
 struct FileRows {
     record: FileRecord,
-    row: RowVersion,
+    version: Version,
     content: ContentRecord,
-    content_row: RowVersion,
+    content_version: Version,
 }
 
 impl MediaLibrary {
@@ -51,18 +44,19 @@ impl MediaLibrary {
     ) -> Result<StoredMedia, MediaError> {
         // Round up to whole days, so that only the first of many messages writes the row.
         let until = Day(last_attempt.day().0 + 1).start();
-        for _ in 0..MAX_CHANGE_ATTEMPTS {
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
             let FileRows {
                 record,
                 mut content,
-                content_row,
+                content_version,
                 ..
             } = self.find_rows(account, id).await?;
             if content.needed_until >= until {
                 return Ok(record.view(id, &content));
             }
             content.needed_until = until;
-            let write = content_row.replace(&content);
+            let row = CONTENTS.row((account, record.file.sha256), ());
+            let write = row.replace(content_version, &content);
             if self.store().write(vec![write]).await? == WriteResult::Applied {
                 return Ok(record.view(id, &content));
             }
@@ -75,16 +69,20 @@ impl MediaLibrary {
     /// # Errors
     /// `NotFound` if the file was deleted or has expired, or an error of the store.
     pub async fn delete(&self, account: AccountId, id: MediaId) -> Result<(), MediaError> {
-        for _ in 0..MAX_CHANGE_ATTEMPTS {
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
             let FileRows {
                 mut record,
-                row,
+                version,
                 mut content,
-                content_row,
+                content_version,
             } = self.find_rows(account, id).await?;
             record.deleted = true;
             content.files = content.files.saturating_sub(1);
-            let writes = vec![row.replace(&record), content_row.replace(&content)];
+            let content_row = CONTENTS.row((account, record.file.sha256), ());
+            let writes = vec![
+                FILES.row(account, id).replace(version, &record),
+                content_row.replace(content_version, &content),
+            ];
             if self.store().write(writes).await? == WriteResult::Applied {
                 if let Err(error) = self.delete_expired_content(account, &record).await {
                     tracing::warn!(%account, file = %id, %error, "cannot delete the content of a file yet");
@@ -105,9 +103,9 @@ impl MediaLibrary {
     ) -> Result<StoredMedia, MediaError> {
         let (account, id) = (draft.account, draft.id);
         let _turn = self.0.space_locks.lock(account.shard()).await;
-        for _ in 0..MAX_CHANGE_ATTEMPTS {
-            let key = content_key(account, &record.file.sha256);
-            let (content, content_row) = read::<ContentRecord>(self.store(), CONTENT, key).await?;
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
+            let row = CONTENTS.row((account, record.file.sha256), ());
+            let (content, version) = row.get_with_version(self.store()).await?;
             let mut writes = Vec::with_capacity(3);
             let content = match content {
                 Some(content) => ContentRecord {
@@ -127,8 +125,8 @@ impl MediaLibrary {
                 }
             };
             record.parts = content.parts;
-            writes.push(content_row.replace(&content));
-            writes.push(RowWrite::put(file_key(account, id), encode(&record)));
+            writes.push(row.replace(version, &content));
+            writes.push(FILES.row(account, id).put(&record));
             // Keep the parts while the outcome of the write is unknown, because the content may
             // refer to them.
             draft.is_unused = false;
@@ -143,21 +141,23 @@ impl MediaLibrary {
 
     /// Returns the write that adds the size of a new content to the used space of an account.
     async fn use_space(&self, account: AccountId, size: u64) -> Result<RowWrite, MediaError> {
-        let (used, row) = read::<UsedSpace>(self.store(), SPACE, space_key(account)).await?;
+        let row = SPACE.row(account, ());
+        let (used, version) = row.get_with_version(self.store()).await?;
         let bytes = used.unwrap_or_default().bytes + size;
         let max_bytes = self.account_bytes();
         if bytes > max_bytes {
             return Err(MediaError::AccountFull(max_bytes));
         }
-        Ok(row.replace(&UsedSpace { bytes }))
+        Ok(row.replace(version, &UsedSpace { bytes }))
     }
 
     async fn find_rows(&self, account: AccountId, id: MediaId) -> Result<FileRows, MediaError> {
-        let (record, row) = read::<FileRecord>(self.store(), FILE, file_key(account, id)).await?;
+        let row = FILES.row(account, id);
+        let (record, version) = row.get_with_version(self.store()).await?;
         let record = record.filter(|record| !record.deleted);
         let record = record.ok_or(MediaError::NotFound)?;
-        let key = content_key(account, &record.file.sha256);
-        let (content, content_row) = read::<ContentRecord>(self.store(), CONTENT, key).await?;
+        let row = CONTENTS.row((account, record.file.sha256), ());
+        let (content, content_version) = row.get_with_version(self.store()).await?;
         let now = self.now();
         // The content of this file may have been deleted, and then stored again for another file.
         let is_live =
@@ -165,8 +165,8 @@ impl MediaLibrary {
         Ok(FileRows {
             content: content.filter(is_live).ok_or(MediaError::NotFound)?,
             record,
-            row,
-            content_row,
+            version,
+            content_version,
         })
     }
 }

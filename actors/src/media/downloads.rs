@@ -13,11 +13,10 @@ use rustc_hash::FxHashSet;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{MissedTickBehavior, interval};
 use zajil_model::id::{MessageId, Shard};
-use zajil_storage::{StoreError, Table};
+use zajil_storage::StoreError;
 
 use super::MediaLibrary;
-use crate::directory::rows::{decode, decode_number};
-use attempt::{DOWNLOAD, PendingDownload, partition};
+use attempt::DOWNLOADS;
 
 mod attempt;
 
@@ -153,24 +152,17 @@ impl MediaLibrary {
         shard: Shard,
         damaged: &mut DamagedRows,
     ) -> Result<(), StoreError> {
-        let (partition, mut after) = (partition(shard), None::<Vec<u8>>);
-        while self.0.ports.ownership.owns(shard) {
-            let last = after.as_deref();
-            let rows = self
-                .store()
-                .rows(Table::MediaDownloads, &partition, last, SEARCH_ROWS, false)
-                .await?;
-            let Some(last) = rows.last() else {
-                return Ok(());
-            };
-            after = Some(last.key.sort.clone());
+        let mut scan = DOWNLOADS.scan(shard);
+        while self.0.ports.ownership.owns(shard)
+            && let Some(rows) = scan.next(self.store(), SEARCH_ROWS).await?
+        {
             // Search again until no row is left.
             self.resume_downloads(shard);
             for row in &rows {
-                let Some(message) = decode_number(&row.key.sort).and_then(MessageId::new) else {
+                let Some(message) = row.sort() else {
                     continue;
                 };
-                match decode::<PendingDownload>(DOWNLOAD, &row.value) {
+                match row.value() {
                     Ok(pending) if pending.next_at <= self.now() => {
                         self.begin_download(message).await;
                     }

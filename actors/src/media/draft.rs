@@ -3,10 +3,10 @@
 use tokio::runtime::Handle;
 use zajil_model::id::{AccountId, MediaId};
 use zajil_model::time::Day;
-use zajil_storage::{RowWrite, StoreError};
+use zajil_storage::StoreError;
 
 use super::MediaLibrary;
-use super::rows::{part_key, put_in_day_list};
+use super::rows::{DAY_LISTS, part_row};
 
 /// Maximum number of parts that a node writes at once. Until a part is durable, the store has
 /// several copies of it, and new messages wait for the same disk.
@@ -33,8 +33,8 @@ impl Draft {
         // After a crash, the parts are found through the list of tomorrow. This list is read when
         // tomorrow has ended. By then, the file has arrived or never will.
         let tomorrow = Day(library.now().day().0 + 1);
-        let listed = put_in_day_list(account, tomorrow, id);
-        library.store().write(vec![listed]).await?;
+        let listed = DAY_LISTS.row((account, tomorrow), id);
+        listed.set(library.store(), &()).await?;
         Ok(Self {
             library: library.clone(),
             account,
@@ -46,10 +46,10 @@ impl Draft {
 
     pub(super) async fn add_part(&mut self, bytes: Vec<u8>) -> Result<(), StoreError> {
         let _turn = self.library.0.part_writes.acquire().await;
-        let key = part_key(self.account, self.id, self.parts);
+        let row = part_row(self.account, self.id, self.parts);
         // Count the part first: a write that fails or is cancelled may still store it.
         self.parts += 1;
-        let part = RowWrite::put(key, bytes);
+        let part = row.put_bytes(bytes);
         self.library.store().write(vec![part]).await?;
         Ok(())
     }
@@ -84,9 +84,8 @@ impl MediaLibrary {
         id: MediaId,
         count: u32,
     ) -> Result<(), StoreError> {
-        let keys = (0..count).map(|part| part_key(account, id, part));
-        let deletes = keys.map(RowWrite::delete).collect();
-        self.store().write(deletes).await?;
+        let deletes = (0..count).map(|part| part_row(account, id, part).delete());
+        self.store().write(deletes.collect()).await?;
         Ok(())
     }
 }

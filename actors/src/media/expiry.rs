@@ -9,15 +9,11 @@ use std::time::Duration;
 
 use zajil_model::id::{AccountId, MediaId};
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{StoreError, WriteResult};
 
-use super::contents::MAX_CHANGE_ATTEMPTS;
-use super::rows::{
-    CONTENT, ContentRecord, FILE, FileRecord, SPACE, UsedSpace, content_key, day_list, file_key,
-    part_count, put_in_day_list, read, space_key,
-};
+use super::rows::{CONTENTS, DAY_LISTS, FILES, FileRecord, SPACE, UsedSpace, part_count};
 use super::{MAX_FILE_BYTES, MediaLibrary};
-use crate::directory::rows::decode_number;
+use crate::rows::MAX_UPDATE_ATTEMPTS;
 
 /// Time from the expiry of a file to its deletion, and from the end of a day to the search in its
 /// list. Covers messages that are being sent, downloads in progress, and the difference between the
@@ -37,25 +33,17 @@ impl MediaLibrary {
         // Shortly after midnight, another node may still add files to the list of yesterday.
         let today = (self.now() - GRACE).day().0;
         for day in (today - SEARCHED_DAYS..today).map(Day) {
-            self.empty_day_list(account, &day_list(account, day))
-                .await?;
+            self.empty_day_list(account, day).await?;
         }
         Ok(())
     }
 
     /// Checks the files in the list of a past day, and empties the list.
-    async fn empty_day_list(&self, account: AccountId, list: &[u8]) -> Result<(), StoreError> {
-        let (table, mut after, mut is_empty) = (Table::MediaParts, None::<Vec<u8>>, true);
-        loop {
-            let last = after.as_deref();
-            let entries = self
-                .store()
-                .rows(table, list, last, LIST_ROWS, false)
-                .await?;
-            let Some(last) = entries.last() else { break };
-            after = Some(last.key.sort.clone());
+    async fn empty_day_list(&self, account: AccountId, day: Day) -> Result<(), StoreError> {
+        let (mut scan, mut is_empty) = (DAY_LISTS.scan((account, day)), true);
+        while let Some(entries) = scan.next(self.store(), LIST_ROWS).await? {
             for entry in entries {
-                if let Some(id) = decode_number(&entry.key.sort).and_then(MediaId::new) {
+                if let Some(id) = entry.sort() {
                     match self.check_expiry(account, id).await {
                         Ok(()) => {}
                         // The other files must not wait until somebody has repaired this one.
@@ -67,24 +55,21 @@ impl MediaLibrary {
                         Err(error) => return Err(error),
                     }
                 }
-                self.store()
-                    .write(vec![RowWrite::delete(entry.key)])
-                    .await?;
+                self.store().write(vec![entry.delete()]).await?;
             }
         }
         // Delete the whole partition, so that a single deletion marker replaces those of the
         // entries. Otherwise the next search would read all these markers again.
-        if after.is_some() && is_empty {
-            self.store().delete_partition(table, list).await?;
+        if is_empty {
+            scan.delete_partition(self.store()).await?;
         }
         Ok(())
     }
 
     /// Deletes a file that has expired, or puts it into the list of a later day.
     async fn check_expiry(&self, account: AccountId, id: MediaId) -> Result<(), StoreError> {
-        let key = file_key(account, id);
-        let (record, _) = read::<FileRecord>(self.store(), FILE, key.clone()).await?;
-        let Some(record) = record else {
+        let row = FILES.row(account, id);
+        let Some(record) = row.get(self.store()).await? else {
             // The file never arrived completely.
             let max_parts = part_count(MAX_FILE_BYTES);
             return self.delete_parts(account, id, max_parts).await;
@@ -93,8 +78,11 @@ impl MediaLibrary {
         let write = match kept_until {
             // If the time has passed, use the list of today, which is read tomorrow at the
             // earliest.
-            Some(until) => put_in_day_list(account, until.max(self.now()).day(), id),
-            None => RowWrite::delete(key),
+            Some(until) => {
+                let day = until.max(self.now()).day();
+                DAY_LISTS.row((account, day), id).put(&())
+            }
+            None => row.delete(),
         };
         self.store().write(vec![write]).await?;
         Ok(())
@@ -107,9 +95,9 @@ impl MediaLibrary {
         record: &FileRecord,
     ) -> Result<Option<Timestamp>, StoreError> {
         let _turn = self.0.space_locks.lock(account.shard()).await;
-        for _ in 0..MAX_CHANGE_ATTEMPTS {
-            let key = content_key(account, &record.file.sha256);
-            let (content, row) = read::<ContentRecord>(self.store(), CONTENT, key).await?;
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
+            let row = CONTENTS.row((account, record.file.sha256), ());
+            let (content, version) = row.get_with_version(self.store()).await?;
             let Some(content) = content.filter(|content| content.parts == record.parts) else {
                 // Delete the parts even if the content was already missing, because an earlier call
                 // may have been interrupted here.
@@ -120,9 +108,13 @@ impl MediaLibrary {
             if content.expires_at() + GRACE > self.now() {
                 return Ok(Some(content.expires_at()));
             }
-            let (used, space) = read::<UsedSpace>(self.store(), SPACE, space_key(account)).await?;
+            let space = SPACE.row(account, ());
+            let (used, space_version) = space.get_with_version(self.store()).await?;
             let bytes = used.unwrap_or_default().bytes.saturating_sub(content.size);
-            let writes = vec![row.delete(), space.replace(&UsedSpace { bytes })];
+            let writes = vec![
+                row.delete_version(version),
+                space.replace(space_version, &UsedSpace { bytes }),
+            ];
             // If this write succeeds, the next round deletes the parts. It fails if a message has
             // started to need the content since the read. The next round then returns the new time.
             if self.store().write(writes).await? == WriteResult::Applied {

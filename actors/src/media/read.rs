@@ -10,7 +10,7 @@ use zajil_model::message::MediaFile;
 use zajil_storage::StoreError;
 use zajil_transport::MediaBytes;
 
-use super::rows::{CONTENT, ContentRecord, content_key, part_count, part_key, read};
+use super::rows::{CONTENTS, part_count, part_row};
 use super::{MediaError, MediaLibrary};
 
 impl MediaLibrary {
@@ -47,18 +47,17 @@ impl MediaLibrary {
         account: AccountId,
         file: &MediaFile,
     ) -> Result<Option<MediaBytes>, StoreError> {
-        let key = content_key(account, &file.sha256);
-        let (content, _) = read::<ContentRecord>(self.store(), CONTENT, key).await?;
-        let Some(content) = content else {
+        let row = CONTENTS.row((account, file.sha256), ());
+        let Some(content) = row.get(self.store()).await? else {
             return Ok(None);
         };
         let store = Arc::clone(&self.0.ports.store);
         let parts = stream::iter(0..part_count(content.size)).then(move |part| {
-            let (store, key) = (Arc::clone(&store), part_key(account, content.parts, part));
+            let (store, row) = (Arc::clone(&store), part_row(account, content.parts, part));
             async move {
-                let row = store.row(&key).await.map_err(io::Error::other)?;
+                let bytes = row.get_bytes(&*store).await.map_err(io::Error::other)?;
                 let deleted = || io::Error::new(io::ErrorKind::NotFound, "the file was deleted");
-                row.map(|row| Bytes::from(row.value)).ok_or_else(deleted)
+                bytes.map(Bytes::from).ok_or_else(deleted)
             }
         });
         Ok(Some(MediaBytes::new(content.size, parts)))

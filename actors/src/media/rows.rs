@@ -1,4 +1,4 @@
-//! Database rows of files: their records, keys and conditional writes.
+//! Database rows of files: their records and tables.
 //!
 //! Files with the same content share a [`ContentRecord`] and its parts. The parts are written while
 //! a file arrives, when its hash is not known yet. So their keys contain the id of the file with
@@ -8,20 +8,33 @@
 //! list if its content is still needed. The lists are in the same table as the parts. Their
 //! partition keys are shorter, so the two cannot be confused.
 
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, InstanceId, MediaId};
 use zajil_model::message::MediaFile;
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{Condition, RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::Table;
 
 use super::StoredMedia;
-use crate::directory::rows::{decode, encode, encode_number, entity_row_key};
+use crate::rows::{TypedRow, TypedTable};
 
-/// Names of the records in errors.
-pub(super) const FILE: &str = "file";
-pub(super) const CONTENT: &str = "content of a file";
-pub(super) const SPACE: &str = "space of the files of an account";
+pub(super) const FILES: TypedTable<AccountId, MediaId, FileRecord> =
+    TypedTable::new(Table::Media, "file");
+
+/// Shares its partition with the files. Its empty sort key is before theirs.
+pub(super) const SPACE: TypedTable<AccountId, (), UsedSpace> =
+    TypedTable::new(Table::Media, "space of the files of an account");
+
+/// Contents by account and SHA-256.
+pub(super) const CONTENTS: TypedTable<(AccountId, [u8; 32]), (), ContentRecord> =
+    TypedTable::new(Table::MediaContents, "content of a file");
+
+/// Parts by their number, in partitions of [`PARTS_PER_PARTITION`].
+const PARTS: TypedTable<(AccountId, MediaId, u32), u32, Vec<u8>> =
+    TypedTable::plain(Table::MediaParts, "part of a file");
+
+/// Files to check after a day.
+pub(super) const DAY_LISTS: TypedTable<(AccountId, Day), MediaId, ()> =
+    TypedTable::plain(Table::MediaParts, "file in the list of a day");
 
 /// Size of a part: few rows for a large file, and little memory for each of many uploads.
 pub(super) const PART_BYTES: usize = 256 << 10;
@@ -89,59 +102,8 @@ impl FileRecord {
     }
 }
 
-/// A row as it was read, for a change that must not overwrite the change of another request.
-#[derive(Debug)]
-pub(super) struct RowVersion {
-    key: RowKey,
-    /// `None` if the row is missing.
-    value: Option<Vec<u8>>,
-}
-
-impl RowVersion {
-    pub(super) fn replace<T: Serialize>(self, record: &T) -> RowWrite {
-        let condition = self.value.map_or(Condition::Absent, Condition::Is);
-        RowWrite::put(self.key, encode(record)).when(condition)
-    }
-
-    pub(super) fn delete(self) -> RowWrite {
-        let condition = self.value.map_or(Condition::Absent, Condition::Is);
-        RowWrite::delete(self.key).when(condition)
-    }
-}
-
-pub(super) async fn read<T: DeserializeOwned>(
-    store: &dyn Store,
-    what: &'static str,
-    key: RowKey,
-) -> Result<(Option<T>, RowVersion), StoreError> {
-    let value = store.row(&key).await?.map(|row| row.value);
-    let record = value.as_deref().map(|value| decode(what, value));
-    Ok((record.transpose()?, RowVersion { key, value }))
-}
-
-pub(super) fn file_key(account: AccountId, id: MediaId) -> RowKey {
-    entity_row_key(Table::Media, account, id.get())
-}
-
-/// Key of the [`UsedSpace`] of an account. Its sort key is before those of all files.
-pub(super) fn space_key(account: AccountId) -> RowKey {
-    RowKey::new(Table::Media, encode_number(account.get()), [])
-}
-
-pub(super) fn content_key(account: AccountId, sha256: &[u8; 32]) -> RowKey {
-    let partition = [encode_number(account.get()).as_slice(), sha256].concat();
-    RowKey::new(Table::MediaContents, partition, [])
-}
-
-pub(super) fn part_key(account: AccountId, parts: MediaId, part: u32) -> RowKey {
-    let group = part / PARTS_PER_PARTITION;
-    let partition = [
-        encode_number(account.get()).as_slice(),
-        &encode_number(parts.get()),
-        &group.to_be_bytes(),
-    ]
-    .concat();
-    RowKey::new(Table::MediaParts, partition, part.to_be_bytes())
+pub(super) fn part_row(account: AccountId, parts: MediaId, part: u32) -> TypedRow<Vec<u8>> {
+    PARTS.row((account, parts, part / PARTS_PER_PARTITION), part)
 }
 
 /// Returns the number of parts of a content.
@@ -150,20 +112,25 @@ pub(super) fn part_count(size: u64) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-/// Returns the partition that lists the files to check after this day.
-pub(super) fn day_list(account: AccountId, day: Day) -> Vec<u8> {
-    [
-        encode_number(account.get()).as_slice(),
-        &day.0.to_be_bytes(),
-    ]
-    .concat()
-}
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
-pub(super) fn put_in_day_list(account: AccountId, day: Day, id: MediaId) -> RowWrite {
-    let key = RowKey::new(
-        Table::MediaParts,
-        day_list(account, day),
-        encode_number(id.get()),
-    );
-    RowWrite::put(key, Vec::new())
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(&FILES.row(id(1), id(2)).key, Table::Media, &[ONE], &[TWO]);
+        assert_key(&SPACE.row(id(1), ()).key, Table::Media, &[ONE], &[]);
+        let content = CONTENTS.row((id(1), [7; 32]), ()).key;
+        assert_key(&content, Table::MediaContents, &[ONE, &[7; 32]], &[]);
+        let (part, group) = (part_row(id(1), id(2), 130).key, [0, 0, 0, 2]);
+        assert_key(
+            &part,
+            Table::MediaParts,
+            &[ONE, TWO, &group],
+            &[&[0, 0, 0, 130]],
+        );
+        let listed = DAY_LISTS.row((id(1), Day(2)), id(3)).key;
+        assert_key(&listed, Table::MediaParts, &[ONE, &[0, 0, 0, 2]], &[THREE]);
+    }
 }

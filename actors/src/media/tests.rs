@@ -7,13 +7,12 @@ use bytes::Bytes;
 use futures_util::stream::{self, TryStreamExt as _};
 use zajil_model::id::AccountId;
 use zajil_model::time::Mono;
-use zajil_storage::{MemoryStore, Row, RowWrite, Table};
+use zajil_storage::{MemoryStore, Row, Store};
 
 use super::draft::Draft;
-use super::rows::{PART_BYTES, day_list, file_key, part_key};
+use super::rows::{DAY_LISTS, FILES, PART_BYTES, part_row};
 use super::*;
 use crate::channel::Channels;
-use crate::directory::rows::decode_number;
 use crate::runtime::ids::{OpenMode, ShardClocks};
 
 mod links;
@@ -114,7 +113,7 @@ impl Fixture {
 
     /// Returns the first part that was stored when this file arrived.
     async fn first_part(&self, id: MediaId) -> Option<Row> {
-        let key = part_key(account(), id, 0);
+        let key = part_row(account(), id, 0).key;
         self.store.row(&key).await.unwrap()
     }
 
@@ -208,7 +207,9 @@ async fn damaged_row_stops_no_other_deletion() {
     let fixture = Fixture::new();
     let damaged = fixture.upload(b"hello").await;
     let other = fixture.upload(b"world").await;
-    let row = RowWrite::put(file_key(account(), damaged.id), b"damaged".to_vec());
+    let row = FILES
+        .row(account(), damaged.id)
+        .put_bytes(b"damaged".to_vec());
     fixture.store.write(vec![row]).await.unwrap();
 
     // The first search moves the other file to the list of its last day.
@@ -232,13 +233,9 @@ async fn incomplete_upload_leaves_nothing_behind() {
     fixture.settle().await;
 
     assert_eq!(uploaded, Err(MediaError::Interrupted(lost().to_string())));
-    let tomorrow = day_list(account(), (fixture.clock.now() + DAY).day());
-    let listed = fixture
-        .store
-        .rows(Table::MediaParts, &tomorrow, None, 10, false)
-        .await
-        .unwrap();
-    let id = decode_number(&listed[0].key.sort).and_then(MediaId::new);
+    let mut tomorrow = DAY_LISTS.scan((account(), (fixture.clock.now() + DAY).day()));
+    let listed = tomorrow.next(&*fixture.store, 10).await.unwrap();
+    let id = listed.unwrap()[0].sort();
     assert_eq!(fixture.first_part(id.unwrap()).await, None);
 }
 

@@ -11,14 +11,11 @@ use zajil_model::id::AccountId;
 use zajil_model::message::Purpose;
 use zajil_model::suppression::{Cleared, OptOutScope, Suppressions};
 use zajil_model::time::Timestamp;
-use zajil_storage::{Condition, RowKey, RowWrite, Store, Table, WriteResult};
+use zajil_storage::{RowStore, Table, WriteResult};
 
 use super::record::{BY_RECIPIENT, Suppression};
-use crate::directory::rows::{SCAN_ROWS, decode, encode, load};
-use crate::directory::{
-    DirectoryError, MAX_UPDATE_ATTEMPTS, Page, PageRequest, check_at_most, check_length,
-    newest_rows,
-};
+use crate::directory::{DirectoryError, Page, PageRequest, check_at_most, check_length};
+use crate::rows::{Change, MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedTable, UpdateError};
 
 /// Number of cached sets above which unused ones are dropped. They are read again when needed.
 const KEPT_ACCOUNTS: usize = 10_000;
@@ -96,10 +93,8 @@ impl SuppressionCache {
     }
 }
 
-fn suppression_row_key(account: AccountId, recipient: &Address) -> RowKey {
-    let partition = crate::directory::rows::encode_number(account.get());
-    RowKey::new(Table::Suppressions, partition, recipient.sort_key())
-}
+const OPT_OUTS: TypedTable<AccountId, Address, Suppression> =
+    TypedTable::new(Table::Suppressions, "suppression");
 
 /// Result of lifting an opt-out.
 ///
@@ -144,12 +139,12 @@ impl LiftedBy {
 /// [`OptOuts`](super::OptOuts) to apply it everywhere.
 #[derive(Clone, Debug)]
 pub struct OptOutList {
-    store: Arc<dyn Store>,
+    store: Arc<dyn RowStore>,
     cache: Arc<SuppressionCache>,
 }
 
 impl OptOutList {
-    pub fn new(store: Arc<dyn Store>) -> Self {
+    pub fn new(store: Arc<dyn RowStore>) -> Self {
         let cache = Arc::default();
         Self { store, cache }
     }
@@ -160,7 +155,7 @@ impl OptOutList {
         self.cache.sets.lock().clear();
     }
 
-    pub(super) fn store(&self) -> &dyn Store {
+    pub(super) fn store(&self) -> &dyn RowStore {
         &*self.store
     }
 
@@ -195,10 +190,10 @@ impl OptOutList {
         let slot = self.cache.slot(account);
         let _update_lock = slot.update_lock.lock().await;
         let set = self.set_of(&slot, account).await?;
-        let row = suppression_row_key(account, &entry.recipient);
-        let (mut merged, mut condition) = (entry.clone(), Condition::Absent);
+        let row = OPT_OUTS.row(account, entry.recipient.clone());
+        let (mut merged, mut version) = (entry.clone(), None);
         for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let write = RowWrite::put(row.clone(), encode(&merged)).when(condition);
+            let write = row.replace(version, &merged);
             let current = match self.store().write(vec![write]).await? {
                 WriteResult::Applied => {
                     set.0.write().insert(merged.recipient.clone(), merged.scope);
@@ -206,12 +201,11 @@ impl OptOutList {
                 }
                 WriteResult::Conflict { current, .. } => current,
             };
-            let Some(stored) = current else {
+            let Some(existing) = row.decode(&current)? else {
                 // The opt-out was lifted meanwhile. Do not merge the new one with it.
-                (merged, condition) = (entry.clone(), Condition::Absent);
+                (merged, version) = (entry.clone(), None);
                 continue;
             };
-            let existing: Suppression = decode("suppression", &stored)?;
             merged = existing.clone().merged(entry.clone());
             if merged == existing {
                 set.0
@@ -219,7 +213,7 @@ impl OptOutList {
                     .insert(existing.recipient.clone(), existing.scope);
                 return Ok((existing, false));
             }
-            condition = Condition::Is(stored);
+            version = current;
         }
         Err(DirectoryError::Busy)
     }
@@ -252,22 +246,20 @@ impl OptOutList {
         recipient: &Address,
         by: LiftedBy,
     ) -> Result<Lifted, DirectoryError> {
-        let row = suppression_row_key(account, recipient);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let Some(stored) = self.store().row(&row).await? else {
-                set.0.write().remove(recipient);
-                return Ok(Lifted::NotFound);
-            };
-            if !by.may_lift(&decode("suppression", &stored.value)?) {
-                return Ok(Lifted::ByRecipientOnly);
-            }
-            let delete = RowWrite::delete(row.clone()).when(Condition::Is(stored.value));
-            if self.store().write(vec![delete]).await? == WriteResult::Applied {
-                set.0.write().remove(recipient);
-                return Ok(Lifted::Yes);
-            }
-        }
-        Err(DirectoryError::Busy)
+        let delete = |entry: &mut Suppression| {
+            let delete = by.may_lift(entry).then(|| Change::Delete(Vec::new()));
+            delete.ok_or(Lifted::ByRecipientOnly)
+        };
+        let row = OPT_OUTS.row(account, recipient.clone());
+        let lifted = match row.update(self.store(), delete).await {
+            Ok(_) => Lifted::Yes,
+            Err(UpdateError::Missing(_)) => Lifted::NotFound,
+            Err(UpdateError::Refused(refused)) => return Ok(refused),
+            Err(UpdateError::Conflict(_) | UpdateError::Busy) => return Err(DirectoryError::Busy),
+            Err(UpdateError::Store(error)) => return Err(error.into()),
+        };
+        set.0.write().remove(recipient);
+        Ok(lifted)
     }
 
     /// # Errors
@@ -277,12 +269,8 @@ impl OptOutList {
         account: AccountId,
         recipient: &Address,
     ) -> Result<Option<Suppression>, DirectoryError> {
-        Ok(load(
-            self.store(),
-            "suppression",
-            &suppression_row_key(account, recipient),
-        )
-        .await?)
+        let row = OPT_OUTS.row(account, recipient.clone());
+        Ok(row.get(self.store()).await?)
     }
 
     /// Returns a page of the opt-outs of an account, and how many there are in total. User ids come
@@ -296,14 +284,8 @@ impl OptOutList {
         page: PageRequest,
     ) -> Result<Page<Suppression>, DirectoryError> {
         let total = self.suppressions(account).await?.len() as u64;
-        let items = newest_rows(
-            self.store(),
-            Table::Suppressions,
-            "suppression",
-            account,
-            page,
-        )
-        .await?;
+        let scan = OPT_OUTS.scan(account).reversed();
+        let items = scan.page_at(self.store(), page.skip, page.limit).await?;
         Ok(Page { items, total })
     }
 
@@ -347,28 +329,26 @@ impl OptOutList {
         &self,
         account: AccountId,
     ) -> Result<Arc<SuppressionSet>, DirectoryError> {
-        let partition = crate::directory::rows::encode_number(account.get());
-        let mut set = Suppressions::new();
-        let mut after: Option<Vec<u8>> = None;
-        loop {
-            let rows = self
-                .store()
-                .rows(
-                    Table::Suppressions,
-                    &partition,
-                    after.as_deref(),
-                    SCAN_ROWS,
-                    false,
-                )
-                .await?;
-            for row in &rows {
-                let entry: Suppression = decode("suppression", &row.value)?;
+        let (mut scan, mut set) = (OPT_OUTS.scan(account), Suppressions::new());
+        while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
+            for row in rows {
+                let entry = row.value()?;
                 set.insert(entry.recipient, entry.scope);
             }
-            match rows.into_iter().next_back() {
-                Some(last) => after = Some(last.key.sort),
-                None => return Ok(Arc::new(SuppressionSet(RwLock::new(set)))),
-            }
         }
+        Ok(Arc::new(SuppressionSet(RwLock::new(set))))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let opt_out = OPT_OUTS.row(id(1), "+966501234567".parse().unwrap());
+        let digits = 966_501_234_567_u64.to_be_bytes();
+        assert_key(&opt_out.key, Table::Suppressions, &[ONE], &[&digits]);
     }
 }

@@ -10,10 +10,10 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{StoreError, Table};
 
 use super::OptOutList;
-use crate::directory::rows::{encode, load};
+use crate::rows::TypedTable;
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 struct Person {
@@ -28,16 +28,13 @@ struct Person {
     marketing_since: Option<Timestamp>,
 }
 
-fn person_row_key(account: AccountId, address: &Address) -> RowKey {
-    let partition = [&account.get().to_be_bytes()[..], &address.sort_key()].concat();
-    RowKey::new(Table::People, partition, [])
-}
+const PEOPLE: TypedTable<(AccountId, Address), (), Person> =
+    TypedTable::new(Table::People, "person");
 
 impl OptOutList {
     async fn person(&self, account: AccountId, address: &Address) -> Result<Person, StoreError> {
-        let row = person_row_key(account, address);
-        let person = load(self.store(), "person", &row).await?;
-        Ok(person.unwrap_or_default())
+        let row = PEOPLE.row((account, address.clone()), ());
+        Ok(row.get(self.store()).await?.unwrap_or_default())
     }
 
     async fn put_person(
@@ -46,9 +43,8 @@ impl OptOutList {
         address: &Address,
         person: &Person,
     ) -> Result<(), StoreError> {
-        let row = RowWrite::put(person_row_key(account, address), encode(person));
-        self.store().write(vec![row]).await?;
-        Ok(())
+        let row = PEOPLE.row((account, address.clone()), ());
+        row.set(self.store(), person).await
     }
 
     /// Returns the user id of the person with this phone number, or the reverse, if it is known.
@@ -136,5 +132,18 @@ impl OptOutList {
             }
         }
         Ok(false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let person = PEOPLE.row((id(1), "+966501234567".parse().unwrap()), ());
+        let digits = 966_501_234_567_u64.to_be_bytes();
+        assert_key(&person.key, Table::People, &[ONE, &digits], &[]);
     }
 }

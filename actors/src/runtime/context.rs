@@ -15,7 +15,7 @@ use zajil_model::id::{InstanceId, Shard};
 use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::Clock;
 use zajil_model::wa_id::WaIdKey;
-use zajil_storage::Store;
+use zajil_storage::{MessageQueries, Store};
 
 use super::EngineError;
 use super::ids::ShardClocks;
@@ -34,9 +34,10 @@ pub struct Runtimes {
 
 pub struct NodeContext {
     pub runtimes: Runtimes,
+    /// Its queries see the newest state only of the shards that this node owns.
     pub store: Arc<dyn Store>,
-    /// Store for queries. It reads from the owner of a shard, which may be another node.
-    pub query_store: Arc<dyn Store>,
+    /// Reads from the owner of a shard, which may be another node.
+    pub queries: Arc<dyn MessageQueries>,
     pub clock: Arc<dyn Clock>,
     pub ownership: Ownership,
     pub shard_router: ShardRouter,

@@ -22,7 +22,7 @@ use zajil_model::id::{
 };
 use zajil_model::id_reservation::ReservationState;
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_storage::{Store, StoreError};
+use zajil_storage::{MessageLog, StoreError};
 
 /// Distance between the current time and a new limit. With a minute, a busy shard writes its limit
 /// every 40 s, and skips at most a minute of ids after a crash.
@@ -72,7 +72,7 @@ impl ReservedIds {
 }
 
 pub struct ShardClocks {
-    store: Arc<dyn Store>,
+    store: Arc<dyn MessageLog>,
     clock: Arc<dyn Clock>,
     tracker: TaskTracker,
     opening: OpenMode,
@@ -108,7 +108,7 @@ impl fmt::Debug for ShardClocks {
 
 impl ShardClocks {
     pub fn new(
-        store: Arc<dyn Store>,
+        store: Arc<dyn MessageLog>,
         clock: Arc<dyn Clock>,
         tracker: TaskTracker,
         opening: OpenMode,

@@ -45,7 +45,7 @@ impl EndpointContext {
     }
 
     pub(super) async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        or_missing(self.node.query_store.message(id).await)
+        or_missing(self.node.queries.message(id).await)
     }
 
     /// Returns messages in the order of `ids`.
@@ -53,7 +53,7 @@ impl EndpointContext {
         &self,
         ids: &[MessageId],
     ) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        match self.node.query_store.messages(ids).await {
+        match self.node.queries.messages(ids).await {
             Err(StoreError::Corrupt { .. }) => {}
             result => return result,
         }
@@ -70,7 +70,7 @@ impl EndpointContext {
         account: AccountId,
         id: MessageId,
     ) -> Result<Option<InboundRecord>, StoreError> {
-        or_missing(inbound::find(&*self.node.query_store, account, id).await)
+        or_missing(inbound::find(&*self.node.store, account, id).await)
     }
 
     async fn file(

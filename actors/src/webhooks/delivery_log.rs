@@ -12,17 +12,23 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::EndpointId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_model::webhook::DeliveryOutcome;
-use zajil_storage::{FEED_RETENTION, Row, RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, Table};
 
 use super::event::EndpointEvent;
 use super::post::ResponseSummary;
-use crate::directory::rows::{decode, delete_partition, encode, encode_number};
+use crate::rows::{TypedRow, TypedTable, encode};
 
 /// Maximum number of attempts in a block. With the longest responses, it has about 130 KB.
 pub(super) const BLOCK_SIZE: usize = 100;
 
 /// Number of blocks that are read at a time: about a megabyte.
 const BLOCKS_AT_ONCE: usize = 8;
+
+/// Blocks of attempts by their time and a random number.
+const BLOCKS: TypedTable<(EndpointId, Day), BlockKey, Vec<LoggedDelivery>> =
+    TypedTable::new(Table::Deliveries, "log of webhook deliveries");
+
+type BlockKey = (Timestamp, u64);
 
 /// An attempt to deliver an event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,24 +65,12 @@ impl DeliveryRef {
         }
     }
 
-    fn sort_key(self) -> Vec<u8> {
-        let at = self.block_at.as_micros().to_be_bytes();
-        [at, self.serial.to_be_bytes()].concat()
+    const fn block(self) -> BlockKey {
+        (self.block_at, self.serial)
     }
 
-    /// Returns the first position in a block.
-    fn of_block(sort_key: &[u8]) -> Option<Self> {
-        let (at, serial) = sort_key.split_first_chunk()?;
-        Some(Self {
-            block_at: Timestamp::from_micros(i64::from_be_bytes(*at)),
-            serial: u64::from_be_bytes(serial.try_into().ok()?),
-            index: 0,
-        })
-    }
-
-    fn row(self, endpoint: EndpointId) -> RowKey {
-        let partition = partition(endpoint, self.block_at.day());
-        RowKey::new(Table::Deliveries, partition, self.sort_key())
+    fn row(self, endpoint: EndpointId) -> TypedRow<Vec<LoggedDelivery>> {
+        BLOCKS.row((endpoint, self.block_at.day()), self.block())
     }
 }
 
@@ -107,10 +101,6 @@ impl FromStr for DeliveryRef {
     }
 }
 
-fn partition(endpoint: EndpointId, day: Day) -> Vec<u8> {
-    [&encode_number(endpoint.get())[..], &day.0.to_be_bytes()].concat()
-}
-
 /// Returns the rows for new attempts. `attempts` must be in the order in which the attempts ended.
 pub(super) fn put(
     endpoint: EndpointId,
@@ -124,89 +114,80 @@ pub(super) fn put(
             serial: rand::random(),
             index: 0,
         };
-        RowWrite::put(first.row(endpoint), encode(&block))
+        // A slice is encoded like a `Vec`, and needs no copy of the attempts.
+        first.row(endpoint).put_bytes(encode(&block))
     });
     put.collect()
 }
 
-fn attempts_of(row: &Row) -> Result<Vec<LoggedDelivery>, StoreError> {
-    decode("log of webhook deliveries", &row.value)
-}
-
 pub(super) async fn find(
-    store: &dyn Store,
+    store: &dyn RowStore,
     endpoint: EndpointId,
     id: DeliveryRef,
 ) -> Result<Option<LoggedDelivery>, StoreError> {
-    let Some(row) = store.row(&id.row(endpoint)).await? else {
-        return Ok(None);
-    };
-    Ok(attempts_of(&row)?.into_iter().nth(id.index as usize))
+    let attempts = id.row(endpoint).get(store).await?;
+    Ok(attempts.into_iter().flatten().nth(id.index as usize))
 }
 
 /// Returns up to `limit` attempts before a position, newest first.
 pub(super) async fn read(
-    store: &dyn Store,
+    store: &dyn RowStore,
     endpoint: EndpointId,
     before: Option<DeliveryRef>,
     now: Timestamp,
     limit: usize,
 ) -> Result<Vec<(DeliveryRef, LoggedDelivery)>, StoreError> {
     let mut deliveries = Vec::new();
-    let mut after = None;
-    if let Some(before) = before {
-        if let Some(row) = store.row(&before.row(endpoint)).await? {
-            add(&mut deliveries, &row, before.index as usize, limit)?;
-        }
-        after = Some(before.sort_key());
+    if let Some(before) = before
+        && let Some(mut attempts) = before.row(endpoint).get(store).await?
+    {
+        attempts.truncate(before.index as usize);
+        add(&mut deliveries, before.block(), attempts, limit);
     }
     let newest = before.map_or(now, |before| before.block_at).day();
     let oldest = (now - FEED_RETENTION).day();
     for day in (oldest.0..=newest.0).rev() {
-        let partition = partition(endpoint, Day(day));
-        while deliveries.len() < limit {
-            let last = after.as_deref();
-            let rows = store
-                .rows(Table::Deliveries, &partition, last, BLOCKS_AT_ONCE, true)
-                .await?;
-            for row in &rows {
-                add(&mut deliveries, row, usize::MAX, limit)?;
-            }
-            match rows.into_iter().next_back() {
-                Some(last) => after = Some(last.key.sort),
-                None => break,
+        let scan = BLOCKS.scan((endpoint, Day(day))).reversed();
+        let mut scan = scan.after(before.map(DeliveryRef::block));
+        while deliveries.len() < limit
+            && let Some(rows) = scan.next(store, BLOCKS_AT_ONCE).await?
+        {
+            for row in rows {
+                if let Some(block) = row.sort() {
+                    add(&mut deliveries, block, row.value()?, limit);
+                }
             }
         }
     }
     Ok(deliveries)
 }
 
-/// Adds those attempts of a block that have an index below `end`, newest first, until the list has
-/// `limit` attempts.
+/// Adds the attempts of a block, newest first, until the list has `limit` attempts.
 fn add(
     deliveries: &mut Vec<(DeliveryRef, LoggedDelivery)>,
-    row: &Row,
-    end: usize,
+    (block_at, serial): BlockKey,
+    attempts: Vec<LoggedDelivery>,
     limit: usize,
-) -> Result<(), StoreError> {
-    let Some(block) = DeliveryRef::of_block(&row.key.sort) else {
-        return Ok(());
-    };
-    let attempts: Vec<_> = (0..).zip(attempts_of(row)?).take(end).collect();
+) {
+    let attempts: Vec<_> = (0..).zip(attempts).collect();
     let room = limit.saturating_sub(deliveries.len());
     for (index, attempt) in attempts.into_iter().rev().take(room) {
-        deliveries.push((DeliveryRef { index, ..block }, attempt));
+        let id = DeliveryRef {
+            block_at,
+            serial,
+            index,
+        };
+        deliveries.push((id, attempt));
     }
-    Ok(())
 }
 
 /// Deletes the log of one day.
 pub(super) async fn delete_day(
-    store: &dyn Store,
+    store: &dyn RowStore,
     endpoint: EndpointId,
     day: Day,
 ) -> Result<(), StoreError> {
-    delete_partition(store, Table::Deliveries, &partition(endpoint, day)).await
+    BLOCKS.delete_partition(store, (endpoint, day)).await
 }
 
 #[cfg(test)]
@@ -217,6 +198,7 @@ pub(super) mod tests {
     use super::*;
     use crate::feed::FeedEvent;
     use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 
@@ -282,5 +264,11 @@ pub(super) mod tests {
         delete_day(&store, endpoint(), NOW.day()).await.unwrap();
 
         assert_eq!(find(&store, endpoint(), id).await, Ok(None));
+    }
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let key = "2-3-0".parse::<DeliveryRef>().unwrap().row(id(1)).key;
+        assert_key(&key, Table::Deliveries, &[ONE, &[0; 4]], &[TWO, THREE]);
     }
 }

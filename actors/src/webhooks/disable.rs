@@ -3,14 +3,13 @@
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DisabledReason;
-use zajil_storage::{Condition, RowWrite, StoreError, WriteResult};
+use zajil_storage::{StoreError, WriteResult};
 
 use super::context::EndpointContext;
-use super::manage::MAX_WRITE_ATTEMPTS;
-use super::record::{ENDPOINT, EndpointRecord, endpoint_row_key};
+use super::record::{ENDPOINTS, EndpointRecord};
 use crate::directory::AuditLine;
-use crate::directory::rows::{decode, encode};
 use crate::feed::events::{self, AccountEvent};
+use crate::rows::MAX_UPDATE_ATTEMPTS;
 
 impl EndpointContext {
     /// Disables an endpoint, unless somebody disabled or enabled it meanwhile. Reports the change
@@ -22,18 +21,16 @@ impl EndpointContext {
     ) -> Result<(), StoreError> {
         let (store, clock) = (&*self.node.store, &*self.node.clock);
         let (account, id) = (endpoint.account, endpoint.id);
-        let row = endpoint_row_key(account, id);
-        for _ in 0..MAX_WRITE_ATTEMPTS {
-            let Some(stored) = store.row(&row).await? else {
+        let row = ENDPOINTS.row(account, id);
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
+            let (Some(mut record), version) = row.get_with_version(store).await? else {
                 return Ok(());
             };
-            let mut record: EndpointRecord = decode(ENDPOINT, &stored.value)?;
             if !record.is_enabled() || record.enabled_at != endpoint.enabled_at {
                 return Ok(());
             }
             record.disabled_reason = Some(reason);
-            let put = RowWrite::put(row.clone(), encode(&record));
-            let put = put.when(Condition::Is(stored.value));
+            let put = row.replace(version, &record);
             let event = AccountEvent::EndpointDisabled {
                 endpoint: id,
                 url: record.url.to_string().into(),

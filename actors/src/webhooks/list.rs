@@ -6,37 +6,35 @@
 //! read for the check. The write fails if another request has replaced that version meanwhile.
 
 use zajil_model::id::AccountId;
-use zajil_storage::{Condition, RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::input::invalid;
-use super::record::ENDPOINT;
+use super::record::ENDPOINTS;
 use super::{EndpointError, EndpointRecord, MAX_ENDPOINTS};
-use crate::directory::rows::{SCAN_ROWS, decode, decode_number, encode_number};
+use crate::rows::{SCAN_ROWS, TypedTable, Version};
 
 pub(super) struct EndpointList {
     account: AccountId,
     /// Oldest first.
     pub(super) records: Vec<EndpointRecord>,
     /// Stored version; `None` before the first endpoint.
-    version: Option<Vec<u8>>,
+    version: Version,
 }
 
-/// Key of the version. Its sort key is before those of all endpoints.
-fn version_row_key(account: AccountId) -> RowKey {
-    RowKey::new(Table::Endpoints, encode_number(account.get()), [])
-}
+/// Shares its partition with the endpoints. Its empty sort key is before theirs.
+const VERSIONS: TypedTable<AccountId, (), u64> =
+    TypedTable::plain(Table::Endpoints, "version of a list of webhook endpoints");
 
 impl EndpointList {
-    pub(super) async fn read(store: &dyn Store, account: AccountId) -> Result<Self, StoreError> {
-        let partition = encode_number(account.get());
+    pub(super) async fn read(store: &dyn RowStore, account: AccountId) -> Result<Self, StoreError> {
         // Use a single read, so that the version matches the endpoints.
-        let rows = store.rows(Table::Endpoints, &partition, None, SCAN_ROWS, false);
+        let rows = ENDPOINTS.scan(account).next(store, SCAN_ROWS).await?;
         let (mut records, mut version) = (Vec::new(), None);
-        for row in rows.await? {
-            if row.key.sort.is_empty() {
-                version = Some(row.value);
+        for row in rows.into_iter().flatten() {
+            if row.raw.key.sort.is_empty() {
+                version = Some(row.raw.value);
             } else {
-                records.push(decode(ENDPOINT, &row.value)?);
+                records.push(row.value()?);
             }
         }
         Ok(Self {
@@ -76,12 +74,19 @@ impl EndpointList {
     }
 
     fn replace_version(&self) -> RowWrite {
-        let current = self.version.as_deref().and_then(decode_number);
-        let next = encode_number(current.unwrap_or(0) + 1).to_vec();
-        let condition = self
-            .version
-            .clone()
-            .map_or(Condition::Absent, Condition::Is);
-        RowWrite::put(version_row_key(self.account), next).when(condition)
+        let row = VERSIONS.row(self.account, ());
+        let current = row.decode(&self.version).unwrap_or(None);
+        row.replace(self.version.clone(), &(current.unwrap_or(0) + 1))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(&VERSIONS.row(id(1), ()).key, Table::Endpoints, &[ONE], &[]);
     }
 }

@@ -7,25 +7,22 @@ use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Day;
 use zajil_model::webhook::DeliveryProgress;
 use zajil_model::webhook::DisabledReason;
-use zajil_storage::{Condition, FEED_RETENTION, RowWrite, StoreError, WriteResult};
+use zajil_storage::{Condition, FEED_RETENTION, StoreError, WriteResult};
 
 use super::input::read_headers;
 use super::list::EndpointList;
-use super::progress::{EndpointProgress, progress_row_key};
-use super::record::{ENDPOINT, FormerSecret, endpoint_row_key, shard_row_key};
+use super::progress::{EndpointProgress, PROGRESS};
+use super::record::{BY_SHARD, ENDPOINTS, FormerSecret};
 use super::{
     EndpointChange, EndpointError, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks,
     delivery_log,
 };
-use crate::directory::rows::{decode, encode, encode_number};
 use crate::feed;
+use crate::rows::MAX_UPDATE_ATTEMPTS;
 
 /// How long posts are also signed with the former secret after a rotation. Receivers can switch to
 /// the new secret in this time.
 const ROTATION_OVERLAP: Duration = Duration::from_secs(86_400);
-
-/// Maximum number of attempts to change an endpoint while other requests change it.
-pub(super) const MAX_WRITE_ATTEMPTS: usize = 16;
 
 /// Error if other requests caused a conflict in every attempt.
 const BUSY: EndpointError = EndpointError::Unavailable("others keep changing it");
@@ -61,7 +58,7 @@ impl Webhooks {
             enabled_at: now,
             created_at: now,
         };
-        let end = feed::end(&*self.0.context.node.query_store, account, now).await?;
+        let end = feed::end(&*self.0.context.node.queries, account, now).await?;
         let progress = EndpointProgress::new(&record, DeliveryProgress::new(end), None, None);
         self.add(&record, &progress).await?;
         self.notify_owner(account, id).await;
@@ -76,13 +73,12 @@ impl Webhooks {
     ) -> Result<(), EndpointError> {
         let (store, account, id) = (&*self.0.context.node.store, record.account, record.id);
         let _turn = self.0.list_locks.lock(account.shard()).await;
-        for _ in 0..MAX_WRITE_ATTEMPTS {
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
             let list = EndpointList::read(store, account).await?;
-            let row = RowWrite::put(endpoint_row_key(account, id), encode(record));
             let rows = vec![
                 list.admit(record)?,
-                row.when(Condition::Absent),
-                RowWrite::put(shard_row_key(id), encode_number(account.get()).to_vec()),
+                ENDPOINTS.row(account, id).insert(record),
+                BY_SHARD.row(id.shard(), id).put(&account),
                 progress.put(id),
             ];
             if store.write(rows).await? == WriteResult::Applied {
@@ -167,8 +163,8 @@ impl Webhooks {
         let endpoints = self.clone();
         self.run_to_end(async move {
             let node = Arc::clone(&endpoints.0.context.node);
-            let row = RowWrite::delete(endpoint_row_key(account, id)).when(Condition::Present);
-            let rows = vec![row, RowWrite::delete(shard_row_key(id))];
+            let row = ENDPOINTS.row(account, id).delete().when(Condition::Present);
+            let rows = vec![row, BY_SHARD.row(id.shard(), id).delete()];
             if node.store.write(rows).await? != WriteResult::Applied {
                 return Err(EndpointError::NotFound);
             }
@@ -209,15 +205,14 @@ impl Webhooks {
         change: impl Fn(&mut EndpointRecord) + Send + Sync,
     ) -> Result<EndpointRecord, EndpointError> {
         let store = &*self.0.context.node.store;
-        let row = endpoint_row_key(account, id);
+        let row = ENDPOINTS.row(account, id);
         let _turn = self.0.list_locks.lock(account.shard()).await;
-        for _ in 0..MAX_WRITE_ATTEMPTS {
-            let stored = store.row(&row).await?.ok_or(EndpointError::NotFound)?;
-            let before: EndpointRecord = decode(ENDPOINT, &stored.value)?;
+        for _ in 0..MAX_UPDATE_ATTEMPTS {
+            let (before, version) = row.get_with_version(store).await?;
+            let before = before.ok_or(EndpointError::NotFound)?;
             let mut record = before.clone();
             change(&mut record);
-            let put = RowWrite::put(row.clone(), encode(&record));
-            let mut rows = vec![put.when(Condition::Is(stored.value))];
+            let mut rows = vec![row.replace(version, &record)];
             if (&record.url, &record.selection) != (&before.url, &before.selection) {
                 let list = EndpointList::read(store, account).await?;
                 rows.push(list.admit(&record)?);
@@ -250,7 +245,7 @@ impl Webhooks {
         for day in (oldest.0..=now.day().0).map(Day) {
             delivery_log::delete_day(store, id, day).await?;
         }
-        let progress = RowWrite::delete(progress_row_key(id));
+        let progress = PROGRESS.row(id, ()).delete();
         store.write(vec![progress]).await.map(drop)
     }
 

@@ -77,7 +77,7 @@ impl EndpointContext {
             limit,
             types,
         };
-        let page = feed::read(&*self.node.query_store, request, self.now()).await?;
+        let page = feed::read(&*self.node.store, &*self.node.queries, request, self.now()).await?;
         let total = page.events.len();
         let oldest = page.events.iter().map(FeedEvent::at).min();
         let select = |event: FeedEvent| {

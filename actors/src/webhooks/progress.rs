@@ -9,16 +9,17 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::EndpointId;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DeliveryProgress;
-use zajil_storage::{RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::event::EndpointEvent;
 use super::post::ResponseSummary;
 use super::record::EndpointRecord;
 use super::resend_job::ResendJob;
-use crate::directory::rows::{encode, encode_number, load};
 use crate::feed::FeedCursor;
+use crate::rows::TypedTable;
 
-const PROGRESS: &str = "progress of a webhook endpoint";
+pub(super) const PROGRESS: TypedTable<EndpointId, (), EndpointProgress> =
+    TypedTable::new(Table::EndpointProgress, "progress of a webhook endpoint");
 
 /// An attempt that the receiver did not accept.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,10 +43,6 @@ pub(super) struct EndpointProgress {
     pub(super) last_failure: Option<FailedAttempt>,
 }
 
-pub(super) fn progress_row_key(id: EndpointId) -> RowKey {
-    RowKey::new(Table::EndpointProgress, encode_number(id.get()), [])
-}
-
 impl EndpointProgress {
     pub(super) fn new(
         record: &EndpointRecord,
@@ -62,15 +59,15 @@ impl EndpointProgress {
     }
 
     pub(super) fn put(&self, id: EndpointId) -> RowWrite {
-        RowWrite::put(progress_row_key(id), encode(self))
+        PROGRESS.row(id, ()).put(self)
     }
 
     /// Returns `None` if the endpoint was deleted.
     pub(super) async fn load(
-        store: &dyn Store,
+        store: &dyn RowStore,
         id: EndpointId,
     ) -> Result<Option<Self>, StoreError> {
-        load(store, PROGRESS, &progress_row_key(id)).await
+        PROGRESS.row(id, ()).get(store).await
     }
 
     /// Applies what changed in the endpoint since the progress was written: events that it no
@@ -97,9 +94,9 @@ mod tests {
     use zajil_storage::{Cursor, StatusChange};
 
     use super::*;
-    use crate::directory::rows::decode;
     use crate::feed::FeedEvent;
     use crate::feed::events::{AccountEvent, BatchReport, EventCursor};
+    use crate::rows::testing::{ONE, assert_key, id};
     use crate::webhooks::record::example;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
@@ -143,7 +140,9 @@ mod tests {
     fn stored_progress_is_readable() {
         let progress = progress(&example(Selection::default()));
 
-        let stored: EndpointProgress = decode(PROGRESS, &encode(&progress)).unwrap();
+        let stored = PROGRESS
+            .decode(&progress.put(id(1)).value.unwrap())
+            .unwrap();
 
         assert_eq!(stored, progress);
     }
@@ -172,5 +171,11 @@ mod tests {
         let retries = progress.deliveries.retries.into_iter();
         let kinds: Vec<EventKind> = retries.map(|retry| retry.queued.event.kind).collect();
         assert_eq!(kinds, [EventKind::BatchFinished]);
+    }
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let progress = PROGRESS.row(id(1), ()).key;
+        assert_key(&progress, Table::EndpointProgress, &[ONE], &[]);
     }
 }

@@ -1,4 +1,4 @@
-//! Stored settings of a webhook endpoint, and the keys of its database rows.
+//! Stored settings of a webhook endpoint, and the tables that contain them.
 
 use serde::{Deserialize, Serialize};
 use zajil_egress::Target;
@@ -6,13 +6,17 @@ use zajil_model::id::{AccountId, EndpointId, Shard};
 use zajil_model::instance::SealedSecrets;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DisabledReason, Selection};
-use zajil_storage::{RowKey, Table};
+use zajil_storage::Table;
 
 use super::event::EndpointEvent;
-use crate::directory::rows::{encode_number, entity_row_key};
+use crate::rows::TypedTable;
 
-/// Name of the record in errors.
-pub(super) const ENDPOINT: &str = "webhook endpoint";
+pub(super) const ENDPOINTS: TypedTable<AccountId, EndpointId, EndpointRecord> =
+    TypedTable::new(Table::Endpoints, "webhook endpoint");
+
+/// Index by which the owner of a shard finds its endpoints.
+pub(super) const BY_SHARD: TypedTable<Shard, EndpointId, AccountId> =
+    TypedTable::plain(Table::ShardEndpoints, "account of a webhook endpoint");
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndpointRecord {
@@ -56,20 +60,6 @@ impl EndpointRecord {
     }
 }
 
-pub(super) fn endpoint_row_key(account: AccountId, id: EndpointId) -> RowKey {
-    entity_row_key(Table::Endpoints, account, id.get())
-}
-
-pub(super) fn shard_partition(shard: Shard) -> [u8; 2] {
-    shard.number().to_be_bytes()
-}
-
-/// Key of the row by which the owner of the shard finds the endpoint.
-pub(super) fn shard_row_key(id: EndpointId) -> RowKey {
-    let partition = shard_partition(id.shard());
-    RowKey::new(Table::ShardEndpoints, partition, encode_number(id.get()))
-}
-
 #[cfg(test)]
 pub(super) fn example(selection: Selection) -> EndpointRecord {
     EndpointRecord {
@@ -84,5 +74,23 @@ pub(super) fn example(selection: Selection) -> EndpointRecord {
         disabled_reason: None,
         enabled_at: Timestamp::from_seconds(1_800_000_000),
         created_at: Timestamp::from_seconds(1_800_000_000),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(
+            &ENDPOINTS.row(id(1), id(2)).key,
+            Table::Endpoints,
+            &[ONE],
+            &[TWO],
+        );
+        let listed = BY_SHARD.row(Shard::new(258).unwrap(), id(2)).key;
+        assert_key(&listed, Table::ShardEndpoints, &[&[1, 2]], &[TWO]);
     }
 }

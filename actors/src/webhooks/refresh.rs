@@ -10,8 +10,7 @@ use zajil_storage::StoreError;
 
 use super::Webhooks;
 use super::kind::EndpointKind;
-use super::record::{ENDPOINT, EndpointRecord, endpoint_row_key};
-use crate::directory::rows::load;
+use super::record::ENDPOINTS;
 use crate::runtime::owned_actors::ActorKind as _;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
@@ -56,9 +55,9 @@ impl Webhooks {
     ) -> Result<(), StoreError> {
         let (context, actors) = (&self.0.context, &self.0.actors);
         let _turn = self.0.refresh_locks.lock(id.shard()).await;
-        let row = endpoint_row_key(account, id);
+        let row = ENDPOINTS.row(account, id);
         self.0.due.add_with_endpoints(id.shard());
-        let stored: Option<EndpointRecord> = load(&*context.node.store, ENDPOINT, &row).await?;
+        let stored = row.get(&*context.node.store).await?;
         let desired = stored.filter(|record| record.is_enabled() && self.may_run(id));
         if let Some(running) = actors.read(id, Arc::clone) {
             if desired.as_ref() == Some(&*running.record) {

@@ -7,11 +7,10 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use tokio::time::{MissedTickBehavior, interval};
 use zajil_model::id::{AccountId, EndpointId, Shard};
-use zajil_storage::{StoreError, Table};
+use zajil_storage::StoreError;
 
 use super::Webhooks;
-use super::record::shard_partition;
-use crate::directory::rows::decode_number;
+use super::record::BY_SHARD;
 
 /// Interval between searches in the shards that have endpoints. The searches restart failed actors,
 /// and apply changes of which this node was not notified.
@@ -100,28 +99,17 @@ impl Webhooks {
         found: &mut BTreeSet<EndpointId>,
     ) -> Result<(), StoreError> {
         let node = &self.0.context.node;
-        let (partition, mut after) = (shard_partition(shard), None::<Vec<u8>>);
-        while node.ownership.owns(shard) {
-            let last = after.as_deref();
-            let rows = node
-                .store
-                .rows(Table::ShardEndpoints, &partition, last, SEARCH_ROWS, false)
-                .await?;
-            if !rows.is_empty() {
-                self.0.due.add_with_endpoints(shard);
-            }
-            for row in &rows {
-                let id = decode_number(&row.key.sort).and_then(EndpointId::new);
-                let account = decode_number(&row.value).and_then(AccountId::new);
-                let Some((account, id)) = account.zip(id) else {
+        let mut scan = BY_SHARD.scan(shard);
+        while node.ownership.owns(shard)
+            && let Some(rows) = scan.next(&*node.store, SEARCH_ROWS).await?
+        {
+            self.0.due.add_with_endpoints(shard);
+            for row in rows {
+                let Some((account, id)) = row.value().ok().zip(row.sort()) else {
                     continue;
                 };
                 found.insert(id);
                 self.try_refresh(account, id).await;
-            }
-            match rows.into_iter().next_back() {
-                Some(last) => after = Some(last.key.sort),
-                None => return Ok(()),
             }
         }
         Ok(())
@@ -138,12 +126,11 @@ impl Webhooks {
 mod tests {
     use tokio::net::TcpListener;
     use zajil_model::webhook::Selection;
-    use zajil_storage::RowWrite;
     use zajil_transport::Secrets;
 
     use super::*;
     use crate::webhooks::NewEndpoint;
-    use crate::webhooks::record::{endpoint_row_key, shard_row_key};
+    use crate::webhooks::record::ENDPOINTS;
     use crate::webhooks::test_engine::engine;
 
     /// The node that creates an endpoint may fail to notify the owner.
@@ -173,11 +160,10 @@ mod tests {
         let Webhooks(endpoints) = engine.webhooks();
         assert_eq!(endpoints.actors.len(), 1);
 
-        let rows = [
-            endpoint_row_key(account, record.id),
-            shard_row_key(record.id),
+        let deleted = vec![
+            ENDPOINTS.row(account, record.id).delete(),
+            BY_SHARD.row(record.id.shard(), record.id).delete(),
         ];
-        let deleted = rows.map(RowWrite::delete).to_vec();
         endpoints.context.node.store.write(deleted).await.unwrap();
         tokio::time::sleep(SEARCH_INTERVAL * 2).await;
 

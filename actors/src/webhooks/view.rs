@@ -7,12 +7,11 @@ use zajil_model::webhook::{DeliveryOutcome, DeliveryQueue};
 use zajil_storage::StoreError;
 
 use super::list::EndpointList;
-use super::record::{ENDPOINT, endpoint_row_key};
+use super::record::ENDPOINTS;
 use super::{
     Backlog, DeliveryRef, EndpointError, EndpointRecord, EndpointSecret, FailedAttempt,
     LoggedDelivery, Webhooks, delivery_log,
 };
-use crate::directory::rows::load;
 
 /// Maximum number of endpoints that a list reads at once. Each read can take some seconds while a
 /// shard has no owner. Accounts rarely have more endpoints.
@@ -132,9 +131,8 @@ impl Webhooks {
         account: AccountId,
         id: EndpointId,
     ) -> Result<EndpointRecord, EndpointError> {
-        let (store, row) = (&*self.0.context.node.store, endpoint_row_key(account, id));
-        let stored = load(store, ENDPOINT, &row).await?;
-        stored.ok_or(EndpointError::NotFound)
+        let (store, row) = (&*self.0.context.node.store, ENDPOINTS.row(account, id));
+        row.get(store).await?.ok_or(EndpointError::NotFound)
     }
 
     async fn view(&self, record: EndpointRecord) -> Result<EndpointView, StoreError> {

@@ -173,7 +173,7 @@ async fn next_owner_does_not_resend_claimed_messages() {
     let mut unknown = 0;
     for id in sent {
         let other = cluster.nodes.values().next().unwrap();
-        let found = other.engine.store().message(id).await.unwrap().unwrap();
+        let found = other.engine.queries().message(id).await.unwrap().unwrap();
         unknown += usize::from(found.state.status == Status::Unknown);
         assert!(found.state.status.is_settled(), "{:?}", found.state);
     }

@@ -57,7 +57,7 @@ async fn all_nodes_return_the_same_lists_and_totals() {
     sent.sort_unstable();
     sent.reverse();
     for node in [1, 2, 3] {
-        let store = cluster.engine(node).store();
+        let store = cluster.engine(node).queries();
         let filter = ListFilter {
             instances: all.clone(),
             ..ListFilter::default()
@@ -376,7 +376,7 @@ async fn change_feed_is_complete_on_any_node_after_a_takeover() {
     for turn in 0..400_usize {
         let nodes: Vec<u64> = cluster.nodes.keys().copied().collect();
         let engine = cluster.engine(nodes[turn % nodes.len()]);
-        let page = engine.store().changes(account, after, 7).await.unwrap();
+        let page = engine.queries().changes(account, after, 7).await.unwrap();
         let acks = page
             .changes
             .iter()

@@ -27,7 +27,7 @@ async fn node_with_an_expired_lease_returns_no_changes() {
     let count_changes = async || {
         let page = cluster
             .engine(owner)
-            .store()
+            .queries()
             .changes(account, None, 10)
             .await;
         page.unwrap().changes.len()
@@ -112,8 +112,8 @@ async fn events_of_a_node_with_a_late_clock_are_not_skipped() {
             limit: 10,
             types: &[FeedType::Status, FeedType::Received],
         };
-        let store = cluster.engine(1).store();
-        let page = feed::read(&**store, request, clock.now()).await;
+        let engine = cluster.engine(1);
+        let page = feed::read(engine.rows(), engine.queries(), request, clock.now()).await;
         page.unwrap()
     };
 

@@ -12,7 +12,7 @@ use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership, free_s
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
 use zajil_storage::transfer::{held_row_key, unfinished_row_key};
-use zajil_storage::{MemoryStore, RowKey, RowWrite, Store};
+use zajil_storage::{MemoryStore, RowKey, RowStore as _, RowWrite, Store};
 
 const ANNA: &str = "+966501234567";
 

@@ -161,7 +161,7 @@ impl World {
             entries: vec![Entry::Outcomes(vec![outcome])],
         };
         let done = |result| drop(reply.send(result));
-        self.engine.store().append(append, Box::new(done));
+        self.store.append(append, Box::new(done));
         written.await.unwrap().unwrap();
     }
 

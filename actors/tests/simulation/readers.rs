@@ -84,7 +84,7 @@ impl Readers {
             (reader.turn, reader.cursor)
         };
         at.handle().spawn(async move {
-            let page = engine.store().changes(account, after, limit).await;
+            let page = engine.queries().changes(account, after, limit).await;
             let mut reader = reader.lock();
             if reader.turn != turn {
                 return;

@@ -133,8 +133,8 @@ fn reported_by(
             skip: 0,
             limit: ALL,
         };
-        let page = engine.store().list(request).await?;
-        let totals = engine.store().totals(TotalsFilter {
+        let page = engine.queries().list(request).await?;
+        let totals = engine.queries().totals(TotalsFilter {
             instances: ids,
             ..TotalsFilter::default()
         });

@@ -18,7 +18,7 @@ use zajil_model::id::{Epoch, InstanceId, MessageId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_storage::{
-    Budgets, ListFilter, ListRequest, MessageRecord, RowKey, RowWrite, Store, Table,
+    Budgets, ListFilter, ListRequest, MessageQueries as _, MessageRecord, RowKey, RowWrite, Table,
 };
 
 use crate::database::Database;
@@ -316,7 +316,7 @@ impl World {
                     skip: 0,
                     limit: 10_000,
                 };
-                let page = engine.store().list(request).await.unwrap_or_default();
+                let page = engine.queries().list(request).await.unwrap_or_default();
                 let mut waiting = page.messages;
                 waiting.retain(|it| !it.state.status.is_settled());
                 let mut reasons = Vec::new();

@@ -197,7 +197,7 @@ pub(crate) async fn list_changes(
         limit: usize::try_from(limit).unwrap_or(1),
         types: &types,
     };
-    let page = feed::read(api.engine.store().as_ref(), request, api.now()).await?;
+    let page = feed::read(api.engine.rows(), api.engine.queries(), request, api.now()).await?;
     envelope::data(Changes {
         changes: page.events.iter().map(Change::new).collect(),
         next_cursor: page.next.text(),

@@ -78,7 +78,7 @@ impl<'a> ChannelRules<'a> {
         if !is_free_form || !is_due || now.since(self.instance.created_at) < window {
             return Ok(true);
         }
-        let store = self.api.engine.store().as_ref();
+        let store = self.api.engine.rows();
         let (instance, person) = (self.instance.id, &message.recipient);
         Ok(inbound::has_written_since(store, instance, person, now - window).await?)
     }

@@ -158,7 +158,7 @@ pub(crate) async fn list_inbound(
         )
     };
     let span = (begin, Day(end.0 - 1));
-    let store = api.engine.store().as_ref();
+    let store = api.engine.rows();
     let filter = |record: &InboundRecord| is_wanted(record.instance);
     let counted = inbound::list(store, caller.account, None, span, MAX_COUNTED + 1, filter);
     let counted = counted.await?.len();
@@ -243,7 +243,7 @@ pub(crate) async fn read_inbound(
 
 async fn find(api: &ApiState, caller: &Caller, id: &str) -> Result<InboundRecord, ApiError> {
     let id: MessageId = id.parse().map_err(|_| ApiError::NotFound)?;
-    let record = inbound::find(api.engine.store().as_ref(), caller.account, id).await?;
+    let record = inbound::find(api.engine.rows(), caller.account, id).await?;
     record
         .filter(|record| caller.may_use(record.instance))
         .ok_or(ApiError::NotFound)

@@ -430,7 +430,7 @@ pub(crate) async fn find_by_id(
     let is_visible = |record: &MessageRecord| {
         record.chunk.account == caller.account && caller.may_use(record.chunk.instance)
     };
-    Ok(api.engine.store().message(id).await?.filter(is_visible))
+    Ok(api.engine.queries().message(id).await?.filter(is_visible))
 }
 
 #[cfg(test)]

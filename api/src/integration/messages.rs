@@ -167,7 +167,7 @@ async fn list(
         }
         batch => {
             let (from, to) = (filter.from, filter.to);
-            let totals = api.engine.store().totals(TotalsFilter {
+            let totals = api.engine.queries().totals(TotalsFilter {
                 instances,
                 batch,
                 from,
@@ -185,7 +185,7 @@ async fn list(
         skip: query.skip(),
         limit: query.per_page,
     };
-    let page = api.engine.store().list(request).await?;
+    let page = api.engine.queries().list(request).await?;
     let next = page.next.map(PageCursor::Below);
     Ok(PageItems {
         items: page.messages,
@@ -212,7 +212,7 @@ async fn count(api: &ApiState, filter: ListFilter) -> Result<u64, ApiError> {
         skip: 0,
         limit: MAX_COUNTED,
     };
-    Ok(api.engine.store().list(request).await?.messages.len() as u64)
+    Ok(api.engine.queries().list(request).await?.messages.len() as u64)
 }
 
 /// Searches by recipient or `client_ref`. The search reads all messages of the selected days, so
@@ -246,7 +246,7 @@ async fn search(
         skip: 0,
         limit: MAX_COUNTED + 1,
     };
-    let mut matches = api.engine.store().list(all).await?.messages;
+    let mut matches = api.engine.queries().list(all).await?.messages;
     let capped = matches.len() > MAX_COUNTED;
     matches.truncate(MAX_COUNTED);
     let total = matches.len() as u64;

@@ -98,7 +98,7 @@ pub(crate) async fn get_stats(
     };
     let batches = api.engine.batches();
     let drafts = batches.draft_messages(caller.account, &filter).await?;
-    let totals = api.engine.store().totals(filter).await?;
+    let totals = api.engine.queries().totals(filter).await?;
     let names = InstanceNames::of(&all);
     let of_instance = |(id, counts): &(InstanceId, StatusCounts)| {
         let draft = drafts.get(id).copied().unwrap_or_default();

@@ -355,7 +355,7 @@ async fn unconfirmed_change_names_the_missing_instance() {
     let id = InstanceId::new(instance["id"].as_u64().unwrap()).unwrap();
     let kept = RowKey::new(Table::Checkpoints, id.get().to_be_bytes(), []);
     let damage = RowWrite::put(kept, b"not what was written".to_vec());
-    server.engine.store().write(vec![damage]).await.unwrap();
+    server.engine.rows().write(vec![damage]).await.unwrap();
 
     let path = "/instances/my-instance";
     let deleted = server.dashboard("DELETE", path, Value::Null).await;

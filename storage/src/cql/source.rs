@@ -14,7 +14,7 @@ use super::db::CqlDatabase;
 use super::{CqlInner, CqlStore, intents, read_view};
 use crate::row::{Row, RowKey, Table};
 use crate::transfer::{ExportPart, ExportSource, RowSource, unfinished_row_key};
-use crate::{Store, StoreError, idempotency};
+use crate::{RowStore as _, StoreError, idempotency};
 
 /// Maximum number of shards that are read at the same time.
 const MAX_CONCURRENT_READS: usize = 32;

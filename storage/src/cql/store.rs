@@ -19,8 +19,9 @@ use super::{CqlStore, feed, intents, row_table};
 use crate::projection::key::QueueKey;
 use crate::{
     Append, AppendCallback, ChangePage, Cursor, ExpiryRange, Health, ListPage, ListRequest,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowWrite, ShardOpened, Store,
-    StoreError, StoredFormat, Table, Totals, TotalsFilter, WriteResult,
+    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
+    RowWrite, ShardOpened, Store, StoreError, StoredFormat, Table, Totals, TotalsFilter,
+    WriteResult,
 };
 
 /// Additional time that a claim needs under high load, compared with an append. A claim also checks
@@ -97,7 +98,54 @@ impl CqlStore {
 }
 
 #[async_trait]
-impl Store for CqlStore {
+impl RowStore for CqlStore {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+        self.shared.check()?;
+        if rows.is_empty() {
+            return Ok(WriteResult::Applied);
+        }
+        let db = Arc::clone(&self.shared.db);
+        self.run(async move { intents::write(&db, rows).await })
+            .await
+    }
+
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+        self.shared.check()?;
+        let (db, key) = (Arc::clone(&self.shared.db), key.clone());
+        self.run(async move {
+            let value = row_table::row(&db, &key).await?;
+            Ok(value.map(|value| Row { key, value }))
+        })
+        .await
+    }
+
+    async fn rows(
+        &self,
+        table: Table,
+        partition: &[u8],
+        after: Option<&[u8]>,
+        limit: usize,
+        reverse: bool,
+    ) -> Result<Vec<Row>, StoreError> {
+        self.shared.check()?;
+        let db = Arc::clone(&self.shared.db);
+        let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
+        self.run(async move {
+            row_table::rows(&db, table, &partition, after.as_deref(), limit, reverse).await
+        })
+        .await
+    }
+
+    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
+        self.shared.check()?;
+        let (db, partition) = (Arc::clone(&self.shared.db), partition.to_vec());
+        self.run(async move { row_table::delete_partition(&db, table, &partition).await })
+            .await
+    }
+}
+
+#[async_trait]
+impl MessageLog for CqlStore {
     async fn open_shard(
         &self,
         shard: Shard,
@@ -144,85 +192,6 @@ impl Store for CqlStore {
 
     fn claim_delay(&self) -> Duration {
         CLAIM_DELAY
-    }
-
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-        self.shared.check()?;
-        if rows.is_empty() {
-            return Ok(WriteResult::Applied);
-        }
-        let db = Arc::clone(&self.shared.db);
-        self.run(async move { intents::write(&db, rows).await })
-            .await
-    }
-
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
-        self.shared.check()?;
-        let (db, key) = (Arc::clone(&self.shared.db), key.clone());
-        self.run(async move {
-            let value = row_table::row(&db, &key).await?;
-            Ok(value.map(|value| Row { key, value }))
-        })
-        .await
-    }
-
-    async fn rows(
-        &self,
-        table: Table,
-        partition: &[u8],
-        after: Option<&[u8]>,
-        limit: usize,
-        reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
-        self.shared.check()?;
-        let db = Arc::clone(&self.shared.db);
-        let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
-        self.run(async move {
-            row_table::rows(&db, table, &partition, after.as_deref(), limit, reverse).await
-        })
-        .await
-    }
-
-    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
-        self.shared.check()?;
-        let (db, partition) = (Arc::clone(&self.shared.db), partition.to_vec());
-        self.run(async move { row_table::delete_partition(&db, table, &partition).await })
-            .await
-    }
-
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        if let Some(message) = self.cached_message(id) {
-            return Ok(Some(message));
-        }
-        self.read(id.issuing_shard(), move |projection| projection.message(id))
-            .await
-    }
-
-    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        let mut messages = Vec::with_capacity(ids.len());
-        let mut shards: BTreeMap<Shard, Vec<(usize, MessageId)>> = BTreeMap::new();
-        for (index, id) in ids.iter().enumerate() {
-            let message = self.cached_message(*id);
-            if message.is_none() {
-                let of_shard = shards.entry(id.issuing_shard()).or_default();
-                of_shard.push((index, *id));
-            }
-            messages.push(message);
-        }
-        let mut reads = Vec::with_capacity(shards.len());
-        for (shard, ids) in shards {
-            reads.push(self.read(shard, move |projection| {
-                let (indexes, ids): (Vec<_>, Vec<_>) = ids.into_iter().unzip();
-                Ok(indexes.into_iter().zip(projection.messages(&ids)?))
-            }));
-        }
-        let mut reads = stream::iter(reads).buffer_unordered(MAX_SHARD_READS);
-        while let Some(read) = reads.next().await {
-            for (index, message) in read? {
-                messages[index] = message;
-            }
-        }
-        Ok(messages)
     }
 
     async fn queued_chunks(
@@ -288,6 +257,44 @@ impl Store for CqlStore {
         work.sort_unstable_by_key(|work| (work.instance, work.queue));
         Ok(work)
     }
+}
+
+#[async_trait]
+impl MessageQueries for CqlStore {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+        if let Some(message) = self.cached_message(id) {
+            return Ok(Some(message));
+        }
+        self.read(id.issuing_shard(), move |projection| projection.message(id))
+            .await
+    }
+
+    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+        let mut messages = Vec::with_capacity(ids.len());
+        let mut shards: BTreeMap<Shard, Vec<(usize, MessageId)>> = BTreeMap::new();
+        for (index, id) in ids.iter().enumerate() {
+            let message = self.cached_message(*id);
+            if message.is_none() {
+                let of_shard = shards.entry(id.issuing_shard()).or_default();
+                of_shard.push((index, *id));
+            }
+            messages.push(message);
+        }
+        let mut reads = Vec::with_capacity(shards.len());
+        for (shard, ids) in shards {
+            reads.push(self.read(shard, move |projection| {
+                let (indexes, ids): (Vec<_>, Vec<_>) = ids.into_iter().unzip();
+                Ok(indexes.into_iter().zip(projection.messages(&ids)?))
+            }));
+        }
+        let mut reads = stream::iter(reads).buffer_unordered(MAX_SHARD_READS);
+        while let Some(read) = reads.next().await {
+            for (index, message) in read? {
+                messages[index] = message;
+            }
+        }
+        Ok(messages)
+    }
 
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
         self.run(Arc::clone(&self.shared).list(request)).await
@@ -324,7 +331,10 @@ impl Store for CqlStore {
         })
         .await
     }
+}
 
+#[async_trait]
+impl Store for CqlStore {
     async fn apply_retention(
         &self,
         now: Timestamp,

@@ -23,8 +23,9 @@ use crate::projection::Projection;
 use crate::projection::key::QueueKey;
 use crate::{
     Append, AppendCallback, ChangePage, Condition, Cursor, ExpiryRange, Health, ListPage,
-    ListRequest, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowWrite, ShardOpened,
-    Store, StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
+    ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey,
+    RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    metrics,
 };
 
 /// How long a read on the caller's thread may wait for the lock on the projection. Most appends
@@ -107,7 +108,51 @@ fn count_failure(error: &StoreError) {
 }
 
 #[async_trait]
-impl Store for EmbeddedStore {
+impl RowStore for EmbeddedStore {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+        self.shared.check()?;
+        if rows.iter().any(RowWrite::has_file_part) && self.is_full() {
+            let error = StoreError::Full;
+            metrics::failed("write", &error);
+            return Err(error);
+        }
+        self.begin_write(rows)
+            .await
+            .map_err(|_| StoreError::Closed)?
+    }
+
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+        self.shared.check()?;
+        // This needs no blocking thread: a single row is in memory or, most of the time, in fjall's
+        // cache.
+        self.shared.projection.row(key)
+    }
+
+    async fn rows(
+        &self,
+        table: Table,
+        partition: &[u8],
+        after: Option<&[u8]>,
+        limit: usize,
+        reverse: bool,
+    ) -> Result<Vec<Row>, StoreError> {
+        let direction = Direction::of(reverse);
+        // A single row needs no blocking thread, see `row`. Many callers poll for new data by
+        // reading one row.
+        if limit == 1
+            && let Some(projection) = self.free_projection()?
+        {
+            let rows = projection.rows(table, partition, after, limit, direction);
+            return rows.inspect_err(count_failure);
+        }
+        let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
+        self.run_blocking(move |p| p.rows(table, &partition, after.as_deref(), limit, direction))
+            .await
+    }
+}
+
+#[async_trait]
+impl MessageLog for EmbeddedStore {
     async fn open_shard(
         &self,
         shard: Shard,
@@ -166,77 +211,6 @@ impl Store for EmbeddedStore {
         self.begin_append(append, done, ReplyTo::AppendSoon);
     }
 
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-        self.shared.check()?;
-        if rows.iter().any(RowWrite::has_file_part) && self.is_full() {
-            let error = StoreError::Full;
-            metrics::failed("write", &error);
-            return Err(error);
-        }
-        self.begin_write(rows)
-            .await
-            .map_err(|_| StoreError::Closed)?
-    }
-
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
-        self.shared.check()?;
-        // This needs no blocking thread: a single row is in memory or, most of the time, in fjall's
-        // cache.
-        self.shared.projection.row(key)
-    }
-
-    async fn rows(
-        &self,
-        table: Table,
-        partition: &[u8],
-        after: Option<&[u8]>,
-        limit: usize,
-        reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
-        let direction = Direction::of(reverse);
-        // A single row needs no blocking thread, see `row`. Many callers poll for new data by
-        // reading one row.
-        if limit == 1
-            && let Some(projection) = self.free_projection()?
-        {
-            let rows = projection.rows(table, partition, after, limit, direction);
-            return rows.inspect_err(count_failure);
-        }
-        let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
-        self.run_blocking(move |p| p.rows(table, &partition, after.as_deref(), limit, direction))
-            .await
-    }
-
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        // Most callers want a message that changed lately. Such a message is in memory, and
-        // switching to a blocking thread and back costs several times as much as the read.
-        if let Some(projection) = self.free_projection()?
-            && let Some(message) = projection.cached_message(id)
-        {
-            return Ok(Some(message));
-        }
-        self.run_blocking(move |projection| projection.message(id))
-            .await
-    }
-
-    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        let projection = self.free_projection()?;
-        let cached = |id: &MessageId| projection?.cached_message(*id);
-        let mut messages: Vec<_> = ids.iter().map(cached).collect();
-        let others = ids.iter().copied().enumerate();
-        let (indexes, others): (Vec<_>, Vec<_>) = others
-            .filter(|(index, _)| messages[*index].is_none())
-            .unzip();
-        if others.is_empty() {
-            return Ok(messages);
-        }
-        let read = self.run_blocking(move |projection| projection.messages(&others));
-        for (index, message) in indexes.into_iter().zip(read.await?) {
-            messages[index] = message;
-        }
-        Ok(messages)
-    }
-
     async fn queued_chunks(
         &self,
         instance: InstanceId,
@@ -290,6 +264,39 @@ impl Store for EmbeddedStore {
         self.shared.check()?;
         Ok(self.shared.projection.backlogs())
     }
+}
+
+#[async_trait]
+impl MessageQueries for EmbeddedStore {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+        // Most callers want a message that changed lately. Such a message is in memory, and
+        // switching to a blocking thread and back costs several times as much as the read.
+        if let Some(projection) = self.free_projection()?
+            && let Some(message) = projection.cached_message(id)
+        {
+            return Ok(Some(message));
+        }
+        self.run_blocking(move |projection| projection.message(id))
+            .await
+    }
+
+    async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+        let projection = self.free_projection()?;
+        let cached = |id: &MessageId| projection?.cached_message(*id);
+        let mut messages: Vec<_> = ids.iter().map(cached).collect();
+        let others = ids.iter().copied().enumerate();
+        let (indexes, others): (Vec<_>, Vec<_>) = others
+            .filter(|(index, _)| messages[*index].is_none())
+            .unzip();
+        if others.is_empty() {
+            return Ok(messages);
+        }
+        let read = self.run_blocking(move |projection| projection.messages(&others));
+        for (index, message) in indexes.into_iter().zip(read.await?) {
+            messages[index] = message;
+        }
+        Ok(messages)
+    }
 
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
         self.run_blocking(move |projection| projection.list(&request))
@@ -334,7 +341,10 @@ impl Store for EmbeddedStore {
         self.run_blocking(move |projection| projection.recipients(queue, after, limit))
             .await
     }
+}
 
+#[async_trait]
+impl Store for EmbeddedStore {
     async fn apply_retention(
         &self,
         now: Timestamp,

@@ -13,7 +13,7 @@ use std::time::Duration;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
-use zajil_storage::{Health, RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::{Health, RowKey, RowStore as _, RowWrite, Store, StoreError, Table};
 
 #[derive(Debug)]
 struct Still;

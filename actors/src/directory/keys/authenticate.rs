@@ -6,13 +6,11 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use tokio::sync::Semaphore;
-use zajil_model::id::{AccountId, KeyId};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoreError;
 
-use super::{api_key_row_key, hash_row_key};
+use super::{HASHES, KEYS};
 use crate::directory::records::ApiKey;
-use crate::directory::rows::{decode_number, load};
 use crate::directory::{AuthError, Directory, secret};
 use crate::runtime::cache::Cache;
 
@@ -144,22 +142,10 @@ impl Directory {
     }
 
     async fn key_of_hash(&self, hash: &[u8; 32]) -> Result<Option<ApiKey>, StoreError> {
-        let Some(row) = self.store().row(&hash_row_key(hash)).await? else {
-            return Ok(None);
-        };
-        let account = decode_number(&row.value).and_then(AccountId::new);
-        let id = row
-            .value
-            .get(8..)
-            .and_then(decode_number)
-            .and_then(KeyId::new);
-        let (Some(account), Some(id)) = (account, id) else {
-            return Err(StoreError::Corrupt {
-                what: "key hash",
-                detail: "not two ids".to_owned(),
-            });
-        };
-        load(self.store(), "key", &api_key_row_key(account, id)).await
+        match HASHES.row(*hash, ()).get(self.store()).await? {
+            Some((account, id)) => KEYS.row(account, id).get(self.store()).await,
+            None => Ok(None),
+        }
     }
 
     /// Writes the time of the last use of a key in the background, at most once a minute.

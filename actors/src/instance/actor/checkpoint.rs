@@ -8,9 +8,10 @@ use zajil_model::hold::Holds;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::CloseReason;
 use zajil_model::pace::SavedPace;
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{StoreError, Table};
 
 use crate::instance::context::InstanceContext;
+use crate::rows::TypedTable;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct InstanceCheckpoint {
@@ -23,27 +24,29 @@ pub(super) struct InstanceCheckpoint {
     pub(super) holds: Holds,
 }
 
-impl InstanceCheckpoint {
-    pub(super) fn row(&self, instance: InstanceId) -> Option<RowWrite> {
-        let value = rmp_serde::to_vec_named(self).ok()?;
-        Some(RowWrite::put(key(instance), value))
-    }
-}
-
-fn key(instance: InstanceId) -> RowKey {
-    RowKey::new(Table::Checkpoints, instance.get().to_be_bytes(), Vec::new())
-}
+pub(super) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> =
+    TypedTable::new(Table::Checkpoints, "checkpoint");
 
 /// Returns the default for an instance without a checkpoint.
 pub(super) async fn read(
     context: &Arc<InstanceContext>,
     instance: InstanceId,
 ) -> Result<InstanceCheckpoint, StoreError> {
-    let Some(row) = context.node.store.row(&key(instance)).await? else {
-        return Ok(InstanceCheckpoint::default());
-    };
-    rmp_serde::from_slice(&row.value).map_err(|error| StoreError::Corrupt {
-        what: "checkpoint",
-        detail: error.to_string(),
-    })
+    let stored = CHECKPOINTS
+        .row(instance, ())
+        .get(&*context.node.store)
+        .await?;
+    Ok(stored.unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let checkpoint = CHECKPOINTS.row(id(1), ()).key;
+        assert_key(&checkpoint, Table::Checkpoints, &[ONE], &[]);
+    }
 }

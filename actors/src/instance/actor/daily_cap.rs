@@ -10,11 +10,11 @@ use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::pace::{CapUsage, CapWait, DailyCap, SavedDailyCap};
 use zajil_model::time::Timestamp;
-use zajil_storage::{Condition, RowKey, RowWrite, Store, StoreError, Table, WriteResult};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 
-use crate::directory::rows::{decode, encode, encode_number};
 use crate::instance::actor::outbox::RETRY_DELAY;
 use crate::instance::context::InstanceContext;
+use crate::rows::{TypedTable, Version};
 
 /// Row in the store. The epoch (ownership period of the shard) distinguishes the reservations of
 /// two owners.
@@ -40,7 +40,7 @@ pub(super) struct CapReservations {
     /// `None` for an instance without a cap.
     day: Option<DailyCap>,
     /// Value of the row when it was last read or written.
-    stored_row: Option<Vec<u8>>,
+    stored_row: Version,
     epoch: Epoch,
     writing: bool,
     until: Option<Timestamp>,
@@ -50,20 +50,20 @@ pub(super) struct CapReservations {
 #[derive(Debug)]
 pub(super) struct CapReservation {
     saved: SavedDailyCap,
-    row: Vec<u8>,
     write: RowWrite,
 }
 
 #[derive(Debug)]
 pub struct CapReservationWritten {
     saved: SavedDailyCap,
-    row: Vec<u8>,
+    row: Version,
     result: Result<WriteResult, StoreError>,
 }
 
 impl CapReservation {
-    pub(super) async fn store(self, store: &dyn Store) -> CapReservationWritten {
-        let Self { saved, row, write } = self;
+    pub(super) async fn store(self, store: &dyn RowStore) -> CapReservationWritten {
+        let Self { saved, write } = self;
+        let row = write.value.clone();
         let result = store.write(vec![write]).await;
         CapReservationWritten { saved, row, result }
     }
@@ -75,12 +75,11 @@ impl CapReservationWritten {
     }
 }
 
-fn key(instance: InstanceId) -> RowKey {
-    RowKey::new(Table::DayCaps, encode_number(instance.get()), [])
-}
+const RESERVATIONS: TypedTable<InstanceId, (), CapReservationRow> =
+    TypedTable::new(Table::DayCaps, "daily cap");
 
 fn saved_in(row: Option<&Vec<u8>>) -> Result<Option<SavedDailyCap>, StoreError> {
-    let row = row.map(|row| decode::<CapReservationRow>("daily cap", row));
+    let row = row.map(|row| RESERVATIONS.decode(row));
     Ok(row.transpose()?.map(CapReservationRow::saved))
 }
 
@@ -90,13 +89,13 @@ impl CapReservations {
         instance: &Instance,
         epoch: Epoch,
     ) -> Result<Self, StoreError> {
-        let row = match instance.pace.daily_cap {
-            Some(_) => context.node.store.row(&key(instance.id)).await?,
+        let row = RESERVATIONS.row(instance.id, ());
+        let stored_row = match instance.pace.daily_cap {
+            Some(_) => row.get_bytes(&*context.node.store).await?,
             // Without a cap, the row is not needed. If the instance gets a cap later and already
             // has a row, the first write fails with a conflict, which returns that row.
             None => None,
         };
-        let stored_row = row.map(|row| row.value);
         let saved = saved_in(stored_row.as_ref())?;
         Ok(Self {
             instance: instance.id,
@@ -173,7 +172,7 @@ impl CapReservations {
         self.writing = false;
         let CapReservationWritten { saved, row, result } = written;
         let outcome = result.and_then(|written| match written {
-            WriteResult::Applied => Ok((Some(row.clone()), None)),
+            WriteResult::Applied => Ok((row.clone(), None)),
             WriteResult::Conflict { current, .. } => {
                 let theirs = saved_in(current.as_ref())?;
                 Ok((current, theirs))
@@ -181,7 +180,7 @@ impl CapReservations {
         });
         match outcome {
             Ok((current, theirs)) => {
-                let is_ours = current.as_ref() == Some(&row);
+                let is_ours = current == row;
                 (self.stored_row, self.until) = (current, None);
                 match &mut self.day {
                     Some(day) if is_ours => day.on_reserved(saved),
@@ -202,16 +201,25 @@ impl CapReservations {
 
     fn reservation(&self, saved: SavedDailyCap) -> CapReservation {
         let SavedDailyCap { day, reserved } = saved;
-        let row = encode(&CapReservationRow {
+        let value = CapReservationRow {
             day,
             reserved,
             epoch: self.epoch,
-        });
-        let condition = self
-            .stored_row
-            .clone()
-            .map_or(Condition::Absent, Condition::Is);
-        let write = RowWrite::put(key(self.instance), row.clone()).when(condition);
-        CapReservation { saved, row, write }
+        };
+        let row = RESERVATIONS.row(self.instance, ());
+        let write = row.replace(self.stored_row.clone(), &value);
+        CapReservation { saved, write }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let reservation = RESERVATIONS.row(id(1), ()).key;
+        assert_key(&reservation, Table::DayCaps, &[ONE], &[]);
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
-use zajil_storage::{ExpiryRange, QueuedChunk, Store, StoreError};
+use zajil_storage::{ExpiryRange, MessageLog, QueuedChunk, StoreError};
 
 use crate::instance::actor::expiry_index::IdRange;
 use crate::instance::actor::inbox::single;
@@ -50,7 +50,7 @@ pub(super) struct ExpiryPage {
 /// Scans a queue from an id: skips ranges that expire later, and reads messages that may have
 /// expired.
 pub(super) async fn scan_page(
-    store: &dyn Store,
+    store: &dyn MessageLog,
     (instance, queue): (InstanceId, Queue),
     first: MessageId,
     now: Timestamp,

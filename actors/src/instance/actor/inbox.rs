@@ -12,7 +12,7 @@ use rustc_hash::FxHashMap;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::message::{Chunk, Lane, MessageRef, Queue};
 use zajil_model::time::Timestamp;
-use zajil_storage::{QueuedChunk, Store, StoreError};
+use zajil_storage::{MessageLog, QueuedChunk, StoreError};
 
 use crate::batch::{PartPhase, PartState};
 use crate::instance::actor::expiry_index::IdRange;
@@ -157,7 +157,7 @@ impl Inbox {
     /// outcome yet.
     pub(super) async fn count_unseen(
         &mut self,
-        store: &dyn Store,
+        store: &dyn MessageLog,
         instance: InstanceId,
     ) -> Result<(), StoreError> {
         for (queue, entry) in &mut self.queues {

@@ -8,38 +8,24 @@
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
-use zajil_storage::{Append, Entry, RowKey, RowWrite, Store, StoreError, Table};
+use zajil_storage::{Append, Entry, RowStore, StoreError, Table};
 
 use crate::instance::actor::cancel_marks::PurgeReply;
 use crate::instance::actor::queue_reader::LAST;
 use crate::instance::actor::requests::answer;
 use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::rows::TypedTable;
 
-fn key(instance: InstanceId) -> RowKey {
-    RowKey::new(Table::Checkpoints, instance.get().to_be_bytes(), *b"purged")
-}
-
-/// Row with the highest id that was purged.
-fn row_of(instance: InstanceId, last: MessageId) -> RowWrite {
-    RowWrite::put(key(instance), last.get().to_be_bytes().to_vec())
-}
+/// Highest id that was purged.
+const PURGED: TypedTable<InstanceId, (), MessageId> =
+    TypedTable::plain(Table::Checkpoints, "purge of an instance").named("purged");
 
 /// Returns the highest id that was purged, if the instance ever was.
 pub(super) async fn read(
-    store: &dyn Store,
+    store: &dyn RowStore,
     instance: InstanceId,
 ) -> Result<Option<MessageId>, StoreError> {
-    let Some(row) = store.row(&key(instance)).await? else {
-        return Ok(None);
-    };
-    let last = row.value.try_into().ok().map(u64::from_be_bytes);
-    match last.and_then(MessageId::new) {
-        Some(last) => Ok(Some(last)),
-        None => Err(StoreError::Corrupt {
-            what: "purge of an instance",
-            detail: "not an id".to_owned(),
-        }),
-    }
+    PURGED.row(instance, ()).get(store).await
 }
 
 impl InstanceState {
@@ -139,7 +125,7 @@ impl InstanceState {
         };
         let mut entries = vec![cancel];
         if queue.is_none() {
-            entries.push(Entry::Rows(vec![row_of(self.me.id(), last)]));
+            entries.push(Entry::Rows(vec![PURGED.row(self.me.id(), ()).put(&last)]));
         }
         let append = Append {
             shard,
@@ -147,5 +133,17 @@ impl InstanceState {
             entries,
         };
         self.me.context.node.store.append(append, Box::new(confirm));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let purged = PURGED.row(id(1), ()).key;
+        assert_key(&purged, Table::Checkpoints, &[ONE], &[b"purged"]);
     }
 }

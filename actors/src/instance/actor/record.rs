@@ -7,7 +7,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::RowWrite;
 
 use crate::instance::actor::appender::AppendResult;
-use crate::instance::actor::checkpoint::InstanceCheckpoint;
+use crate::instance::actor::checkpoint::{CHECKPOINTS, InstanceCheckpoint};
 use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::{InstanceMsg, InstanceState};
 
@@ -50,7 +50,7 @@ impl InstanceState {
         if !self.housekeeping.is_new_checkpoint(&checkpoint) {
             return None;
         }
-        checkpoint.row(self.me.id())
+        Some(CHECKPOINTS.row(self.me.id(), ()).put(&checkpoint))
     }
 
     /// Processes the append results that have arrived.

@@ -15,13 +15,16 @@ use zajil_model::hold::Hold;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::SessionState;
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{StoreError, Table};
 
-use crate::directory::rows::{encode, encode_number, load};
 use crate::feed::events::{self, AccountEvent, InstanceEvent};
 use crate::instance::SessionStatus;
 use crate::instance::actor::handle::InstanceHandle;
 use crate::instance::context::InstanceContext;
+use crate::rows::TypedTable;
+
+const REPORTED: TypedTable<InstanceId, (), ReportedStatus> =
+    TypedTable::new(Table::Checkpoints, "reported status").named("reported");
 
 /// Interval between reports, and so the minimum time between two events about one session.
 const REPORT_INTERVAL: Duration = Duration::from_secs(2);
@@ -133,20 +136,15 @@ async fn try_report(
         context.status_reports.add(handle);
         return Ok(());
     }
-    let key = RowKey::new(
-        Table::Checkpoints,
-        encode_number(instance.get()),
-        *b"reported",
-    );
-    let before: Option<ReportedStatus> = load(store, "reported status", &key).await?;
+    let row = REPORTED.row(instance, ());
+    let before = row.get(store).await?;
     let mut status = before.clone().unwrap_or_default();
     for event in status.update(&current, clock.now()) {
         let event = AccountEvent::Instance { instance, event };
         events::write(store, clock, handle.account(), &event).await?;
     }
     if before.as_ref() != Some(&status) {
-        let row = RowWrite::put(key, encode(&status));
-        store.write(vec![row]).await?;
+        row.set(store, &status).await?;
     }
     Ok(())
 }
@@ -159,6 +157,7 @@ mod tests {
     use zajil_transport::Quality;
 
     use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
     const HOUR: Duration = Duration::from_secs(3_600);
@@ -217,5 +216,11 @@ mod tests {
         assert_eq!(count(NOW, NOW + HOUR), 1);
         assert_eq!(count(NOW + HOUR, NOW + HOUR * 2), 0);
         assert_eq!(count(NOW + HOUR * 5, NOW + HOUR * 6), 1);
+    }
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let reported = REPORTED.row(id(1), ()).key;
+        assert_key(&reported, Table::Checkpoints, &[ONE], &[b"reported"]);
     }
 }

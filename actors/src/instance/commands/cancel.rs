@@ -40,7 +40,7 @@ impl OwnerRequest for CancelMessage {
 
     async fn execute(self, instances: &Instances) -> Self::Response {
         let Self { account, id } = self;
-        let record = instances.node.query_store.message(id).await;
+        let record = instances.node.queries.message(id).await;
         let record = record
             .map_err(EngineError::from)?
             .filter(|record| record.chunk.account == account)
@@ -59,7 +59,7 @@ impl OwnerRequest for CancelMessage {
         if !instances.node.may_answer(id.issuing_shard()) {
             return Err(EngineError::OutcomeUnknown.into());
         }
-        let after = instances.node.query_store.message(id).await;
+        let after = instances.node.queries.message(id).await;
         let after = after.map_err(EngineError::from)?;
         let after = after.ok_or(CancelError::NotFound)?;
         if after.state.status == Status::Cancelled {

@@ -6,13 +6,11 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::time::Day;
-use zajil_storage::Table;
 
 use super::apply::ApplyInstance;
 use super::purge::PurgeInstance;
 use crate::channel;
-use crate::channel::ids::SEARCHED_DAYS;
-use crate::directory::rows::{delete_partition, encode_number};
+use crate::channel::ids::{MESSAGE_IDS, SEARCHED_DAYS};
 use crate::instance::Instances;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 use crate::runtime::{Barrier, EngineError};
@@ -63,16 +61,14 @@ impl Instances {
             let tomorrow = instances.node.clock.now().day().0 + 1;
             let first = tomorrow - channel::ids::RETENTION_DAYS - SEARCHED_DAYS;
             for day in (first..=tomorrow).map(Day) {
-                let partition = channel::ids::partition(id, day);
-                if let Err(error) = delete_partition(store, Table::ChannelIds, &partition).await {
+                if let Err(error) = MESSAGE_IDS.delete_partition(store, (id, day)).await {
                     tracing::warn!(%error, instance = %id, "cannot delete the channel ids of an instance");
                     return;
                 }
             }
             // Delete the channel's ids of files here, because the regular deletion only reads
             // existing instances.
-            let files = encode_number(id.get());
-            if let Err(error) = delete_partition(store, Table::ChannelMedia, &files).await {
+            if let Err(error) = instances.context.media.delete_ids(id).await {
                 tracing::warn!(%error, instance = %id, "cannot delete the ids of an instance's files");
             }
         });

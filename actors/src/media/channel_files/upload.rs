@@ -5,13 +5,13 @@ use std::time::Duration;
 
 use zajil_model::id::InstanceId;
 use zajil_model::message::MediaFile;
-use zajil_storage::{RowWrite, StoreError, Table};
+use zajil_storage::StoreError;
 use zajil_transport::{ManagementError, MediaIdError};
 
-use super::{CHANNEL_FILE, ChannelFile, MAX_SLOTS_PER_FILE, temporary};
-use crate::directory::rows::{SCAN_ROWS, decode, encode_number};
+use super::{CHANNEL_FILES, ChannelFile, MAX_SLOTS_PER_FILE, temporary};
 use crate::media::MediaLibrary;
 use crate::media::rows::part_count;
+use crate::rows::{SCAN_ROWS, ScannedRow};
 
 /// Time limit of an upload. Without it, a connection that hangs would block the file. The limit is
 /// enough for the largest file at 200 KB/s.
@@ -54,27 +54,19 @@ impl MediaLibrary {
 
     /// Deletes the stored file ids of an instance that have expired or are corrupt.
     pub(crate) async fn delete_expired_ids(&self, instance: InstanceId) -> Result<(), StoreError> {
-        let (partition, mut after) = (encode_number(instance.get()), None::<Vec<u8>>);
-        loop {
-            let last = after.as_deref();
-            let rows = self
-                .store()
-                .rows(Table::ChannelMedia, &partition, last, SCAN_ROWS, false)
-                .await?;
-            let Some(last) = rows.last() else {
-                return Ok(());
-            };
-            after = Some(last.key.sort.clone());
-            let mut deletes = Vec::new();
-            for row in rows {
-                let file = decode::<ChannelFile>(CHANNEL_FILE, &row.value);
-                if !file.is_ok_and(|file| file.until >= self.now()) {
-                    deletes.push(RowWrite::delete(row.key));
-                }
-            }
-            if !deletes.is_empty() {
-                self.store().write(deletes).await?;
+        let mut scan = CHANNEL_FILES.scan(instance);
+        while let Some(mut rows) = scan.next(self.store(), SCAN_ROWS).await? {
+            rows.retain(|row| !row.value().is_ok_and(|file| file.until >= self.now()));
+            if !rows.is_empty() {
+                let deletes = rows.into_iter().map(ScannedRow::delete);
+                self.store().write(deletes.collect()).await?;
             }
         }
+        Ok(())
+    }
+
+    /// Deletes all stored file ids of an instance.
+    pub(crate) async fn delete_ids(&self, instance: InstanceId) -> Result<(), StoreError> {
+        CHANNEL_FILES.delete_partition(self.store(), instance).await
     }
 }

@@ -6,16 +6,17 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowKey, RowWrite, StoreError, Table};
+use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_transport::{ManagementError, SecretsError};
 
 use crate::directory::DirectoryError;
-use crate::directory::rows::{encode, encode_number, load};
 use crate::inbound::{self, InboundRecord};
 use crate::media::save::NewFile;
 use crate::media::{MediaError, MediaLibrary, MediaSource};
+use crate::rows::{TypedRow, TypedTable};
 
-pub(super) const DOWNLOAD: &str = "missing file";
+pub(super) const DOWNLOADS: TypedTable<Shard, MessageId, PendingDownload> =
+    TypedTable::new(Table::MediaDownloads, "missing file");
 
 /// Pause after the first failure. It doubles with each further failure.
 const FIRST_PAUSE: Duration = Duration::from_secs(30);
@@ -56,17 +57,8 @@ enum DownloadError {
     Store(#[from] StoreError),
 }
 
-fn row_key(message: MessageId) -> RowKey {
-    let partition = partition(message.issuing_shard());
-    RowKey::new(
-        Table::MediaDownloads,
-        partition,
-        encode_number(message.get()),
-    )
-}
-
-pub(super) fn partition(shard: Shard) -> [u8; 2] {
-    shard.number().to_be_bytes()
+fn row_of(message: MessageId) -> TypedRow<PendingDownload> {
+    DOWNLOADS.row(message.issuing_shard(), message)
 }
 
 /// Returns the row that makes the owner of an instance download the file of a message.
@@ -78,7 +70,7 @@ pub(crate) fn download_row(instance: &Instance, message: MessageId) -> RowWrite 
         next_at: Timestamp::default(),
         unexpected: None,
     };
-    RowWrite::put(row_key(message), encode(&pending))
+    row_of(message).put(&pending)
 }
 
 impl PendingDownload {
@@ -111,24 +103,23 @@ impl MediaLibrary {
         &self,
         message: MessageId,
     ) -> Result<bool, StoreError> {
-        let row = self.store().row(&row_key(message)).await?;
-        Ok(row.is_some())
+        Ok(row_of(message).get_bytes(self.store()).await?.is_some())
     }
 
     /// Downloads the file of a message if it is still missing. Stores the result, or the time of
     /// the next attempt.
     pub(super) async fn try_download(&self, message: MessageId) -> Result<(), StoreError> {
-        let key = row_key(message);
-        let pending: Option<PendingDownload> = load(self.store(), DOWNLOAD, &key).await?;
+        let row = row_of(message);
+        let pending = row.get(self.store()).await?;
         let shard = message.issuing_shard();
         let Some(pending) = pending.filter(|_| self.0.ports.ownership.owns(shard)) else {
             return Ok(());
         };
         let writes = match self.fetch_and_store(&pending, message).await {
-            Ok(None) => vec![RowWrite::delete(key)],
+            Ok(None) => vec![row.delete()],
             Ok(Some(record)) => {
                 let changed = inbound::put(pending.account, &record);
-                vec![changed, RowWrite::delete(key)]
+                vec![changed, row.delete()]
             }
             Err(error) => {
                 self.0.metrics.download_failed();
@@ -138,9 +129,9 @@ impl MediaLibrary {
                 match next {
                     Some(next) => {
                         self.resume_downloads(shard);
-                        vec![RowWrite::put(key, encode(&next))]
+                        vec![row.put(&next)]
                     }
-                    None => vec![RowWrite::delete(key)],
+                    None => vec![row.delete()],
                 }
             }
         };
@@ -185,5 +176,21 @@ impl MediaLibrary {
         let stored = self.save(new, bytes.await?).await?;
         media.stored = Some(stored.id);
         Ok(Some(record))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{THREE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(
+            &row_of(id(3)).key,
+            Table::MediaDownloads,
+            &[&[0, 3]],
+            &[THREE],
+        );
     }
 }

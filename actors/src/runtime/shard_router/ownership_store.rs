@@ -3,16 +3,25 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
 use zajil_cluster::{CasResult, Member, OwnershipStore, OwnershipStoreError};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::shard::ShardRow;
 use zajil_model::lease::{EXPIRY_TIMEOUT, LeaseRow, NodeId, NodeState, RENEW_INTERVAL};
 use zajil_model::time::{Clock, Timestamp};
-use zajil_storage::{Condition, RowKey, RowWrite, Store, StoreError, Table, WriteResult};
+use zajil_storage::{RowWrite, Store, StoreError, Table, WriteResult};
 
-use super::encode;
+use crate::rows::{TypedRow, TypedTable};
+
+const MEMBERS: TypedTable<(), NodeId, Member> = TypedTable::new(Table::Members, "member");
+const CLUSTER: TypedTable<(), (), String> =
+    TypedTable::new(Table::Members, "name of the cluster").prefixed("cluster");
+const AUTHORITY: TypedTable<(), (), String> =
+    TypedTable::new(Table::Members, "certificate authority").prefixed("authority");
+const LEASES: TypedTable<NodeId, (), LeaseRow> = TypedTable::new(Table::Leases, "lease");
+
+/// Owners of shards, in partitions of [`SHARDS_TOGETHER`].
+const OWNERS: TypedTable<u16, Shard, ShardRow> =
+    TypedTable::new(Table::ShardOwners, "owner of a shard");
 
 /// Number of shard rows per partition. With 16, few writes compete for the same partition, and a
 /// scan of all shards takes only 64 reads.
@@ -37,8 +46,8 @@ impl StoredOwnership {
     /// # Errors
     /// The store did not respond.
     pub async fn cluster(&self, first: &str) -> Result<String, OwnershipStoreError> {
-        let key = RowKey::new(Table::Members, *b"cluster", []);
-        self.read_or_set("read the name of the cluster", key, first)
+        let row = CLUSTER.row((), ());
+        self.read_or_set("read the name of the cluster", &row, first)
             .await
     }
 
@@ -50,13 +59,13 @@ impl StoredOwnership {
     /// The store did not respond.
     pub async fn authority(&self, me: NodeId, mine: &str) -> Result<String, OwnershipStoreError> {
         const ACTION: &str = "read the certificate authority of the cluster";
-        let key = RowKey::new(Table::Members, *b"authority", []);
-        let named = self.read_or_set(ACTION, key.clone(), mine).await?;
+        let row = AUTHORITY.row((), ());
+        let named = self.read_or_set(ACTION, &row, mine).await?;
         let others = |(member, _): &(Member, LeaseRow)| member.node != me;
         if named == mine || self.leases().await?.iter().any(others) {
             return Ok(named);
         }
-        match self.cas(ACTION, key, Some(named), mine.to_owned()).await {
+        match self.cas(ACTION, &row, Some(named), mine.to_owned()).await {
             CasResult::Applied => Ok(mine.to_owned()),
             CasResult::Conflict(named) => Ok(named.unwrap_or_default()),
             CasResult::Unknown(error) => Err(error),
@@ -67,13 +76,13 @@ impl StoredOwnership {
     async fn read_or_set(
         &self,
         action: &'static str,
-        key: RowKey,
+        row: &TypedRow<String>,
         first: &str,
     ) -> Result<String, OwnershipStoreError> {
-        if let Some(named) = self.read(action, &key).await? {
+        if let Some(named) = self.read(action, row).await? {
             return Ok(named);
         }
-        match self.cas(action, key, None, first.to_owned()).await {
+        match self.cas(action, row, None, first.to_owned()).await {
             CasResult::Applied => Ok(first.to_owned()),
             CasResult::Conflict(named) => Ok(named.unwrap_or_default()),
             CasResult::Unknown(error) => Err(error),
@@ -118,39 +127,29 @@ impl StoredOwnership {
         Ok(None)
     }
 
-    async fn read<T: DeserializeOwned>(
+    async fn read<T>(
         &self,
         action: &'static str,
-        key: &RowKey,
+        row: &TypedRow<T>,
     ) -> Result<Option<T>, OwnershipStoreError> {
-        let row = self.store.row(key).await.map_err(|e| failed(action, &e))?;
-        row.map(|row| decode(action, &row.value)).transpose()
+        let value = row.get(&*self.store).await;
+        value.map_err(|error| failed(action, &error))
     }
 
-    async fn cas<T: Serialize + DeserializeOwned>(
+    async fn cas<T>(
         &self,
         action: &'static str,
-        key: RowKey,
+        row: &TypedRow<T>,
         before: Option<T>,
         after: T,
     ) -> CasResult<T> {
-        let condition = match before {
-            Some(before) => Condition::Is(encode(&before).to_vec()),
-            None => Condition::Absent,
-        };
-        let write = RowWrite::put(key, encode(&after).to_vec()).when(condition);
-        match self.store.write(vec![write]).await {
-            Ok(WriteResult::Applied) => CasResult::Applied,
-            Ok(WriteResult::Conflict { current: None, .. }) => CasResult::Conflict(None),
-            Ok(WriteResult::Conflict {
-                current: Some(current),
-                ..
-            }) => match decode(action, &current) {
-                Ok(current) => CasResult::Conflict(Some(current)),
-                Err(error) => CasResult::Unknown(error),
-            },
-            Err(error) => CasResult::Unknown(failed(action, &error)),
-        }
+        let version = before.and_then(|before| row.put(&before).value);
+        let written = self.store.write(vec![row.replace(version, &after)]).await;
+        let result = written.and_then(|written| match written {
+            WriteResult::Applied => Ok(CasResult::Applied),
+            WriteResult::Conflict { current, .. } => row.decode(&current).map(CasResult::Conflict),
+        });
+        result.unwrap_or_else(|error| CasResult::Unknown(failed(action, &error)))
     }
 }
 
@@ -162,9 +161,9 @@ pub fn free_shards() -> Vec<RowWrite> {
         epoch: Epoch(1),
         next: None,
     };
-    let value = encode(&row).to_vec();
-    let free = |shard| RowWrite::put(shard_key(shard), value.clone());
-    Shard::all().map(free).collect()
+    Shard::all()
+        .map(|shard| shard_row(shard).put(&row))
+        .collect()
 }
 
 fn is_held(lease: &LeaseRow) -> bool {
@@ -176,30 +175,14 @@ fn failed(action: &'static str, error: &StoreError) -> OwnershipStoreError {
     OwnershipStoreError { action, reason }
 }
 
-fn decode<T: DeserializeOwned>(
-    action: &'static str,
-    bytes: &[u8],
-) -> Result<T, OwnershipStoreError> {
-    rmp_serde::from_slice(bytes).map_err(|error| OwnershipStoreError {
-        action,
-        reason: error.to_string(),
-    })
-}
-
-fn lease_key(node: NodeId) -> RowKey {
-    RowKey::new(Table::Leases, node.0.to_be_bytes(), [])
-}
-
-fn shard_key(shard: Shard) -> RowKey {
-    let number = shard.number();
-    let partition = (number / SHARDS_TOGETHER).to_be_bytes();
-    RowKey::new(Table::ShardOwners, partition, number.to_be_bytes())
+fn shard_row(shard: Shard) -> TypedRow<ShardRow> {
+    OWNERS.row(shard.number() / SHARDS_TOGETHER, shard)
 }
 
 #[async_trait]
 impl OwnershipStore for StoredOwnership {
     async fn read_lease(&self, node: NodeId) -> Result<Option<LeaseRow>, OwnershipStoreError> {
-        self.read("read the lease of a node", &lease_key(node))
+        self.read("read the lease of a node", &LEASES.row(node, ()))
             .await
     }
 
@@ -209,56 +192,49 @@ impl OwnershipStore for StoredOwnership {
         before: Option<LeaseRow>,
         after: LeaseRow,
     ) -> CasResult<LeaseRow> {
-        self.cas("change the lease of a node", lease_key(node), before, after)
-            .await
+        self.cas(
+            "change the lease of a node",
+            &LEASES.row(node, ()),
+            before,
+            after,
+        )
+        .await
     }
 
     async fn members(&self) -> Result<Vec<Member>, OwnershipStoreError> {
-        const ACTION: &str = "read the members of the cluster";
-        let rows = self
-            .store
-            .rows(Table::Members, &[], None, MAX_MEMBERS, false);
-        let rows = rows.await.map_err(|error| failed(ACTION, &error))?;
-        rows.iter().map(|row| decode(ACTION, &row.value)).collect()
+        let members = MEMBERS.scan(()).page(&*self.store, MAX_MEMBERS).await;
+        members.map_err(|error| failed("read the members of the cluster", &error))
     }
 
     async fn add_member(&self, member: Member) -> Result<(), OwnershipStoreError> {
-        let key = RowKey::new(Table::Members, [], member.node.0.to_be_bytes());
-        let write = RowWrite::put(key, encode(&member).to_vec());
-        let written = self.store.write(vec![write]).await;
-        written
-            .map(|_| ())
-            .map_err(|error| failed("add a member to the cluster", &error))
+        let row = MEMBERS.row((), member.node);
+        let written = row.set(&*self.store, &member).await;
+        written.map_err(|error| failed("add a member to the cluster", &error))
     }
 
     async fn shard_rows(&self) -> Result<Vec<(Shard, ShardRow)>, OwnershipStoreError> {
         const ACTION: &str = "read the owners of the shards";
         let partitions = 0..zajil_model::id::SHARDS / SHARDS_TOGETHER;
         let reads = partitions.map(|partition| async move {
-            let (table, partition) = (Table::ShardOwners, partition.to_be_bytes());
             let limit = usize::from(SHARDS_TOGETHER);
-            self.store.rows(table, &partition, None, limit, false).await
+            OWNERS.scan(partition).next(&*self.store, limit).await
         });
         let mut shards = Vec::new();
         for rows in futures_util::future::join_all(reads).await {
-            for row in rows.map_err(|error| failed(ACTION, &error))? {
-                let number = row.key.sort.as_slice().try_into().map(u16::from_be_bytes);
-                let shard =
-                    number
-                        .ok()
-                        .and_then(Shard::new)
-                        .ok_or_else(|| OwnershipStoreError {
-                            action: ACTION,
-                            reason: "a row has an invalid shard number".to_owned(),
-                        })?;
-                shards.push((shard, decode(ACTION, &row.value)?));
+            let rows = rows.map_err(|error| failed(ACTION, &error))?;
+            for row in rows.into_iter().flatten() {
+                let shard = row.sort().ok_or_else(|| OwnershipStoreError {
+                    action: ACTION,
+                    reason: "a row has an invalid shard number".to_owned(),
+                })?;
+                shards.push((shard, row.value().map_err(|error| failed(ACTION, &error))?));
             }
         }
         Ok(shards)
     }
 
     async fn read_shard(&self, shard: Shard) -> Result<Option<ShardRow>, OwnershipStoreError> {
-        self.read("read the owner of a shard", &shard_key(shard))
+        self.read("read the owner of a shard", &shard_row(shard))
             .await
     }
 
@@ -270,7 +246,7 @@ impl OwnershipStore for StoredOwnership {
     ) -> CasResult<ShardRow> {
         self.cas(
             "change the owner of a shard",
-            shard_key(shard),
+            &shard_row(shard),
             before,
             after,
         )
@@ -281,5 +257,22 @@ impl OwnershipStore for StoredOwnership {
         let time = self.store.clock().await;
         let time = time.map_err(|error| failed("read the clock of the store", &error))?;
         Ok(time.unwrap_or_else(|| self.clock.now()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(&MEMBERS.row((), NodeId(1)).key, Table::Members, &[], &[ONE]);
+        assert_key(&CLUSTER.row((), ()).key, Table::Members, &[b"cluster"], &[]);
+        let authority = AUTHORITY.row((), ()).key;
+        assert_key(&authority, Table::Members, &[b"authority"], &[]);
+        assert_key(&LEASES.row(NodeId(1), ()).key, Table::Leases, &[ONE], &[]);
+        let owner = shard_row(Shard::new(258).unwrap()).key;
+        assert_key(&owner, Table::ShardOwners, &[&[0, 16]], &[&[1, 2]]);
     }
 }

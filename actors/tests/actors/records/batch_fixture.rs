@@ -82,7 +82,9 @@ impl BatchFixture {
         let listeners = Arc::new(Listeners::default());
         let port: Arc<Listeners> = Arc::clone(&listeners);
         let ports = BatchPorts {
-            store: Arc::clone(&node.store),
+            rows: node.store.clone(),
+            log: node.store.clone(),
+            queries: node.store.clone(),
             clock: node.as_clock(),
             clocks: Arc::clone(&node.clocks),
             ids: node.ids.clone(),

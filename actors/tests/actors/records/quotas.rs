@@ -14,7 +14,7 @@ use crate::records::support::{Node, TestClock, new_key, seconds};
 
 fn key_quotas(node: &Node) -> KeyQuotas {
     KeyQuotas::start(
-        Arc::clone(&node.store),
+        node.store.clone(),
         node.as_clock(),
         node.tracker.clone(),
         ShardRouter::new(ClusterAccess::alone()),
@@ -249,7 +249,7 @@ async fn failed_quota_actor_restarts_without_affecting_others() {
     let port: Arc<FailingClock> = Arc::clone(&clock);
     let shard_router = ShardRouter::new(ClusterAccess::alone());
     let tracker = node.tracker.clone();
-    let key_quotas = KeyQuotas::start(Arc::clone(&node.store), port, tracker, shard_router);
+    let key_quotas = KeyQuotas::start(node.store.clone(), port, tracker, shard_router);
     // The actor reserves quota for several requests at once, and reserves more when half of it is
     // left. After 24 requests, the next one makes the actor reserve more.
     assert_eq!(passing(&key_quotas, &broken, 24).await, 24);

@@ -76,21 +76,21 @@ impl Node {
     fn on(store: Arc<dyn Store>, clock: Arc<TestClock>) -> Self {
         let tracker = TaskTracker::new();
         let clocks = ShardClocks::new(
-            Arc::clone(&store),
+            store.clone(),
             as_clock(&clock),
             tracker.clone(),
             OpenMode::OnDemand,
         );
         let ids = IdGenerator::new(Arc::clone(&clocks));
         let directory = Directory::new(
-            Arc::clone(&store),
+            store.clone(),
             as_clock(&clock),
             ids.clone(),
             tracker.clone(),
             channels(),
         );
         Self {
-            opt_outs: OptOutList::new(Arc::clone(&store)),
+            opt_outs: OptOutList::new(store.clone()),
             store,
             clock,
             clocks,

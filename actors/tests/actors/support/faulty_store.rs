@@ -10,7 +10,9 @@ use parking_lot::Mutex;
 use tokio::sync::Notify;
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::lifecycle::MessageEvent;
-use zajil_storage::{Append, AppendCallback, Entry, MemoryStore, RowKey, RowWrite, Store, Table};
+use zajil_storage::{
+    Append, AppendCallback, Entry, MemoryStore, MessageLog as _, RowKey, RowWrite, Store, Table,
+};
 
 mod store_impl;
 

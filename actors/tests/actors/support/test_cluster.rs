@@ -287,7 +287,7 @@ impl TestCluster {
         for _ in 0..100_000 {
             let mut statuses = Vec::new();
             for node in self.nodes.values() {
-                let found = node.engine.store().message(id).await.unwrap();
+                let found = node.engine.queries().message(id).await.unwrap();
                 statuses.push(found.map(|found| found.state.status));
             }
             if statuses.iter().all(|found| *found == Some(status)) {

@@ -7,8 +7,8 @@ use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_storage::cql::LogClock;
 use zajil_storage::{
-    Append, AppendCallback, Budgets, Cursor, Entry, MemoryStore, QueueBacklog, RowWrite,
-    StatusChange, Store, StoreError,
+    Append, AppendCallback, Budgets, Cursor, Entry, MemoryStore, MessageLog as _,
+    MessageQueries as _, QueueBacklog, RowWrite, StatusChange, StoreError,
 };
 
 use super::positions::Positions;

@@ -15,8 +15,8 @@ use zajil_storage::cql::LogClock;
 use zajil_storage::cql::feed::FeedQuery;
 use zajil_storage::{
     Append, AppendCallback, ChangePage, Condition, Cursor, ExpiryRange, Health, ListPage,
-    ListRequest, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowWrite, ShardOpened,
-    Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey,
+    RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 
 use super::NodeStore;
@@ -29,7 +29,60 @@ use crate::world::SHARDS;
 const SHARDS_TOGETHER: u16 = 16;
 
 #[async_trait]
-impl Store for NodeStore {
+impl RowStore for NodeStore {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+        let node = self.0.node;
+        // Only the owner of an idempotency key writes these rows. An earlier write that arrives
+        // late must not replace a later one, so writes have timestamps.
+        let is_owners = |row: &RowWrite| {
+            row.key.table == Table::Idempotency
+                && !row.key.sort.is_empty()
+                && row.condition == Condition::None
+        };
+        if rows.iter().all(is_owners) {
+            let stamp = self.0.stamped.fetch_add(1, Ordering::Relaxed);
+            let write = self.ask("write rows", Lateness::Seldom, move |database| {
+                database.write_stamped(stamp, &rows);
+            });
+            return write.await.map(|()| WriteResult::Applied);
+        }
+        self.ask("write rows", Lateness::Seldom, move |database| {
+            database.write(node, &rows)
+        })
+        .await
+    }
+
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+        let key = key.clone();
+        self.ask("read a row", Lateness::Seldom, move |database| {
+            database.row(&key)
+        })
+        .await
+    }
+
+    async fn rows(
+        &self,
+        table: Table,
+        partition: &[u8],
+        after: Option<&[u8]>,
+        limit: usize,
+        reverse: bool,
+    ) -> Result<Vec<Row>, StoreError> {
+        let beyond = (SHARDS.div_ceil(SHARDS_TOGETHER)).to_be_bytes();
+        if table == Table::ShardOwners && partition >= beyond.as_slice() {
+            // The simulated cluster has only the first [`SHARDS`] shards.
+            return Ok(Vec::new());
+        }
+        let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
+        self.ask("read rows", Lateness::Seldom, move |database| {
+            database.rows(table, &partition, after.as_deref(), limit, reverse)
+        })
+        .await
+    }
+}
+
+#[async_trait]
+impl MessageLog for NodeStore {
     async fn open_shard(
         &self,
         shard: Shard,
@@ -148,60 +201,6 @@ impl Store for NodeStore {
         self.append(append, Box::new(durable));
     }
 
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-        let node = self.0.node;
-        // Only the owner of an idempotency key writes these rows. An earlier write that arrives
-        // late must not replace a later one, so writes have timestamps.
-        let is_owners = |row: &RowWrite| {
-            row.key.table == Table::Idempotency
-                && !row.key.sort.is_empty()
-                && row.condition == Condition::None
-        };
-        if rows.iter().all(is_owners) {
-            let stamp = self.0.stamped.fetch_add(1, Ordering::Relaxed);
-            let write = self.ask("write rows", Lateness::Seldom, move |database| {
-                database.write_stamped(stamp, &rows);
-            });
-            return write.await.map(|()| WriteResult::Applied);
-        }
-        self.ask("write rows", Lateness::Seldom, move |database| {
-            database.write(node, &rows)
-        })
-        .await
-    }
-
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
-        let key = key.clone();
-        self.ask("read a row", Lateness::Seldom, move |database| {
-            database.row(&key)
-        })
-        .await
-    }
-
-    async fn rows(
-        &self,
-        table: Table,
-        partition: &[u8],
-        after: Option<&[u8]>,
-        limit: usize,
-        reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
-        let beyond = (SHARDS.div_ceil(SHARDS_TOGETHER)).to_be_bytes();
-        if table == Table::ShardOwners && partition >= beyond.as_slice() {
-            // The simulated cluster has only the first [`SHARDS`] shards.
-            return Ok(Vec::new());
-        }
-        let (partition, after) = (partition.to_vec(), after.map(<[u8]>::to_vec));
-        self.ask("read rows", Lateness::Seldom, move |database| {
-            database.rows(table, &partition, after.as_deref(), limit, reverse)
-        })
-        .await
-    }
-
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        self.projection(id.issuing_shard()).await?.message(id).await
-    }
-
     async fn queued_chunks(
         &self,
         instance: InstanceId,
@@ -258,6 +257,13 @@ impl Store for NodeStore {
         let shards = self.0.shards.lock();
         let work = shards.values().filter_map(|owned| owned.work());
         Ok(work.flatten().collect())
+    }
+}
+
+#[async_trait]
+impl MessageQueries for NodeStore {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+        self.projection(id.issuing_shard()).await?.message(id).await
     }
 
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
@@ -318,7 +324,10 @@ impl Store for NodeStore {
         let projection = self.projection(instance.shard()).await?;
         projection.recipients(instance, batch, after, limit).await
     }
+}
 
+#[async_trait]
+impl Store for NodeStore {
     async fn apply_retention(
         &self,
         _now: Timestamp,

@@ -88,7 +88,7 @@ fn read_on(
     loop {
         let after = reader.cursor;
         let result = world.ask(node, ENGINE_TIMEOUT, move |engine| async move {
-            engine.store().changes(account, after, PAGE).await
+            engine.queries().changes(account, after, PAGE).await
         });
         let page: ChangePage = result
             .ok_or_else(|| format!("node {} does not return changes", node.0))?

@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::message::Queue;
-use zajil_storage::{Append, CqlStore, Entry, Store, StoreError};
+use zajil_storage::{Append, CqlStore, Entry, MessageLog as _, MessageQueries as _, StoreError};
 
 use crate::conformance::shared::{Two, append, node, with_database};
 use crate::conformance::store_guarantees::on_every_kind;

@@ -17,8 +17,8 @@ use zajil_model::message::{Chunk, Queue};
 use zajil_model::refusal::{Failure, Reason};
 use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::{
-    Append, AppendCallback, Budgets, Condition, EmbeddedConfig, EmbeddedStore, Entry, RowKey,
-    RowWrite, Store, StoreError, Table, WriteResult,
+    Append, AppendCallback, Budgets, Condition, EmbeddedConfig, EmbeddedStore, Entry,
+    MessageLog as _, RowKey, RowStore as _, RowWrite, Store, StoreError, Table, WriteResult,
 };
 
 use crate::conformance::compare::assert_matches_model;

@@ -12,7 +12,8 @@ use zajil_model::time::Timestamp;
 use zajil_storage::cql::SHARD_MEMORY_BUDGETS;
 use zajil_storage::{
     Append, Condition, CqlConfig, CqlOpenError, CqlStore, Cursor, Entry, ListFilter, ListRequest,
-    RowKey, RowWrite, Store, StoreError, Table, TotalsFilter, WriteResult,
+    MessageLog as _, RowKey, RowStore as _, RowWrite, Store, StoreError, Table, TotalsFilter,
+    WriteResult,
 };
 
 use crate::conformance::compare::assert_matches_model;

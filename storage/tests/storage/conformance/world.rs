@@ -14,7 +14,7 @@ use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{
     Append, Budgets, CqlConfig, CqlStore, Cursor, EmbeddedConfig, EmbeddedStore, Entry,
-    MemoryStore, StatusChange, Store, StoreError,
+    MemoryStore, MessageLog as _, StatusChange, Store, StoreError,
 };
 
 /// Monday, 2026-11-23 00:00 UTC.

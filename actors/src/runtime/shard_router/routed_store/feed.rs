@@ -10,7 +10,7 @@ use zajil_cluster::{Ownership, ShardLocation};
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::lease::NodeId;
 use zajil_model::time::Clock;
-use zajil_storage::{ChangePage, Cursor, StatusChange, Store, StoreError};
+use zajil_storage::{ChangePage, Cursor, MessageQueries, StatusChange, StoreError};
 
 use super::RoutedStore;
 use crate::runtime::context::NodeContext;
@@ -137,7 +137,7 @@ impl RoutedStore {
 /// are left out, because they may come from appends that do not count.
 async fn read_local_changes(
     (ownership, clock): (&Ownership, &dyn Clock),
-    store: &dyn Store,
+    store: &dyn MessageQueries,
     request: &ReadChanges,
 ) -> Result<(ChangePage, Vec<u16>), StoreError> {
     let local_shards = || {

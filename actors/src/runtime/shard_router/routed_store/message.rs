@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::ShardLocation;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::MessageId;
-use zajil_storage::{MessageRecord, Store as _, StoreError};
+use zajil_storage::{MessageQueries as _, MessageRecord, StoreError};
 
 use super::RoutedStore;
 use crate::runtime::context::NodeContext;

@@ -11,8 +11,8 @@ use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
     Append, AppendCallback, ChangePage, Cursor, Entry, ExpiryRange, Health, ListPage, ListRequest,
-    MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowWrite, ShardOpened, Store,
-    StoreError, Table, Totals, TotalsFilter, WriteResult,
+    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
+    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 
 use super::FaultyStore;
@@ -28,7 +28,85 @@ fn unreachable_error(operation: &'static str) -> StoreError {
 }
 
 #[async_trait]
-impl Store for FaultyStore {
+impl RowStore for FaultyStore {
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
+        let reserves = rows.iter().any(|row| row.key.table == Table::DayCaps);
+        if reserves && self.delays_reservation.swap(false, Ordering::Relaxed) {
+            self.reservation_resumes.notified().await;
+        }
+        let leases = rows.iter().any(|row| row.key.table == Table::Leases);
+        if leases && self.lease_writes_fail.load(Ordering::Relaxed) {
+            return Err(unreachable_error("write a lease"));
+        }
+        let is_part = |row: &RowWrite| {
+            let is_empty = row.value.as_ref().is_none_or(Vec::is_empty);
+            row.key.table == Table::MediaParts && !is_empty
+        };
+        let has_part = rows.iter().any(is_part);
+        let has_content = |row: &RowWrite| row.key.table == Table::MediaContents;
+        if has_part || rows.iter().any(has_content) {
+            self.delay_file(has_part).await;
+        }
+        self.note_deleted(&rows);
+        let written = self.inner.write(rows).await;
+        let time = self.write_ms.load(Ordering::Relaxed);
+        if time > 0 {
+            tokio::time::sleep(Duration::from_millis(time)).await;
+        }
+        written
+    }
+
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
+        let is_of = |id: &AtomicU64| key.partition == id.load(Ordering::Relaxed).to_be_bytes();
+        let kills = key.table == Table::Checkpoints && is_of(&self.crashing_instance);
+        assert!(!kills, "a bug in the start of this actor");
+        if key.table == Table::BatchOwners {
+            let time = self.batch_read_ms.load(Ordering::Relaxed);
+            tokio::time::sleep(Duration::from_millis(time)).await;
+        }
+        let is_unreadable = match key.table {
+            Table::Checkpoints => self.checkpoints_unreadable.load(Ordering::Relaxed),
+            Table::InstanceOwners => is_of(&self.unreadable_instance),
+            _ => false,
+        };
+        if is_unreadable {
+            return Err(unreachable_error("read a row"));
+        }
+        self.inner.row(key).await
+    }
+
+    async fn rows(
+        &self,
+        table: Table,
+        partition: &[u8],
+        after: Option<&[u8]>,
+        limit: usize,
+        reverse: bool,
+    ) -> Result<Vec<Row>, StoreError> {
+        if self.unreadable_partition.lock().as_deref() == Some(partition) {
+            return Err(unreachable_error("read rows"));
+        }
+        if self.reads_too_many_deleted(table, partition, after) {
+            return Err(unreachable_error("read past so many deleted rows"));
+        }
+        let rows = self.inner.rows(table, partition, after, limit, reverse);
+        let rows = rows.await;
+        if table == Table::Endpoints {
+            let time = self.webhook_read_ms.load(Ordering::Relaxed);
+            tokio::time::sleep(Duration::from_millis(time)).await;
+        }
+        rows
+    }
+
+    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
+        let is_other = |key: &RowKey| (key.table, &*key.partition) != (table, partition);
+        self.deleted.lock().retain(is_other);
+        self.inner.delete_partition(table, partition).await
+    }
+}
+
+#[async_trait]
+impl MessageLog for FaultyStore {
     fn append(&self, mut append: Append, done: AppendCallback) {
         let accepts = |entry: &Entry| matches!(entry, Entry::Accept(_));
         if self.discards_accepts.load(Ordering::Relaxed) {
@@ -166,91 +244,19 @@ impl Store for FaultyStore {
         self.inner.raise_id_ceiling(s, e, ceiling).await
     }
 
-    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-        let reserves = rows.iter().any(|row| row.key.table == Table::DayCaps);
-        if reserves && self.delays_reservation.swap(false, Ordering::Relaxed) {
-            self.reservation_resumes.notified().await;
-        }
-        let leases = rows.iter().any(|row| row.key.table == Table::Leases);
-        if leases && self.lease_writes_fail.load(Ordering::Relaxed) {
-            return Err(unreachable_error("write a lease"));
-        }
-        let is_part = |row: &RowWrite| {
-            let is_empty = row.value.as_ref().is_none_or(Vec::is_empty);
-            row.key.table == Table::MediaParts && !is_empty
-        };
-        let has_part = rows.iter().any(is_part);
-        let has_content = |row: &RowWrite| row.key.table == Table::MediaContents;
-        if has_part || rows.iter().any(has_content) {
-            self.delay_file(has_part).await;
-        }
-        self.note_deleted(&rows);
-        let written = self.inner.write(rows).await;
-        let time = self.write_ms.load(Ordering::Relaxed);
-        if time > 0 {
-            tokio::time::sleep(Duration::from_millis(time)).await;
-        }
-        written
-    }
-
-    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
-        let is_of = |id: &AtomicU64| key.partition == id.load(Ordering::Relaxed).to_be_bytes();
-        let kills = key.table == Table::Checkpoints && is_of(&self.crashing_instance);
-        assert!(!kills, "a bug in the start of this actor");
-        if key.table == Table::BatchOwners {
-            let time = self.batch_read_ms.load(Ordering::Relaxed);
-            tokio::time::sleep(Duration::from_millis(time)).await;
-        }
-        let is_unreadable = match key.table {
-            Table::Checkpoints => self.checkpoints_unreadable.load(Ordering::Relaxed),
-            Table::InstanceOwners => is_of(&self.unreadable_instance),
-            _ => false,
-        };
-        if is_unreadable {
-            return Err(unreachable_error("read a row"));
-        }
-        self.inner.row(key).await
-    }
-
-    async fn rows(
-        &self,
-        table: Table,
-        partition: &[u8],
-        after: Option<&[u8]>,
-        limit: usize,
-        reverse: bool,
-    ) -> Result<Vec<Row>, StoreError> {
-        if self.unreadable_partition.lock().as_deref() == Some(partition) {
-            return Err(unreachable_error("read rows"));
-        }
-        if self.reads_too_many_deleted(table, partition, after) {
-            return Err(unreachable_error("read past so many deleted rows"));
-        }
-        let rows = self.inner.rows(table, partition, after, limit, reverse);
-        let rows = rows.await;
-        if table == Table::Endpoints {
-            let time = self.webhook_read_ms.load(Ordering::Relaxed);
-            tokio::time::sleep(Duration::from_millis(time)).await;
-        }
-        rows
-    }
-
-    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
-        let is_other = |key: &RowKey| (key.table, &*key.partition) != (table, partition);
-        self.deleted.lock().retain(is_other);
-        self.inner.delete_partition(table, partition).await
-    }
-
-    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        self.inner.message(id).await
-    }
-
     async fn backlogs(&self) -> Result<Vec<QueueBacklog>, StoreError> {
         tokio::time::sleep(Duration::from_millis(
             self.backlog_read_ms.load(Ordering::Relaxed),
         ))
         .await;
         self.inner.backlogs().await
+    }
+}
+
+#[async_trait]
+impl MessageQueries for FaultyStore {
+    async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+        self.inner.message(id).await
     }
 
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
@@ -283,7 +289,10 @@ impl Store for FaultyStore {
         .await;
         self.inner.recipients(instance, batch, after, limit).await
     }
+}
 
+#[async_trait]
+impl Store for FaultyStore {
     async fn apply_retention(
         &self,
         now: Timestamp,

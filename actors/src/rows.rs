@@ -1,0 +1,133 @@
+//! Typed tables: the way in which features read and write their rows.
+//!
+//! A feature declares a table with the types of its partition key, sort key and value:
+//!
+//! ```text
+//! const CONTACTS: TypedTable<AccountId, ContactId, Contact> =
+//!     TypedTable::new(Table::Contacts, "contact");
+//!
+//! let contact = CONTACTS.row(account, id).get(store).await?;
+//! let newest = CONTACTS.scan(account).reversed().page(store, 20).await?;
+//! store.write(vec![CONTACTS.row(account, id).delete(), other_write]).await?;
+//! ```
+//!
+//! A key of several parts is a tuple, and an empty key is `()`. Keys are stored, so their types
+//! never change: pin each table with `testing::assert_key`.
+
+use std::marker::PhantomData;
+
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use zajil_storage::{RowKey, RowStore, StoreError, Table};
+
+mod format;
+mod plain;
+mod row;
+mod scan;
+#[cfg(test)]
+pub(crate) mod testing;
+#[cfg(test)]
+mod tests;
+mod update;
+
+use format::Format;
+pub(crate) use format::{decode, encode};
+pub(crate) use plain::{FromBytes, Terminated, ToBytes};
+pub(crate) use row::{TypedRow, Version};
+pub(crate) use scan::{SCAN_ROWS, Scan, ScannedRow};
+pub(crate) use update::{Change, MAX_UPDATE_ATTEMPTS, UpdateError};
+
+/// Rows with partition keys `P`, sort keys `S` and values `V`. Several typed tables can share a
+/// [`Table`] if their keys differ in a prefix or in length.
+pub(crate) struct TypedTable<P, S, V> {
+    table: Table,
+    partition_prefix: &'static str,
+    sort_name: &'static str,
+    format: Format<V>,
+    keys: PhantomData<fn(P, S)>,
+}
+
+impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
+    /// Declares a table whose values are MessagePack with field names, so that fields can be added.
+    /// `what` names a row in errors.
+    pub(crate) const fn new(table: Table, what: &'static str) -> Self
+    where
+        V: Serialize + DeserializeOwned,
+    {
+        Self::with_format(table, Format::message_pack(what))
+    }
+
+    /// Declares a table whose values are written like keys, such as the ids of an index.
+    pub(crate) const fn plain(table: Table, what: &'static str) -> Self
+    where
+        V: ToBytes + FromBytes,
+    {
+        Self::with_format(table, Format::plain(what))
+    }
+
+    /// Puts a fixed text before every partition key.
+    pub(crate) const fn prefixed(mut self, prefix: &'static str) -> Self {
+        self.partition_prefix = prefix;
+        self
+    }
+
+    pub(crate) fn row(&self, partition: P, sort: S) -> TypedRow<V> {
+        let sort = join(self.sort_name, sort);
+        let key = RowKey::new(self.table, join(self.partition_prefix, partition), sort);
+        TypedRow::new(key, self.format)
+    }
+
+    /// Begins to read a partition in ascending order of the sort keys.
+    pub(crate) fn scan(&self, partition: P) -> Scan<S, V> {
+        let partition = join(self.partition_prefix, partition);
+        Scan::new(self.table, partition, self.format)
+    }
+
+    /// Decodes the value of a row, such as the one that a conflict has returned.
+    pub(crate) fn decode(&self, bytes: &[u8]) -> Result<V, StoreError> {
+        self.format.decode(bytes)
+    }
+
+    /// Whether a key has the [`Table`] and the prefix of this table. Tells which write of a group
+    /// had a conflict.
+    pub(crate) fn matches(&self, key: &RowKey) -> bool {
+        key.table == self.table && key.partition.starts_with(self.partition_prefix.as_bytes())
+    }
+
+    /// Deletes a whole partition. Only for tables without conditional writes: a CQL store refuses
+    /// it for the others.
+    pub(crate) async fn delete_partition(
+        &self,
+        store: &dyn RowStore,
+        partition: P,
+    ) -> Result<(), StoreError> {
+        let mut scan = self.scan(partition);
+        // Partitions are often empty, and a deletion costs more than a read.
+        scan.next(store, 1).await?;
+        scan.delete_partition(store).await
+    }
+
+    const fn with_format(table: Table, format: Format<V>) -> Self {
+        Self {
+            table,
+            partition_prefix: "",
+            sort_name: "",
+            format,
+            keys: PhantomData,
+        }
+    }
+}
+
+impl<P, V> TypedTable<P, (), V> {
+    /// Uses a fixed text as the sort key, so that the row can share its partition with others.
+    pub(crate) const fn named(mut self, name: &'static str) -> Self {
+        self.sort_name = name;
+        self
+    }
+}
+
+fn join(prefix: &str, key: impl ToBytes) -> Vec<u8> {
+    let mut bytes = prefix.as_bytes().to_vec();
+    key.write_to(&mut bytes);
+    bytes
+}

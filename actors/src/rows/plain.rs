@@ -1,0 +1,159 @@
+//! Plain bytes of keys, and of values such as ids.
+//!
+//! Numbers are big-endian, so that rows sort by number. The parts of a tuple follow each other
+//! without a separator, so only the last part may vary in length, unless it is [`Terminated`].
+
+use zajil_model::address::Address;
+use zajil_model::id::{
+    AccountId, BatchId, ContactId, EndpointId, InstanceId, KeyId, MediaId, MessageId, Shard,
+    TemplateId, UserId,
+};
+use zajil_model::lease::NodeId;
+use zajil_model::time::{Day, Timestamp};
+
+pub(crate) trait ToBytes {
+    fn write_to(&self, bytes: &mut Vec<u8>);
+
+    fn to_bytes(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        self.write_to(&mut bytes);
+        bytes
+    }
+}
+
+pub(crate) trait FromBytes: Sized {
+    /// Returns the value at the beginning, and the bytes after it.
+    fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])>;
+
+    /// Returns `None` unless the bytes are exactly one valid value.
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (value, rest) = Self::split_from(bytes)?;
+        rest.is_empty().then_some(value)
+    }
+}
+
+/// A text with a zero byte after it, so that another part of the key can follow.
+pub(crate) struct Terminated(pub(crate) String);
+
+/// Implements both traits for types that are stored as one number.
+macro_rules! numbers {
+    ($($name:ty: $number:ty, $to_number:expr, $from_number:expr;)*) => {$(
+        impl ToBytes for $name {
+            fn write_to(&self, bytes: &mut Vec<u8>) {
+                let to_number: fn($name) -> $number = $to_number;
+                bytes.extend_from_slice(&to_number(*self).to_be_bytes());
+            }
+        }
+
+        impl FromBytes for $name {
+            fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])> {
+                let (first, rest) = bytes.split_first_chunk()?;
+                let from_number: fn($number) -> Option<$name> = $from_number;
+                Some((from_number(<$number>::from_be_bytes(*first))?, rest))
+            }
+        }
+    )*};
+}
+
+numbers! {
+    u16: u16, u16::from, Some;
+    u32: u32, u32::from, Some;
+    u64: u64, u64::from, Some;
+    Day: i32, |day| day.0, |day| Some(Day(day));
+    Timestamp: i64, Timestamp::as_micros, |micros| Some(Timestamp::from_micros(micros));
+    NodeId: u64, |node| node.0, |node| Some(NodeId(node));
+    Shard: u16, Shard::number, Shard::new;
+    AccountId: u64, AccountId::get, AccountId::new;
+    BatchId: u64, BatchId::get, BatchId::new;
+    ContactId: u64, ContactId::get, ContactId::new;
+    EndpointId: u64, EndpointId::get, EndpointId::new;
+    InstanceId: u64, InstanceId::get, InstanceId::new;
+    KeyId: u64, KeyId::get, KeyId::new;
+    MediaId: u64, MediaId::get, MediaId::new;
+    MessageId: u64, MessageId::get, MessageId::new;
+    TemplateId: u64, TemplateId::get, TemplateId::new;
+    UserId: u64, UserId::get, UserId::new;
+}
+
+impl ToBytes for () {
+    fn write_to(&self, _: &mut Vec<u8>) {}
+}
+
+impl FromBytes for () {
+    fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        Some(((), bytes))
+    }
+}
+
+impl<const N: usize> ToBytes for [u8; N] {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(self);
+    }
+}
+
+impl<const N: usize> FromBytes for [u8; N] {
+    fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        let (first, rest) = bytes.split_first_chunk()?;
+        Some((*first, rest))
+    }
+}
+
+impl ToBytes for Vec<u8> {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(self);
+    }
+}
+
+impl FromBytes for Vec<u8> {
+    fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        Some((bytes.to_vec(), &[]))
+    }
+}
+
+impl ToBytes for String {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        bytes.extend_from_slice(self.as_bytes());
+    }
+}
+
+impl FromBytes for String {
+    fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        Some((str::from_utf8(bytes).ok()?.to_owned(), &[]))
+    }
+}
+
+impl ToBytes for Terminated {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        self.0.write_to(bytes);
+        bytes.push(0);
+    }
+}
+
+impl ToBytes for Address {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        self.sort_key().write_to(bytes);
+    }
+}
+
+impl<A: ToBytes, B: ToBytes> ToBytes for (A, B) {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        self.0.write_to(bytes);
+        self.1.write_to(bytes);
+    }
+}
+
+impl<A: FromBytes, B: FromBytes> FromBytes for (A, B) {
+    fn split_from(bytes: &[u8]) -> Option<(Self, &[u8])> {
+        let (first, rest) = A::split_from(bytes)?;
+        let (second, rest) = B::split_from(rest)?;
+        Some(((first, second), rest))
+    }
+}
+
+impl<A: ToBytes, B: ToBytes, C: ToBytes> ToBytes for (A, B, C) {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        self.0.write_to(bytes);
+        self.1.write_to(bytes);
+        self.2.write_to(bytes);
+    }
+}

@@ -1,0 +1,57 @@
+//! The trait [`RowStore`]: reads and writes of rows.
+
+use std::fmt;
+
+use async_trait::async_trait;
+
+use crate::{Row, RowKey, RowWrite, StoreError, Table, WriteResult};
+
+/// Stores rows: accounts, API keys, contacts and all other data except messages.
+#[warn(missing_docs)]
+#[async_trait]
+pub trait RowStore: Send + Sync + fmt::Debug {
+    /// Writes all rows if every condition holds, otherwise none.
+    ///
+    /// Fails with [`StoreError::Full`] if the disk is nearly full and the rows contain parts of
+    /// files. The remaining space is reserved for outcomes of messages and for small rows.
+    async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError>;
+
+    /// Reads one row.
+    async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError>;
+
+    /// Reads at most `limit` rows of one partition in the order of their sort keys, starting after
+    /// the sort key `after`. With `reverse`, reads in descending order, starting before `after`.
+    async fn rows(
+        &self,
+        table: Table,
+        partition: &[u8],
+        after: Option<&[u8]>,
+        limit: usize,
+        reverse: bool,
+    ) -> Result<Vec<Row>, StoreError>;
+
+    /// Deletes all rows of a partition. The table must be one that is never written with
+    /// conditions.
+    async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
+        loop {
+            let rows = self
+                .rows(table, partition, None, deleted_at_once(table), false)
+                .await?;
+            if rows.is_empty() {
+                return Ok(());
+            }
+            let deletes = rows.into_iter().map(|row| RowWrite::delete(row.key));
+            self.write(deletes.collect()).await?;
+        }
+    }
+}
+
+/// Number of rows that [`RowStore::delete_partition`] reads and deletes at a time. Together they
+/// have up to two MiB.
+const fn deleted_at_once(table: Table) -> usize {
+    match table {
+        // These rows are large: each has up to 100 deliveries, or a part of a file.
+        Table::Deliveries | Table::MediaParts => 8,
+        _ => 1_000,
+    }
+}

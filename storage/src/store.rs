@@ -1,0 +1,82 @@
+//! The trait [`Store`]: rows, logs and queries together, and the maintenance of all three.
+
+use std::path::Path;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use zajil_model::time::Timestamp;
+
+use crate::{MessageLog, MessageQueries, RowStore, StoreError};
+
+/// A whole store. Code that needs only one of its parts asks for the trait of that part.
+#[warn(missing_docs)]
+#[async_trait]
+pub trait Store: RowStore + MessageLog + MessageQueries {
+    /// Deletes expired data and returns the number of deleted periods, which are weeks of messages:
+    /// - periods that ended `retention` before `now` and have no unsettled message;
+    /// - log records that no remaining period and no replay needs;
+    /// - entries of the change feed that are older than [`FEED_RETENTION`](crate::FEED_RETENTION).
+    ///   To know their age, the store remembers the log positions at the times of earlier calls.
+    async fn apply_retention(&self, now: Timestamp, retention: Duration)
+    -> Result<u32, StoreError>;
+
+    /// Allows the store to write this format. The caller has checked that every live node can read
+    /// it.
+    fn allow_format(&self, _format: StoredFormat) {}
+
+    /// Describes work that has failed for a while and is being retried, in one sentence each.
+    fn stalled(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// Writes a consistent copy of all data to a new file while the store keeps working.
+    async fn backup(&self, file: &Path) -> Result<(), StoreError>;
+
+    /// Returns the wall clock of the database, or `None` if the store has no clock of its own.
+    async fn clock(&self) -> Result<Option<Timestamp>, StoreError> {
+        Ok(None)
+    }
+
+    /// Reports whether the store accepts appends.
+    fn health(&self) -> Health;
+
+    /// Flushes, if there is disk space, and closes the store. Later calls fail with
+    /// [`StoreError::Closed`].
+    async fn close(&self) -> Result<(), StoreError>;
+}
+
+/// Whether the store accepts appends.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Health {
+    /// Accepts all appends.
+    Ready,
+    /// Accepts outcomes but no new messages, because the disk is nearly full or the database does
+    /// not respond. Recovers automatically.
+    ReadOnly(String),
+    /// Failed permanently. Accepts nothing.
+    Failed(String),
+}
+
+/// Version of the stored data that the nodes of a cluster share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum StoredFormat {
+    /// Format of the first release.
+    V1,
+    /// Flushes to a CQL database have write timestamps close to the current time. In `V1`, each
+    /// change of a shard's owner moves the timestamps 12.7 days ahead, until the database refuses
+    /// them.
+    V2,
+}
+
+impl StoredFormat {
+    /// Newest format that this build reads.
+    pub const NEWEST: Self = Self::V2;
+
+    /// Number of the format in messages between nodes.
+    pub const fn number(self) -> u32 {
+        match self {
+            Self::V1 => 1,
+            Self::V2 => 2,
+        }
+    }
+}

@@ -16,10 +16,11 @@ use crate::http::{Http, RequestError, RequestOptions, Response};
 use crate::ledger::{Accepted, Indeterminate, RequestLog};
 use crate::load::phone_number;
 use crate::node::NodeAddresses;
-use crate::wait::{eventually, millis};
+use crate::wait::millis;
 
 mod must_succeed;
 mod reads;
+mod settling;
 
 /// Delay between the attempts of a request that is repeated until it gets a response.
 const RETRY_DELAY: Duration = millis(50);
@@ -346,32 +347,6 @@ impl Customer {
         response.data()["total"]
             .as_u64()
             .expect("a page has a total")
-    }
-
-    /// Returns the number of unsettled messages of the account. It uses a single request, so that
-    /// no message changes its status in between.
-    ///
-    /// # Panics
-    /// There is no response.
-    pub async fn unsettled(&self) -> u64 {
-        let counts = self.get("/stats").await.expect_status(200).data()["by_status"].take();
-        let unsettled = [Status::Scheduled, Status::Pending, Status::Processing];
-        unsettled
-            .iter()
-            .filter_map(|status| counts[status.label()].as_u64())
-            .sum()
-    }
-
-    /// Waits until every message is settled.
-    ///
-    /// # Panics
-    /// Some messages are not settled within `timeout`.
-    pub async fn await_settled(&self, timeout: Duration) {
-        let settled = async || match self.unsettled().await {
-            0 => Ok(()),
-            left => Err(format!("{left} messages are not settled")),
-        };
-        eventually(timeout, Ok(()), settled).await;
     }
 }
 

@@ -25,9 +25,14 @@ impl Customer {
     /// # Panics
     /// There is no response.
     pub async fn list(&self) -> Vec<Value> {
+        self.list_where("").await
+    }
+
+    /// Like [`Self::list`], with query parameters that each begin with `&`.
+    pub(super) async fn list_where(&self, filter: &str) -> Vec<Value> {
         let (mut all, mut next) = (Vec::new(), Some(String::new()));
         while let Some(cursor) = next {
-            let (page, after) = self.page(&cursor).await;
+            let (page, after) = self.page(&format!("{filter}{cursor}")).await;
             all.extend(page);
             next = after;
         }

@@ -383,16 +383,21 @@ impl Cluster {
         .await;
     }
 
+    /// Whether a node runs an instance.
+    pub async fn runs(&self, number: u8, instance: u64) -> bool {
+        let path = format!("/metrics/instances?instance={instance}");
+        let page = self.node(number).get(&path).await.text();
+        page.contains(&format!("\"{instance}\""))
+    }
+
     /// Returns the node that runs an instance.
     ///
     /// # Panics
     /// No node runs it for 30 seconds.
     pub async fn owner(&self, instance: u64) -> u8 {
-        let path = format!("/metrics/instances?instance={instance}");
-        let named = format!("\"{instance}\"");
         until("an instance has an owner", seconds(30), async || {
             for number in self.running() {
-                if self.node(number).get(&path).await.text().contains(&named) {
+                if self.runs(number, instance).await {
                     return Some(number);
                 }
             }

@@ -27,6 +27,7 @@ mod quarantine;
 mod records;
 mod reserved;
 mod retention;
+mod sessions;
 mod settling;
 mod status_reports;
 mod support;

@@ -125,17 +125,9 @@ async fn await_invalid_lease(cluster: &Cluster, number: u8, since: Stopwatch) ->
 
 /// Waits until one of these nodes runs an instance. Returns its number.
 async fn await_next_owner(cluster: &Cluster, instance: u64, among: &[u8]) -> u8 {
-    let path = format!("/metrics/instances?instance={instance}");
-    let named = format!("\"{instance}\"");
     until("another node takes over", TAKEOVER_TIMEOUT, async || {
         for number in among {
-            if cluster
-                .node(*number)
-                .get(&path)
-                .await
-                .text()
-                .contains(&named)
-            {
+            if cluster.runs(*number, instance).await {
                 return Some(*number);
             }
         }

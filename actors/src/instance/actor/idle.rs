@@ -1,17 +1,12 @@
 //! Decides when the instance actor wakes up next, when it stops, and when a handover is complete.
 
-use std::time::Duration;
-
 use zajil_model::message::Lane;
 use zajil_model::time::{Mono, Timestamp};
 
 use crate::instance::actor::InstanceState;
 use crate::instance::actor::handover::InstanceHandover;
 use crate::instance::actor::requests::answer;
-
-/// If the lease is lost while messages wait, the actor checks at this interval whether it was
-/// renewed. No event reports the renewal.
-const LEASE_POLL_INTERVAL: Duration = Duration::from_secs(1);
+use crate::instance::actor::session::LEASE_POLL_INTERVAL;
 
 impl InstanceState {
     /// Requests a wake-up for the next time at which the actor has something to do. `may_send` says
@@ -34,7 +29,7 @@ impl InstanceState {
         };
         sooner(self.outbox.times_out_at());
         sooner(self.awaited_reports.front().map(|(by, _)| from_wall(*by)));
-        sooner(self.session.opens_at().map(from_wall));
+        sooner(self.session.wakes_at(&self.me).map(from_wall));
         sooner(self.holds.wakes_at(now).map(from_wall));
         sooner(self.window.next_expiry().map(from_wall));
         sooner(self.outbox.expires_at().map(from_wall));

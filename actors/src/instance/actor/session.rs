@@ -1,5 +1,9 @@
 //! Opens and closes the transport of an instance (its connection to the messaging channel), and
 //! tracks the state of its session.
+//!
+//! A channel gives the session to the client that connects last, and a session that was replaced
+//! stays closed until a person acts. So a node connects only while its lease is valid. Otherwise it
+//! could take the session from the next owner of the instance, which would then send nothing.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,6 +18,10 @@ use zajil_transport::{Capabilities, EventSink, OpenError, StopMode, Transport, T
 
 use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::{ActorContext, InstanceMsg};
+
+/// Interval at which an actor checks the lease while messages or the session depend on it. No event
+/// reports its end or its renewal. It is shorter than the time from the end to a takeover.
+pub(super) const LEASE_POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(super) struct SessionManager {
@@ -123,9 +131,16 @@ impl SessionManager {
         self.opened.online && self.opened.transport.is_some()
     }
 
-    /// Returns when to open the transport again.
-    pub(super) const fn opens_at(&self) -> Option<Timestamp> {
-        self.open_at
+    /// Whether the transport is offline, and so may connect by itself at any time.
+    const fn is_connecting(&self) -> bool {
+        !self.opened.online && self.opened.transport.is_some()
+    }
+
+    /// Returns when to open the transport again, or to check whether it may still connect.
+    pub(super) fn wakes_at(&self, me: &ActorContext) -> Option<Timestamp> {
+        let watches_lease = self.is_connecting() && !me.context.node.ownership.is_alone();
+        let check = || watches_lease.then(|| me.now() + LEASE_POLL_INTERVAL);
+        self.open_at.or_else(check)
     }
 
     /// Records that the session is online. Reads the properties of the channel again, because some
@@ -178,7 +193,7 @@ impl SessionManager {
     }
 
     /// Opens the transport, unless a person has to act first. If the shard is about to leave this
-    /// node, the next owner opens a transport instead.
+    /// node, the next owner opens a transport instead. Without a valid lease, tries again later.
     pub(super) fn open(&mut self, me: &ActorContext) {
         self.open_at = None;
         if me.context.node.ownership.is_leaving(me.handle.shard()) {
@@ -186,6 +201,10 @@ impl SessionManager {
         }
         if let Some(reason) = self.close_reason {
             self.show(me, SessionState::Closed { reason });
+            return;
+        }
+        if !me.may_send() {
+            self.open_at = Some(me.now() + LEASE_POLL_INTERVAL);
             return;
         }
         self.show(me, SessionState::Connecting);
@@ -232,8 +251,12 @@ impl SessionManager {
         });
     }
 
+    /// Opens the transport when that is due. Closes one that could connect without a valid lease.
     pub(super) fn open_when_due(&mut self, me: &ActorContext, now: Timestamp) {
-        if self.open_at.is_some_and(|at| at <= now) {
+        if self.is_connecting() && !me.may_send() {
+            self.close(me);
+            self.open(me);
+        } else if self.open_at.is_some_and(|at| at <= now) {
             self.open(me);
         }
     }

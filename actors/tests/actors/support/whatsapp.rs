@@ -118,6 +118,11 @@ impl WhatsApp {
         self.frames().into_iter().map(|frame| frame.text).collect()
     }
 
+    /// Returns the node that opened the last session of an instance.
+    pub fn last_opened_by(&self, instance: InstanceId) -> Option<u64> {
+        self.inside.lock().sessions.get(&instance).map(|it| it.0)
+    }
+
     /// Makes the transport panic when it gets a message to this recipient.
     pub fn panic_on_message_to(&self, recipient: &str) {
         self.inside.lock().poison.insert(phone(recipient));

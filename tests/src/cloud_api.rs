@@ -4,6 +4,7 @@
 //! address of a proxy never changes, so callbacks also reach a node that restarted on another port.
 
 use std::collections::HashMap;
+use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -48,11 +49,14 @@ impl CloudApi {
     /// # Errors
     /// The simulator ended, or did not print its address.
     pub async fn start(folder: &Path, script: &Value) -> Result<Self> {
+        Self::start_as(Program::UnderTest, folder, script).await
+    }
+
+    pub(crate) async fn start_as(program: Program, folder: &Path, script: &Value) -> Result<Self> {
         let receivers = Arc::new(LoadBalancer::default());
         let webhook_proxy = TcpProxy::to(ProxyTarget::Nodes(receivers.clone())).await?;
         let node = format!("http://{}", webhook_proxy.address());
         let arguments = ["--graph", "127.0.0.1:0", "--webhook", &node];
-        let program = Program::UnderTest;
         let simulator = Simulator::start(program, &arguments, LISTENS_AT, folder, script).await?;
         Ok(Self {
             graph_proxy: TcpProxy::to(ProxyTarget::Fixed(simulator.address)).await?,
@@ -62,6 +66,11 @@ impl CloudApi {
             instances: HashMap::new(),
             http: Http::new(),
         })
+    }
+
+    /// Returns the address of the simulator itself, without a proxy.
+    pub(crate) const fn address(&self) -> SocketAddr {
+        self.simulator.address
     }
 
     /// Returns the value for the setting `cloud.base_url`.

@@ -34,7 +34,7 @@ pub(crate) const GOSSIP: u16 = 7_946;
 pub(crate) const LINK: u16 = 7_947;
 
 /// Number of shards in a cluster. It never changes.
-const SHARDS: u64 = 1_024;
+pub(crate) const SHARDS: u64 = 1_024;
 
 /// Time limit for a node to stop. It is three times the longest time that a node needs, for busy
 /// machines.

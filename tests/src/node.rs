@@ -93,6 +93,25 @@ impl NodeOptions {
         Self { host, ..self }
     }
 
+    /// Runs another command than `serve` with these settings, and returns its output.
+    ///
+    /// # Errors
+    /// See [`Program::run`].
+    pub async fn run(&self, words: &[&str], folder: &Path) -> Result<String> {
+        let arguments = self.after(words);
+        let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
+        self.program.run(&arguments, folder).await
+    }
+
+    /// Returns the words of a command, followed by the settings.
+    fn after(&self, words: &[&str]) -> Vec<String> {
+        let mut arguments: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
+        for (key, value) in &self.settings {
+            arguments.extend(["--set".to_owned(), format!("{key}={value}")]);
+        }
+        arguments
+    }
+
     fn address(&self) -> IpAddr {
         let host = self.host.as_ref();
         host.map_or(Ipv4Addr::LOCALHOST, |host| host.address).into()
@@ -142,7 +161,7 @@ impl Node {
     pub async fn start_again(&mut self) -> Result<()> {
         let data = self.folder.to_string_lossy();
         let anywhere = SocketAddr::new(self.options.address(), 0).to_string();
-        let mut arguments: Vec<String> = [
+        let arguments = self.options.after(&[
             "serve",
             "--listen",
             &anywhere,
@@ -150,12 +169,7 @@ impl Node {
             &anywhere,
             "--data-dir",
             &data,
-        ]
-        .map(str::to_owned)
-        .to_vec();
-        for (key, value) in &self.options.settings {
-            arguments.extend(["--set".to_owned(), format!("{key}={value}")]);
-        }
+        ]);
         let arguments: Vec<_> = arguments.iter().map(String::as_str).collect();
         let (program, home) = (self.options.program, self.home());
         let command = match (&self.options.instrumented, &self.options.host) {

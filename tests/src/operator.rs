@@ -137,9 +137,7 @@ impl Operator {
         Account { id, key }
     }
 
-    /// Creates an API key with all permissions and a quota of `limit` requests per hour. Nodes of
-    /// the first release do not know the newest permission. While such a node runs, the key is
-    /// created without this permission.
+    /// Creates an API key with all permissions and a quota of `limit` requests per hour.
     ///
     /// # Panics
     /// The node refuses the request.
@@ -153,19 +151,17 @@ impl Operator {
             "manage_webhooks",
         ];
         let mut attempts = Attempts::begin();
-        let mut granted = &permissions[..];
         let response = loop {
             let body = json!({
-                "name": "scenario", "permissions": granted, "rate_limit": limit,
+                "name": "scenario", "permissions": permissions, "rate_limit": limit,
             });
             let response = self
                 .dashboard(account, Method::POST, "/api-keys", Some(body))
                 .await;
-            match response.status {
-                503 => attempts.pause(&response).await,
-                422 if granted.len() == permissions.len() => granted = &permissions[..5],
-                _ => break response,
+            if response.status != 503 {
+                break response;
             }
+            attempts.pause(&response).await;
         };
         let data = response.expect_status(201).data();
         data["key"]

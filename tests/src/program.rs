@@ -9,8 +9,8 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use tokio::process::{Child, Command};
 
-use crate::first_release;
 use crate::network::Host;
+use crate::{previous_version, shifted_clock};
 
 /// Maximum number of warnings and errors of a log that are printed when a scenario fails.
 const SHOWN_OF_LOG: usize = 40;
@@ -24,8 +24,10 @@ pub enum Program {
     /// The current executable, which runs as `zajil` if this word is its first argument. The
     /// benchmark uses this variant to measure the code with which the benchmark was built.
     CurrentExecutable(&'static str),
-    /// First release, which [`first_release::build`] creates.
-    FirstRelease,
+    /// The version before this one, see [`previous_version::provide`].
+    Previous,
+    /// Another program, with this many seconds added to its wall clock.
+    Shifted { of: &'static Self, seconds: i64 },
 }
 
 impl Program {
@@ -37,7 +39,7 @@ impl Program {
     pub fn command(self, arguments: &[&str], folder: &Path) -> Command {
         let (executable, first) = self.executable();
         let mut command = isolated_command(executable, folder);
-        command.args(first).args(arguments);
+        self.set_clock(command.args(first).args(arguments));
         command
     }
 
@@ -50,15 +52,41 @@ impl Program {
         // `ip` replaces itself with the program, which keeps the process id.
         let mut command = isolated_command(PathBuf::from("ip"), folder);
         command.args(["netns", "exec", &host.namespace]);
-        command.arg(executable).args(first).args(arguments);
+        self.set_clock(command.arg(executable).args(first).args(arguments));
         command
+    }
+
+    /// Runs the program and returns its output.
+    ///
+    /// # Errors
+    /// The command cannot be started, or it fails. The error contains its messages.
+    pub async fn run(self, arguments: &[&str], folder: &Path) -> Result<String> {
+        let Output {
+            status,
+            stdout,
+            stderr,
+        } = self.command(arguments, folder).output().await?;
+        let errors = String::from_utf8_lossy(&stderr);
+        ensure!(
+            status.success(),
+            "zajil {} ended with {status}: {errors}",
+            arguments.join(" ")
+        );
+        Ok(String::from_utf8_lossy(&stdout).into_owned())
     }
 
     fn executable(self) -> (PathBuf, Option<&'static str>) {
         match self {
             Self::UnderTest => (path(), None),
             Self::CurrentExecutable(word) => (this(), Some(word)),
-            Self::FirstRelease => (first_release::path(), None),
+            Self::Previous => (previous_version::path(), None),
+            Self::Shifted { of, .. } => of.executable(),
+        }
+    }
+
+    fn set_clock(self, command: &mut Command) {
+        if let Self::Shifted { seconds, .. } = self {
+            shifted_clock::shift(command, seconds);
         }
     }
 }
@@ -109,20 +137,9 @@ pub(crate) fn isolated_command(executable: PathBuf, folder: &Path) -> Command {
 /// Runs the program under test and returns its output.
 ///
 /// # Errors
-/// The command cannot be started, or it fails. The error contains its messages.
+/// See [`Program::run`].
 pub async fn run(arguments: &[&str], folder: &Path) -> Result<String> {
-    let Output {
-        status,
-        stdout,
-        stderr,
-    } = command(arguments, folder).output().await?;
-    let errors = String::from_utf8_lossy(&stderr);
-    ensure!(
-        status.success(),
-        "zajil {} ended with {status}: {errors}",
-        arguments.join(" ")
-    );
-    Ok(String::from_utf8_lossy(&stdout).into_owned())
+    Program::UnderTest.run(arguments, folder).await
 }
 
 /// Creates keys for three nodes. Returns a folder with a subfolder for each of them.

@@ -78,12 +78,7 @@ impl SingleNode {
 
     /// Runs a command with the settings of a node.
     async fn run(&self, options: &NodeOptions, words: &[&str]) -> Result<String> {
-        let mut arguments: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
-        for (key, value) in &options.settings {
-            arguments.extend(["--set".to_owned(), format!("{key}={value}")]);
-        }
-        let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-        program::run(&arguments, self.scenario.folder.path()).await
+        options.run(words, self.scenario.folder.path()).await
     }
 }
 

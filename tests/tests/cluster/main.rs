@@ -16,6 +16,8 @@ mod kills;
 mod lost_answers;
 mod metrics;
 mod network;
+mod released_data;
+mod released_interface;
 mod server_cut;
 mod server_lost;
 mod tls;

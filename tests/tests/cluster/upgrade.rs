@@ -1,8 +1,8 @@
-//! Rolling upgrade of a cluster from the first release: no message is lost or shown twice.
+//! Upgrades from the previous version: no message is lost or shown twice.
 //!
-//! The nodes are upgraded one by one under load. Repeated requests with an old `Idempotency-Key`
-//! get their stored response. While one old and two new nodes run, each of them creates, pauses and
-//! resumes batches.
+//! The nodes of a cluster are upgraded one by one under load. Repeated requests with an old
+//! `Idempotency-Key` get their stored response. While one old and two new nodes run, each of them
+//! creates, pauses and resumes batches.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,13 +15,15 @@ use zajil_tests::checker::{self, Barrier, BarrierScope};
 use zajil_tests::clock::wall_micros;
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::customer::{TextMessage, ids};
-use zajil_tests::first_release;
 use zajil_tests::http::RequestOptions;
 use zajil_tests::ledger::Frame;
 use zajil_tests::load::{Load, RunningLoad, phone_number};
+use zajil_tests::node::NodeOptions;
 use zajil_tests::operator::Pace;
+use zajil_tests::previous_version;
 use zajil_tests::program::Program;
-use zajil_tests::test_run::{is_long, report_skipped, seeded_rng};
+use zajil_tests::scenario::ScenarioBuilder;
+use zajil_tests::test_run::seeded_rng;
 use zajil_tests::wait::seconds;
 
 /// Time limit for a stop, as a service manager should set it. A busy machine needs more than 20 s
@@ -192,17 +194,12 @@ fn assert_each_got_one(frames: &[Frame], recipients: &BTreeSet<String>) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn cluster_of_the_first_release_is_upgraded_under_load() -> Result<()> {
-    if !is_long() && !first_release::path().exists() {
-        report_skipped(
-            "cluster_of_the_first_release_is_upgraded_under_load",
-            "only `./test long` builds the first release",
-        );
+async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> {
+    if !previous_version::provide("cluster_of_the_previous_version_is_upgraded_under_load").await? {
         return Ok(());
     }
-    first_release::build().await?;
     let mut rng = seeded_rng("cluster_upgrade");
-    let builder = ClusterBuilder::new().run_as(Program::FirstRelease);
+    let builder = ClusterBuilder::new().run_as(Program::Previous);
     let Some(mut cluster) = builder.start("cluster upgrade").await? else {
         return Ok(());
     };
@@ -220,8 +217,8 @@ async fn cluster_of_the_first_release_is_upgraded_under_load() -> Result<()> {
     load.await_successes(30, seconds(60)).await;
 
     let mut recipients = BTreeSet::new();
-    // The second restart of node 1 tests the drain of a new node while node 3 still runs the first
-    // release.
+    // The second restart of node 1 tests the drain of a new node while node 3 still runs the
+    // previous version.
     for (step, node) in [1, 2, 1, 3, 1].into_iter().enumerate() {
         if step == 4 {
             // After this time, all nodes know that every node can read the newest storage format.
@@ -243,7 +240,7 @@ async fn cluster_of_the_first_release_is_upgraded_under_load() -> Result<()> {
             );
         }
         if step == 1 {
-            // Only node 3 still runs the first release.
+            // Only node 3 still runs the previous version.
             recipients = pause_and_finish_batches(&mut cluster, &load).await;
         }
     }
@@ -252,5 +249,29 @@ async fn cluster_of_the_first_release_is_upgraded_under_load() -> Result<()> {
     let evidence = with_batch_messages(cluster.evidence().await, &recipients, cluster.instances[0]);
     checker::check(&evidence, &cluster.rules).assert_clean();
     assert_each_got_one(&evidence.frames, &recipients);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn killed_node_of_the_previous_version_continues_with_this_one() -> Result<()> {
+    if !previous_version::provide("killed_node_of_the_previous_version_continues_with_this_one")
+        .await?
+    {
+        return Ok(());
+    }
+    let mut rng = seeded_rng("upgrade after a kill");
+    let options = NodeOptions::new().run_as(Program::Previous);
+    let mut scenario = ScenarioBuilder::new().node_options(options).start().await?;
+    let load = Load::new(&scenario.instances).start(&scenario.customer, &mut rng);
+    load.await_successes(100, seconds(60)).await;
+
+    scenario.node.run_next(Program::UnderTest);
+    for _ in 0..3 {
+        scenario.kill_and_start_again().await?;
+        load.await_successes(100, seconds(60)).await;
+    }
+    load.stop().await;
+
+    scenario.check_guarantees().await.assert_clean();
     Ok(())
 }

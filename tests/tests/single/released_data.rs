@@ -1,8 +1,8 @@
-//! Compatibility of stored data: backups, exports and data folders of the first release still work.
+//! Compatibility of stored data: backups and exports of released versions still work.
 //!
-//! The release with stored format 1 wrote `tests/data/format-1.*`. These files contain six read
-//! messages, a waiting one, a scheduled one, a suppression, a contact, a template, and the draft of
-//! a batch with two rows.
+//! The files of 0.1 contain six read messages, a waiting one, a scheduled one, a suppression, a
+//! contact, a template, and the draft of a batch with two rows. Those of 0.2 contain every kind of
+//! row: see [`zajil_tests::released::data`].
 
 use std::path::{Path, PathBuf};
 
@@ -10,23 +10,20 @@ use anyhow::{Context, Result};
 use serde_json::json;
 use zajil_model::lifecycle::Status;
 use zajil_tests::customer::Customer;
-use zajil_tests::first_release;
-use zajil_tests::load::Load;
 use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::program::{self, Program};
-use zajil_tests::scenario::ScenarioBuilder;
-use zajil_tests::test_run::{is_long, report_skipped, seeded_rng, temp_folder};
+use zajil_tests::released::data::StoredData;
+use zajil_tests::released::data_folder;
+use zajil_tests::test_run::temp_folder;
 use zajil_tests::wait::seconds;
 
-/// First and last of the read messages.
+/// First and last of the read messages of 0.1.
 const READ: [u64; 2] = [124_489_952_448_900, 124_489_952_784_772];
 
 const BATCH: u64 = 124_489_953_087_488;
 
 fn stored(name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("data")
-        .join(name)
+    data_folder("0.1").join(name)
 }
 
 /// Fills an empty data folder with a command, and starts a node with it.
@@ -39,7 +36,7 @@ async fn opened(home: &Path, command: &[&str]) -> Result<(Node, Customer)> {
         // The messages in the files become older each day, but must not be deleted.
         .with("storage.retention", "3650d");
     let node = Node::start(&data, options).await?;
-    let key = std::fs::read_to_string(stored("format-1.key"))?;
+    let key = std::fs::read_to_string(stored("api.key"))?;
     let customer = node.operator().customer(&key);
     Ok((node, customer))
 }
@@ -70,9 +67,9 @@ async fn check(customer: &Customer) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn backup_of_the_first_format_is_restored_and_sends() -> Result<()> {
+async fn backup_of_0_1_is_restored_and_sends() -> Result<()> {
     let home = temp_folder()?;
-    let backup = stored("format-1.backup");
+    let backup = stored("backup");
     let command = ["restore", backup.to_str().context("the path is no text")?];
     let (node, customer) = opened(home.path(), &command).await?;
     check(&customer).await;
@@ -93,9 +90,9 @@ async fn backup_of_the_first_format_is_restored_and_sends() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn export_of_the_first_format_is_imported() -> Result<()> {
+async fn export_of_0_1_is_imported() -> Result<()> {
     let home = temp_folder()?;
-    let export = stored("format-1.export");
+    let export = stored("export");
     let command = ["import", export.to_str().context("the path is no text")?];
     let (_engine, customer) = opened(home.path(), &command).await?;
     check(&customer).await;
@@ -103,28 +100,13 @@ async fn export_of_the_first_format_is_imported() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn killed_node_of_the_first_release_continues_with_this_one() -> Result<()> {
-    if !is_long() && !first_release::path().exists() {
-        report_skipped(
-            "killed_node_of_the_first_release_continues_with_this_one",
-            "only `./test long` builds the first release",
-        );
-        return Ok(());
-    }
-    first_release::build().await?;
-    let mut rng = seeded_rng("released_data");
-    let options = NodeOptions::new().run_as(Program::FirstRelease);
-    let mut scenario = ScenarioBuilder::new().node_options(options).start().await?;
-    let load = Load::new(&scenario.instances).start(&scenario.customer, &mut rng);
-    load.await_successes(100, seconds(60)).await;
+async fn backup_of_0_2_is_restored_completely() -> Result<()> {
+    let data = StoredData::of("0.2", &Program::UnderTest, NodeOptions::new())?;
+    data.restore().await?.check().await
+}
 
-    scenario.node.run_next(Program::UnderTest);
-    for _ in 0..3 {
-        scenario.kill_and_start_again().await?;
-        load.await_successes(100, seconds(60)).await;
-    }
-    load.stop().await;
-
-    scenario.check_guarantees().await.assert_clean();
-    Ok(())
+#[tokio::test(flavor = "multi_thread")]
+async fn export_of_0_2_is_imported_completely() -> Result<()> {
+    let data = StoredData::of("0.2", &Program::UnderTest, NodeOptions::new())?;
+    data.import().await?.check().await
 }

@@ -1,7 +1,7 @@
-//! Compatibility with the first release: HTTP API, metrics, command lines and settings.
+//! Compatibility with released versions: HTTP API, metrics, command lines and settings.
 //!
-//! `tests/released` lists the names and types of that release, and command lines that it accepts.
-//! New names are fine. Descriptions, error messages and log lines may change.
+//! `tests/released` lists the names and types of each version, and command lines that it was the
+//! first to accept. New names are fine. Descriptions, error messages and log lines may change.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,57 +12,53 @@ use clap::{CommandFactory, Parser};
 use http::Method;
 use serde_json::{Value, json};
 use zajil_node::cli::Cli;
-use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::customer::TextMessage;
 use zajil_tests::http::{Http, RequestOptions};
 use zajil_tests::interface::{Api, Interface};
 use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::operator::Pace;
+use zajil_tests::previous_version::VERSION;
 use zajil_tests::program::Program;
+use zajil_tests::released::{VERSIONS, interface_folder, read_text};
 use zajil_tests::test_run::temp_folder;
 
-/// Differences from the first release that break no client. The change feed has new types of
-/// entries, which can lack these fields. But it returns these types only on request.
+/// Differences from 0.1 that break no client. The change feed has new types of entries, which can
+/// lack these fields. But it returns these types only on request.
 const INTENDED_CHANGES: [&str; 2] = [
     "Change.message_id: integer int64 → absent | integer int64 | null",
     "Change.status: string → absent | null | string",
 ];
 
-/// Environment variables that replace options of commands.
-const VARIABLES: [&str; 5] = [
-    "ZAJIL_ACCOUNT",
-    "ZAJIL_API_KEY",
-    "ZAJIL_OPERATIONS_URL",
-    "ZAJIL_TOKEN",
-    "ZAJIL_URL",
+/// Prefix of the files, and path, of each OpenAPI document.
+const DOCUMENTS: [(&str, &str); 3] = [
+    ("", "/openapi.json"),
+    ("integration_", "/openapi/integration.json"),
+    ("dashboard_", "/openapi/dashboard.json"),
 ];
 
-/// Interfaces of a running node.
-struct Interfaces {
-    api: Api,
-    metrics: Interface,
-}
-
-impl Interfaces {
-    async fn of(program: Program) -> Result<Self> {
-        let folder = temp_folder()?;
-        let options = NodeOptions::new().run_as(program);
-        let options = options.with("node.first_run", "never");
-        let node = Node::start(&folder.path().join("data"), options).await?;
-        let address = node.addresses().api().context("the node runs")?;
-        let url = format!("http://{address}/openapi.json");
-        let http = Http::new();
-        let document = http
-            .call(Method::GET, &url, RequestOptions::empty())
-            .await?;
-        let mut api = Api::read(&document.expect_status(200).json());
-        let metrics = metrics(&node).await?;
-        add_operations(&node, &mut api.responses).await?;
-        Ok(Self { api, metrics })
+/// Returns the interfaces of a running node, each with the name of its file.
+async fn interfaces(program: Program) -> Result<Vec<(String, Interface)>> {
+    let folder = temp_folder()?;
+    let options = NodeOptions::new().run_as(program);
+    let options = options.with("node.first_run", "never");
+    let node = Node::start(&folder.path().join("data"), options).await?;
+    let address = node.addresses().api().context("the node runs")?;
+    let mut all = vec![("metrics.txt".to_owned(), metrics(&node).await?)];
+    // The last request to the operations API stops the node, so its document comes last.
+    for (prefix, path) in DOCUMENTS.into_iter().rev() {
+        let (http, url) = (Http::new(), format!("http://{address}{path}"));
+        let document = http.call(Method::GET, &url, RequestOptions::empty());
+        let mut api = Api::read(&document.await?.expect_status(200).json());
+        if prefix.is_empty() {
+            add_operations(&node, &mut api.responses).await?;
+        }
+        all.push((format!("{prefix}requests.txt"), api.requests));
+        all.push((format!("{prefix}responses.txt"), api.responses));
     }
+    Ok(all)
 }
 
-/// Returns the metrics of a node with an active instance.
+/// Returns the metrics of a node with an active instance and a running batch.
 async fn metrics(node: &Node) -> Result<Interface> {
     let operator = node.operator();
     let account = operator.create_account("shop").await;
@@ -75,9 +71,15 @@ async fn metrics(node: &Node) -> Result<Interface> {
     let message = TextMessage::to("+966500000001", "hello");
     customer.must_send(instance, &message).await;
 
+    let batch = json!({ "name": "offer", "instances": [instance], "content": "Hello" });
+    let batch = customer.create_batch(&batch).await;
+    customer.upload(&batch, "recipient\n+966500000002\n").await;
+    customer.must_post(&format!("{batch}/start")).await;
+
     let mut metrics = Interface::default();
-    for path in ["/metrics", "/metrics/instances"] {
-        metrics.add_metrics(&node.get(path).await.expect_status(200).text());
+    for page in ["", "/instances", "/batches", "/keys"] {
+        let path = format!("/metrics{page}");
+        metrics.add_metrics(&node.get(&path).await.expect_status(200).text());
     }
     Ok(metrics)
 }
@@ -102,9 +104,11 @@ async fn add_operations(node: &Node, responses: &mut Interface) -> Result<()> {
     Ok(())
 }
 
-fn operator_requests(backup: &Path) -> [(Method, &'static str, Value); 6] {
-    let account = json!({ "name": "cafe", "on_ambiguous": "resend" });
-    let change = json!({ "account_id": "cafe", "on_ambiguous": "unknown" });
+fn operator_requests(backup: &Path) -> [(Method, &'static str, Value); 8] {
+    let account = json!({ "name": "cafe", "on_ambiguous": "resend", "country": "SA" });
+    let change = json!({
+        "account_id": "cafe", "on_ambiguous": "unknown", "country": "AE", "stop_words": ["Basta"],
+    });
     let user = json!({
         "account_id": "cafe", "email": "sara@example.com",
         "name": "Sara", "password": "correct horse",
@@ -113,51 +117,57 @@ fn operator_requests(backup: &Path) -> [(Method, &'static str, Value); 6] {
         (Method::POST, "/accounts", account),
         (Method::PATCH, "/accounts", change),
         (Method::POST, "/users", user),
+        (Method::GET, "/accounts", json!({})),
+        (Method::GET, "/users?account_id=cafe", json!({})),
         (Method::POST, "/backup", json!({ "file": backup })),
         (Method::POST, "/restore/release", json!({ "resend": false })),
         (Method::POST, "/drain", json!({})),
     ]
 }
 
-#[track_caller]
-fn assert_none(mut changes: Vec<String>) {
+/// Returns the changes in `today` that break clients of a version.
+fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<String>> {
+    // Version 0.1 has no documents for clients.
+    let has_prefix = file.contains('_');
+    if version == "0.1" && has_prefix {
+        return Ok(Vec::new());
+    }
+    let released = Interface::parse(&read_text(&interface_folder(version).join(file))?);
+    let mut changes = if file.ends_with("responses.txt") {
+        released.responses_broken_by(today)
+    } else {
+        released.requests_broken_by(today)
+    };
     changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
+    let named = |change: &String| format!("{version}/{file}: {change}");
+    Ok(changes.iter().map(named).collect())
+}
+
+#[track_caller]
+fn assert_none(changes: &[String]) {
     assert!(changes.is_empty(), "\n{}", changes.join("\n"));
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn clients_and_dashboards_of_the_first_release_work() -> Result<()> {
-    let requests = Interface::parse(include_str!("../../released/requests.txt"));
-    let responses = Interface::parse(include_str!("../../released/responses.txt"));
-    let metrics = Interface::parse(include_str!("../../released/metrics.txt"));
-
-    let today = Interfaces::of(Program::UnderTest).await?;
-
-    let mut changes = requests.requests_broken_by(&today.api.requests);
-    changes.extend(responses.responses_broken_by(&today.api.responses));
-    changes.extend(metrics.requests_broken_by(&today.metrics));
-    assert_none(changes);
+async fn clients_and_dashboards_of_released_versions_work() -> Result<()> {
+    let mut changes = Vec::new();
+    for (file, today) in interfaces(Program::UnderTest).await? {
+        for version in VERSIONS {
+            changes.extend(breaking_changes(version, &file, &today)?);
+        }
+    }
+    assert_none(&changes);
     Ok(())
 }
 
-/// Compares the metrics that exist from the start, not those that an error creates.
-#[tokio::test(flavor = "multi_thread")]
-async fn cluster_metrics_of_the_first_release_remain() -> Result<()> {
-    let released = Interface::parse(include_str!("../../released/cluster_metrics.txt"));
-    let Some(cluster) = ClusterBuilder::new()
-        .nodes(1)
-        .start("released metrics")
-        .await?
-    else {
-        return Ok(());
-    };
-
-    let page = cluster.node(1).get("/metrics").await.expect_status(200);
-
-    let mut today = Interface::default();
-    today.add_metrics(&page.text());
-    assert_none(released.requests_broken_by(&today));
-    Ok(())
+/// Returns the lines that a file has in all versions.
+fn released_lines(file: &str) -> Result<Vec<String>> {
+    let mut lines = Vec::new();
+    for version in VERSIONS {
+        let text = read_text(&interface_folder(version).join(file))?;
+        lines.extend(text.lines().map(str::to_owned));
+    }
+    Ok(lines)
 }
 
 /// Reads a command line with its settings, without running the command.
@@ -168,16 +178,17 @@ fn read(line: &str) -> Result<()> {
 }
 
 #[test]
-fn command_lines_and_settings_of_the_first_release_are_valid() {
-    let commands = include_str!("../../released/commands.txt").lines();
-    let settings = include_str!("../../released/settings.txt").lines();
+fn command_lines_and_settings_of_released_versions_are_valid() -> Result<()> {
+    let mut lines = released_lines("commands.txt")?;
+    lines.extend(released_lines("settings.txt")?);
 
-    let refused = commands.chain(settings).filter_map(|line| {
+    let refused = lines.iter().filter_map(|line| {
         let error = read(line).err()?;
         Some(format!("{line}: {error}"))
     });
 
-    assert_none(refused.collect());
+    assert_none(&refused.collect::<Vec<_>>());
+    Ok(())
 }
 
 fn variables(command: &clap::Command) -> BTreeSet<String> {
@@ -188,25 +199,21 @@ fn variables(command: &clap::Command) -> BTreeSet<String> {
 }
 
 #[test]
-fn environment_variables_of_the_first_release_are_read() {
+fn environment_variables_of_released_versions_are_read() -> Result<()> {
     let today = variables(&Cli::command());
 
-    let missing = VARIABLES.iter().filter(|name| !today.contains(**name));
+    let mut missing = released_lines("variables.txt")?;
+    missing.retain(|name| !today.contains(name));
 
-    assert_eq!(missing.collect::<Vec<_>>(), Vec::<&&str>::new());
+    assert_none(&missing);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "writes tests/released with the program in ZAJIL_TEST_FIRST_RELEASE"]
+#[ignore = "writes tests/released with the previous version"]
 async fn write_released_interfaces() -> Result<()> {
-    let released = Interfaces::of(Program::FirstRelease).await?;
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("released");
-    let Api {
-        requests,
-        responses,
-    } = released.api;
-    fs::write(folder.join("requests.txt"), requests.to_string())?;
-    fs::write(folder.join("responses.txt"), responses.to_string())?;
-    fs::write(folder.join("metrics.txt"), released.metrics.to_string())?;
+    for (file, interface) in interfaces(Program::Previous).await? {
+        fs::write(interface_folder(VERSION).join(file), interface.to_string())?;
+    }
     Ok(())
 }

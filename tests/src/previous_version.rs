@@ -1,4 +1,4 @@
-//! Builds the program of the first release from git. Upgrade tests start a cluster with it.
+//! Builds the program of the previous version from git. Only the tests of upgrades need it.
 
 use std::path::{Path, PathBuf};
 
@@ -6,23 +6,33 @@ use anyhow::{Context, Result, ensure};
 use tokio::process::Command;
 
 use crate::program;
-use crate::test_run::setting;
+use crate::test_run::{setting, skip_in_short_run};
 
-const COMMIT: &str = "d031acb";
+pub const VERSION: &str = "0.2";
 
-/// Returns the program that `ZAJIL_TEST_FIRST_RELEASE` names, else the one that [`build`] creates.
+const COMMIT: &str = "64ffa0b";
+
+/// Returns the program that `ZAJIL_TEST_PREVIOUS` names, else the one that long runs build.
 pub fn path() -> PathBuf {
-    setting("ZAJIL_TEST_FIRST_RELEASE").map_or_else(|| folder().join("debug/zajil"), PathBuf::from)
+    setting("ZAJIL_TEST_PREVIOUS").map_or_else(|| folder().join("debug/zajil"), PathBuf::from)
 }
 
-/// Builds the program unless it exists. This takes as long as a full build.
+/// Builds the program unless it exists. This takes as long as a full build, so a short run skips
+/// the test instead. Returns whether the test can run.
 ///
 /// # Errors
 /// The commit is not in this repository, or does not build.
-pub async fn build() -> Result<()> {
-    if path().exists() {
-        return Ok(());
+pub async fn provide(test: &str) -> Result<bool> {
+    if !path().exists() {
+        if skip_in_short_run(test, &format!("it has to build version {VERSION}")) {
+            return Ok(false);
+        }
+        build().await?;
     }
+    Ok(true)
+}
+
+async fn build() -> Result<()> {
     let source = folder().join("source");
     std::fs::create_dir_all(&source)?;
     let repository = Path::new(env!("CARGO_MANIFEST_DIR"));
@@ -52,7 +62,7 @@ fn folder() -> PathBuf {
     let target = built.parent().and_then(Path::parent);
     target
         .expect("cargo puts programs into target/debug")
-        .join("first-release")
+        .join(format!("version-{VERSION}"))
 }
 
 async fn run(mut command: Command) -> Result<()> {

@@ -1,0 +1,38 @@
+//! What the released versions offer and store, as files that these versions wrote.
+//!
+//! `tests/released/VERSION` lists the interfaces of a version, and `tests/data/VERSION` has its
+//! data. So no test needs an old program, except those of upgrades.
+//!
+//! To add a version, name it in [`VERSIONS`] and in [`previous_version`](crate::previous_version).
+//! List its new command lines and settings. Copy the scripts of its predecessor, and add to them.
+//! Then run the ignored tests `write_…` of the scenarios `released_…`.
+
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+
+pub mod data;
+mod responses;
+mod script;
+
+pub const VERSIONS: [&str; 2] = ["0.1", "0.2"];
+
+/// Returns the folder with the interfaces of a version.
+pub fn interface_folder(version: &str) -> PathBuf {
+    tests_folder().join("released").join(version)
+}
+
+/// Returns the folder with the data that a version stored.
+pub fn data_folder(version: &str) -> PathBuf {
+    tests_folder().join("data").join(version)
+}
+
+/// # Errors
+/// The file cannot be read. The error names it.
+pub fn read_text(file: &Path) -> Result<String> {
+    std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))
+}
+
+fn tests_folder() -> &'static Path {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+}

@@ -1,0 +1,231 @@
+//! Writes data with a released version, and reads all of it back through the API of another one.
+//!
+//! | file in `tests/data/VERSION` | content |
+//! |---|---|
+//! | `fill.txt` | requests that store every kind of row |
+//! | `backup`, `export`, `secrets.key` | what the version stored for them |
+//! | `names.json` | ids and secrets in its responses |
+//! | `read_lasting.txt` | requests that read the rows which do not age |
+//! | `read.txt` | requests that read all other rows |
+//! | `responses.ndjson` | the responses of the version |
+//!
+//! Sessions, idempotency keys, files and waiting messages end within hours or days. So all
+//! processes run with a clock that is set back to the day on which the data was written. A node
+//! with a database needs the same time as the database, so it reads only the rows that do not age.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use super::responses::{common, differences};
+use super::script::{Names, ScriptRunner};
+use super::{data_folder, read_text};
+use crate::clock::wall_micros;
+use crate::cloud_api::CloudApi;
+use crate::cluster::SHARDS;
+use crate::node::{Node, NodeOptions};
+use crate::program::Program;
+use crate::test_run::temp_folder;
+use crate::wait::{await_with_progress, seconds};
+use crate::webhook_receiver::WebhookReceiver;
+
+/// Unix time at which the data is written: 2026-06-01 09:00 UTC, far from the end of a day.
+const WRITTEN_AT: i64 = 1_780_304_400;
+
+/// Unix time at which the data is read: after it was written, and before a quota's hour ends.
+const READ_AT: i64 = WRITTEN_AT + 600;
+
+const LASTING: &str = "read_lasting.txt";
+
+/// Time limit for a node to stop, and for a node with a database to acquire the next shard.
+const NODE_TIMEOUT: Duration = seconds(60);
+
+/// The data of a version, and a program with a store of its own that works on it.
+#[derive(Debug)]
+pub struct StoredData {
+    files: PathBuf,
+    options: NodeOptions,
+    home: TempDir,
+}
+
+impl StoredData {
+    /// Prepares to read the data of a version. `options` select the store.
+    ///
+    /// # Errors
+    /// A temporary folder cannot be created.
+    pub fn of(version: &str, program: &'static Program, options: NodeOptions) -> Result<Self> {
+        Self::at(READ_AT, version, program, options)
+    }
+
+    /// Sends the requests of `fill.txt` to a single node, and replaces the files that it stores.
+    ///
+    /// # Errors
+    /// A request or a command fails.
+    pub async fn write(version: &str, program: &'static Program) -> Result<()> {
+        let this = Self::at(WRITTEN_AT, version, program, NodeOptions::new())?;
+        let (home, files) = (this.home.path(), &this.files);
+        let names = Names::from([("home".to_owned(), home.display().to_string())]);
+        let (responses, mut names) = this.run(&["fill.txt"], names).await?;
+        let is_refused = |response: &&Value| response["status"].as_u64() >= Some(300);
+        let refused: Value = responses.iter().filter(is_refused).cloned().collect();
+        ensure!(refused == json!([]), "refused: {refused:#}");
+        this.command(&["export", "--out", "export"]).await?;
+
+        for file in ["backup", "export"] {
+            fs::copy(home.join(file), files.join(file))?;
+        }
+        fs::copy(home.join("data/secrets.key"), files.join("secrets.key"))?;
+        names.retain(|name, _| !["home", "receiver"].contains(&name.as_str()));
+        fs::write(files.join("names.json"), format!("{:#}\n", json!(names)))?;
+        Ok(())
+    }
+
+    /// Replaces `responses.ndjson` with what several results of [`Self::read`] have in common.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_responses(version: &str, runs: Vec<Vec<Value>>) -> Result<()> {
+        let both = |one: Vec<Value>, other: Vec<Value>| {
+            let pairs = one.iter().zip(&other);
+            pairs.map(|(one, other)| common(one, other)).collect()
+        };
+        let responses = runs.into_iter().reduce(both).unwrap_or_default();
+        let lines: Vec<_> = responses.iter().map(Value::to_string).collect();
+        let file = data_folder(version).join("responses.ndjson");
+        Ok(fs::write(file, lines.join("\n") + "\n")?)
+    }
+
+    /// Fills the store from the backup.
+    ///
+    /// # Errors
+    /// The command fails.
+    pub async fn restore(self) -> Result<Self> {
+        let file = self.files.join("backup");
+        self.command(&["restore", &file.to_string_lossy()]).await?;
+        Ok(self)
+    }
+
+    /// Fills the store from the export.
+    ///
+    /// # Errors
+    /// The command fails.
+    pub async fn import(self) -> Result<Self> {
+        let file = self.files.join("export");
+        self.command(&["import", &file.to_string_lossy()]).await?;
+        Ok(self)
+    }
+
+    /// Starts a node, and returns its responses to all requests that read the data.
+    ///
+    /// # Errors
+    /// The node does not start, or an awaited value does not appear.
+    pub async fn read(self) -> Result<Vec<Value>> {
+        self.read_with(&[LASTING, "read.txt"]).await
+    }
+
+    /// Reads the data, and compares the responses with those of the version that wrote it.
+    ///
+    /// # Errors
+    /// See [`Self::read`]. Or a response differs.
+    pub async fn check(self) -> Result<()> {
+        let released = read_text(&self.files.join("responses.ndjson"))?;
+        let responses = self.read().await?;
+        let is_complete = released.lines().count() == responses.len();
+        ensure!(is_complete, "read.txt has changed: write the data again");
+        compare(&released, &responses)
+    }
+
+    /// Like [`Self::check`], for the rows that do not age, with the real clock.
+    ///
+    /// # Errors
+    /// See [`Self::check`].
+    pub async fn check_lasting(mut self) -> Result<()> {
+        let options = self.options.run_as(Program::UnderTest);
+        self.options = options.with("storage.retention", "3650d");
+        let released = read_text(&self.files.join("responses.ndjson"))?;
+        compare(&released, &self.read_with(&[LASTING]).await?)
+    }
+
+    async fn read_with(mut self, scripts: &[&str]) -> Result<Vec<Value>> {
+        let key = self.home.path().join("secrets.key");
+        copy_secret(&self.files.join("secrets.key"), &key)?;
+        self.options = self.options.with("secrets.keys", key.to_string_lossy());
+        let names = serde_json::from_str(&read_text(&self.files.join("names.json"))?)?;
+        Ok(self.run(scripts, names).await?.0)
+    }
+
+    fn at(now: i64, version: &str, of: &'static Program, options: NodeOptions) -> Result<Self> {
+        let seconds = now - wall_micros() / 1_000_000;
+        Ok(Self {
+            files: data_folder(version),
+            options: options.run_as(Program::Shifted { of, seconds }),
+            home: temp_folder()?,
+        })
+    }
+
+    async fn command(&self, words: &[&str]) -> Result<String> {
+        let words = [words, &["--data-dir", "data"]].concat();
+        self.options.run(&words, self.home.path()).await
+    }
+
+    /// Runs scripts on a node that stops afterwards. Returns the responses and all names.
+    async fn run(&self, scripts: &[&str], mut names: Names) -> Result<(Vec<Value>, Names)> {
+        let (home, options) = (self.home.path(), self.options.clone());
+        let mut cloud_api = CloudApi::start_as(options.program, home, &json!({})).await?;
+        let receiver = WebhookReceiver::start().await?;
+        names.insert("receiver".to_owned(), receiver.webhook()["url"].to_string());
+        let options = options
+            .with("node.first_run", "never")
+            .with("api.public_url", "https://zajil.example")
+            .with("cloud.base_url", cloud_api.base_url())
+            .with("webhooks.allow_networks", "127.0.0.1");
+        let mut node = Node::start(&home.join("data"), options).await?;
+        cloud_api.send_webhooks_to(node.addresses());
+        await_all_shards(&node).await;
+
+        let mut runner = ScriptRunner {
+            node: &node,
+            cloud_api: &mut cloud_api,
+            names,
+        };
+        let mut responses = Vec::new();
+        for script in scripts {
+            responses.extend(runner.run(&read_text(&self.files.join(script))?).await?);
+        }
+        let names = runner.names;
+        node.stop(NODE_TIMEOUT).await?;
+        Ok((responses, names))
+    }
+}
+
+fn compare(released: &str, responses: &[Value]) -> Result<()> {
+    let mut changes = Vec::new();
+    for (released, today) in released.lines().zip(responses) {
+        let request = format!("{} ", today["request"]);
+        let released = serde_json::from_str(released)?;
+        changes.extend(differences(&request, &released, today));
+    }
+    ensure!(changes.is_empty(), "\n{}", changes.join("\n"));
+    Ok(())
+}
+
+/// Copies a file so that only its owner may read the copy, which git cannot record.
+fn copy_secret(from: &Path, to: &Path) -> Result<()> {
+    use std::os::unix::fs::PermissionsExt as _;
+    fs::copy(from, to)?;
+    Ok(fs::set_permissions(to, fs::Permissions::from_mode(0o600))?)
+}
+
+async fn await_all_shards(node: &Node) {
+    await_with_progress("all owned", NODE_TIMEOUT, async || {
+        match node.metric("zajil_shards_owned").await {
+            Some(owned) if (owned as u64) < SHARDS => Err(owned),
+            _ => Ok(()),
+        }
+    })
+    .await;
+}

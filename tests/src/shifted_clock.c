@@ -1,0 +1,20 @@
+// Library for LD_PRELOAD that adds CLOCK_SHIFT_SECONDS to the wall clock of a process.
+
+#define _GNU_SOURCE
+#include <dlfcn.h>
+#include <stdlib.h>
+#include <time.h>
+
+int clock_gettime(clockid_t clock, struct timespec *time) {
+  static _Thread_local int (*real)(clockid_t, struct timespec *);
+  static _Thread_local long shift;
+  if (!real) {
+    real = dlsym(RTLD_NEXT, "clock_gettime");
+    shift = atol(getenv("CLOCK_SHIFT_SECONDS"));
+  }
+  int failed = real(clock, time);
+  if (!failed && clock == CLOCK_REALTIME) {
+    time->tv_sec += shift;
+  }
+  return failed;
+}

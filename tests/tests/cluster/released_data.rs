@@ -1,0 +1,47 @@
+//! Compatibility of stored data: a node with a database reads what released versions stored.
+//!
+//! `tables.cql` has the tables of a keyspace into which a version imported its own export.
+
+use anyhow::{Context, Result};
+use zajil_tests::cluster::ClusterConfig;
+use zajil_tests::cql::Cql;
+use zajil_tests::node::NodeOptions;
+use zajil_tests::previous_version::VERSION;
+use zajil_tests::program::Program;
+use zajil_tests::released::data::StoredData;
+use zajil_tests::released::{data_folder, read_text};
+
+mod tables;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tables_of_0_2_are_read() -> Result<()> {
+    let Some(cql) = Cql::shared("tables_of_0_2_are_read").await else {
+        return Ok(());
+    };
+    let config = ClusterConfig::new(cql, "released tables");
+    let statements = read_text(&data_folder("0.2").join("tables.cql"))?;
+    tables::load(&config, &statements).await?;
+
+    let data = StoredData::of("0.2", &Program::UnderTest, config.node_options(1))?;
+    data.check_lasting().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "writes tests/data with the previous version"]
+async fn write_released_data() -> Result<()> {
+    let cql = Cql::shared("write_released_data").await;
+    let config = ClusterConfig::new(cql.context("no database")?, "released tables");
+    let data = |options| StoredData::of(VERSION, &Program::Previous, options);
+    StoredData::write(VERSION, &Program::Previous).await?;
+
+    let restored = data(NodeOptions::new())?.restore().await?.read().await?;
+    let imported = data(NodeOptions::new())?.import().await?.read().await?;
+    StoredData::write_responses(VERSION, vec![restored, imported])?;
+
+    data(config.node_options(1))?.import().await?;
+    let statements = tables::save(&config).await?;
+    Ok(std::fs::write(
+        data_folder(VERSION).join("tables.cql"),
+        statements,
+    )?)
+}

@@ -27,11 +27,22 @@ pub const MAX_FILE_BYTES: u64 = 1 << 30;
 pub const MAX_WORKBOOK_BYTES: u64 = 128 << 20;
 
 /// Maximum size of the unpacked worksheets of a workbook in bytes. Worksheets are not loaded into
-/// memory, so this limits only the time, to about 30 s.
+/// memory, so this limits only the time, to about 30 s. It applies to the XML, and again to the
+/// texts of the cells after shared texts and repetitions are expanded.
 pub const MAX_UNPACKED_BYTES: u64 = 512 << 20;
 
+/// Size in bytes that the rows of any workbook may have, however small its file is: as much as the
+/// largest upload of a text file.
+pub const SMALL_WORKBOOK_ROW_BYTES: u64 = 64 << 20;
+
+/// Bytes of rows that each byte of a workbook file may add to [`SMALL_WORKBOOK_ROW_BYTES`], so that
+/// a tiny file cannot fill a disk. Ordinary lists expand by less than 20, and lists with the same
+/// long text in every row by about 100.
+pub const MAX_EXPANSION: u64 = 200;
+
 /// Maximum size of the texts that the worksheets of an Excel workbook share, in bytes. These texts
-/// are loaded into memory. A million rows with two different texts each take 60 MB.
+/// are loaded into memory. A million rows with two different texts each take 110 MB. In an
+/// .xls workbook, a text counts once for each cell that has it.
 pub const MAX_SHARED_TEXT_BYTES: u64 = 192 << 20;
 
 /// Maximum number of bytes that are read again because a quote was left open: 250 times the longest

@@ -85,6 +85,21 @@ pub(crate) struct Source {
 }
 
 impl Row {
+    /// Returns the size of the texts of the row in bytes, including the names of its columns.
+    #[must_use]
+    pub fn size_bytes(&self) -> usize {
+        match &self.content {
+            Ok(row) => {
+                let fields = [&row.content, &row.client_ref, &row.send_at];
+                let fields = fields.into_iter().flatten().map(String::len);
+                let variables = row.variables.iter();
+                let variables = variables.map(|(name, text)| name.len() + text.len());
+                row.recipient.len() + fields.chain(variables).sum::<usize>()
+            }
+            Err(error) => error.field.len() + error.problem.len() + error.text.len(),
+        }
+    }
+
     /// Writes the row as one line of JSON. [`ListReader`](crate::ListReader) reads the same row
     /// from this line, including its error. So the client and the node count the same rows.
     ///

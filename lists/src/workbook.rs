@@ -3,6 +3,8 @@
 use std::io::Cursor;
 use std::ops::ControlFlow;
 
+use quick_xml::XmlVersion;
+use quick_xml::events::BytesStart;
 use zip::ZipArchive;
 
 use crate::error::ListError;
@@ -12,12 +14,16 @@ use crate::row::Row;
 use crate::summary::Summary;
 
 mod cell;
+mod expansion;
 mod ods;
+mod row_cells;
 mod rows;
 mod sheet;
 mod unpacked;
 mod xls;
 mod xlsx;
+
+use expansion::Expansion;
 
 /// First bytes of a ZIP archive: .xlsx and .ods files are ZIP archives.
 const ZIP: &[u8] = b"PK\x03\x04";
@@ -45,8 +51,9 @@ pub(crate) fn read(
             limit: MAX_WORKBOOK_BYTES,
         });
     }
+    let expansion = Expansion::of_file(bytes.len());
     if bytes.starts_with(COMPOUND) {
-        return xls::read(bytes, options, each);
+        return xls::read(bytes, options, expansion, each);
     }
     let mut archive = ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
     let has = |name: &str| archive.index_for_name(name).is_some();
@@ -58,9 +65,9 @@ pub(crate) fn read(
     }
     unpacked::check(&mut archive)?;
     if is_ods {
-        return ods::read(&mut archive, options, each);
+        return ods::read(&mut archive, options, expansion, each);
     }
-    xlsx::read(archive.into_inner(), options, each)
+    xlsx::read(archive.into_inner(), options, expansion, each)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
@@ -68,4 +75,14 @@ fn damaged(error: impl ToString) -> ListError {
     ListError::DamagedWorkbook {
         reason: error.to_string(),
     }
+}
+
+fn attribute(element: &BytesStart<'_>, name: &str) -> Result<Option<String>, ListError> {
+    let Some(attribute) = element.try_get_attribute(name).map_err(damaged)? else {
+        return Ok(None);
+    };
+    let value = attribute
+        .normalized_value(XmlVersion::Implicit1_0)
+        .map_err(damaged)?;
+    Ok(Some(value.into_owned()))
 }

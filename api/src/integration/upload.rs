@@ -1,8 +1,8 @@
 //! Route that uploads the rows of a batch, as CSV, JSON or a workbook.
 //!
-//! A text file is never in memory as a whole: each block of 1,000 rows is stored durably before the
-//! next one is read. A workbook must be in memory as a whole, because the directory of its contents
-//! is at the end of the file.
+//! A text file is never in memory as a whole: each block of rows is stored durably before the next
+//! one is read. A workbook must be in memory as a whole, because the directory of its contents is
+//! at the end of the file.
 
 use axum::body::Body;
 use axum::extract::{Request, State};
@@ -25,6 +25,7 @@ use crate::state::ApiState;
 use crate::validate::{self, ObjectReader, field};
 
 mod append;
+pub(crate) mod block;
 mod csv_text;
 pub(crate) mod downloads;
 mod media_type;

@@ -23,6 +23,20 @@ fn workbook() -> Vec<u8> {
     workbook.save_to_buffer().unwrap()
 }
 
+/// Creates a list with one row for each of `widths`: a phone number, and so many cells of 30 kB.
+fn wide_workbook(widths: &[u16]) -> Vec<u8> {
+    let text = "x".repeat(30_000);
+    let mut workbook = Workbook::new();
+    let sheet = workbook.add_worksheet();
+    sheet.write_row(0, 0, ["phone", "a", "b", "c"]).unwrap();
+    for (row, width) in (1..).zip(widths) {
+        sheet.write(row, 0, format!("+96650111{row:04}")).unwrap();
+        let cells = vec![text.as_str(); usize::from(*width)];
+        sheet.write_row(row, 1, cells).unwrap();
+    }
+    workbook.save_to_buffer().unwrap()
+}
+
 /// Creates a batch with this text. Returns its path.
 async fn batch(server: &TestServer, content: &str) -> String {
     let body = json!({"name": "b", "instance": "my-instance", "content": content});
@@ -351,4 +365,40 @@ async fn report_has_a_form_for_excel() {
     assert!(excel.starts_with("\u{feff}\"message_id\","), "{excel}");
     assert!(excel.contains(",\"'+966501110001\","), "{excel}");
     assert_eq!(unknown.invalid_fields(), ["format"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_row_of_a_workbook_ends_upload_and_preview() {
+    let server = TestServer::new().await;
+    let path = batch(&server, "Hi").await + "/recipients";
+    let new = json!({"name": "b", "instance": "my-instance", "content": "Hi"});
+    let file = wide_workbook(&[2, 3]);
+
+    let previewed = preview(&server, &new, &file).await;
+    let uploaded = send(&server, &path, XLSX, file).await;
+
+    let error = json!({"row": ["The row on line 3 is longer than 65536 bytes; shorten it."]});
+    assert_eq!(previewed.json()["errors"], error);
+    assert_eq!(uploaded.json()["errors"], error);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn long_rows_are_stored_in_small_blocks() {
+    let server = TestServer::new().await;
+    let widths = [vec![2; 100], vec![3]].concat();
+    let cells = format!(",{}", "x".repeat(30_000));
+    let line = |(row, width): (usize, &u16)| {
+        format!("+96650111{row:04}{}\n", cells.repeat(usize::from(*width)))
+    };
+    let lines: String = widths.iter().enumerate().map(line).collect();
+    let csv = format!("phone,a,b,c\n{lines}").into_bytes();
+
+    for (kind, list) in [(XLSX, wide_workbook(&widths)), ("text/csv", csv)] {
+        let path = batch(&server, "Hi").await + "/recipients";
+        let ended = send(&server, &path, kind, list).await;
+        let stored = send(&server, &path, NDJSON, "").await;
+
+        assert_eq!(ended.invalid_fields(), ["row"]);
+        assert_eq!(stored.data()["rows_received"], 70, "{kind}");
+    }
 }

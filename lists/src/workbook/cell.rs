@@ -1,5 +1,9 @@
 //! Converts worksheet cells to the text that a spreadsheet program shows.
 
+use std::borrow::Cow;
+use std::collections::HashMap;
+use std::rc::Rc;
+
 use calamine::{DataRef, ExcelDateTime};
 use ssfmt::{DateSystem, FormatOptions, NumberFormat};
 
@@ -9,29 +13,28 @@ const LONG_NUMBER: f64 = 1e8;
 
 /// Number formats of a workbook, by the style of the cell.
 pub(super) struct CellFormats {
-    formats: Vec<Option<NumberFormat>>,
+    formats: Vec<Option<Rc<NumberFormat>>>,
     options: FormatOptions,
 }
 
 impl CellFormats {
     pub(super) fn new(styles: &[calamine::Style], is_1904: bool) -> Self {
-        let format = |style: &calamine::Style| {
-            let format = style.number_format.as_ref()?;
-            // Ignore the formats 14 and 22: their dates depend on the settings of the computer that
-            // opens the workbook.
-            let local = matches!(format.format_id, Some(14 | 22));
-            let plain = local || format.format_code.eq_ignore_ascii_case("general");
-            NumberFormat::parse(&format.format_code)
-                .ok()
-                .filter(|_| !plain)
-        };
+        // Thousands of styles can have the same format, which is parsed only once.
+        let mut parsed = HashMap::new();
+        let mut formats = Vec::with_capacity(styles.len());
+        for code in styles.iter().map(format_code) {
+            formats.push(code.and_then(|code| {
+                let parse = || NumberFormat::parse(code).ok().map(Rc::new);
+                parsed.entry(code).or_insert_with(parse).clone()
+            }));
+        }
         let date_system = if is_1904 {
             DateSystem::Date1904
         } else {
             DateSystem::Date1900
         };
         Self {
-            formats: styles.iter().map(format).collect(),
+            formats,
             options: FormatOptions {
                 date_system,
                 ..FormatOptions::default()
@@ -40,7 +43,7 @@ impl CellFormats {
     }
 
     /// Returns the text of a cell in the number format of its style.
-    pub(super) fn text(&self, value: &DataRef<'_>, style: usize) -> String {
+    pub(super) fn text<'v>(&self, value: &'v DataRef<'_>, style: usize) -> Cow<'v, str> {
         let number = match value {
             DataRef::Int(number) => *number as f64,
             DataRef::Float(number) => *number,
@@ -52,8 +55,18 @@ impl CellFormats {
         let formatted = formatted.map(|text| text.trim().to_owned());
         formatted
             .filter(|text| is_faithful(text, number))
-            .unwrap_or_else(|| plain_text(value))
+            .map_or_else(|| plain_text(value), Cow::Owned)
     }
+}
+
+/// Returns the number format of a style, unless its cells are shown as plain text.
+fn format_code(style: &calamine::Style) -> Option<&str> {
+    let format = style.number_format.as_ref()?;
+    // Ignore the formats 14 and 22: their dates depend on the settings of the computer that opens
+    // the workbook.
+    let local = matches!(format.format_id, Some(14 | 22));
+    let plain = local || format.format_code.eq_ignore_ascii_case("general");
+    (!plain).then_some(&format.format_code)
 }
 
 /// Returns whether a formatted text still shows the whole number.
@@ -67,18 +80,18 @@ fn is_faithful(text: &str, number: f64) -> bool {
 }
 
 /// Returns the text of a cell that has no number format.
-pub(super) fn plain_text(value: &DataRef<'_>) -> String {
+pub(super) fn plain_text<'v>(value: &'v DataRef<'_>) -> Cow<'v, str> {
     match value {
-        DataRef::Int(number) => number.to_string(),
-        DataRef::Float(number) => plain_number(*number),
+        DataRef::Int(number) => number.to_string().into(),
+        DataRef::Float(number) => plain_number(*number).into(),
         DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
-            text.clone()
+            text.into()
         }
-        DataRef::SharedString(text) => (*text).to_owned(),
-        DataRef::Bool(flag) => if *flag { "TRUE" } else { "FALSE" }.to_owned(),
-        DataRef::DateTime(time) => plain_time(time),
-        DataRef::Error(error) => error.to_string(),
-        DataRef::Empty => String::new(),
+        DataRef::SharedString(text) => (*text).into(),
+        DataRef::Bool(flag) => if *flag { "TRUE" } else { "FALSE" }.into(),
+        DataRef::DateTime(time) => plain_time(time).into(),
+        DataRef::Error(error) => error.to_string().into(),
+        DataRef::Empty => "".into(),
     }
 }
 

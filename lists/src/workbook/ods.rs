@@ -6,13 +6,14 @@
 use std::collections::HashSet;
 use std::io::{BufReader, Read, Seek};
 
-use quick_xml::events::{BytesStart, Event};
-use quick_xml::{Reader, XmlVersion};
+use quick_xml::Reader;
+use quick_xml::events::Event;
 use zip::ZipArchive;
 
+use super::expansion::Expansion;
 use super::rows::SheetRows;
 use super::sheet::{Sheet, choose};
-use super::{Each, damaged};
+use super::{Each, attribute, damaged};
 use crate::error::ListError;
 use crate::reader::ListOptions;
 use crate::summary::{Format, Summary};
@@ -26,6 +27,7 @@ use table::SheetTable;
 pub(super) fn read<R: Read + Seek>(
     archive: &mut ZipArchive<R>,
     options: &ListOptions,
+    expansion: Expansion,
     each: Each<'_>,
 ) -> Result<Summary, ListError> {
     let sheets = list_worksheets(archive)?;
@@ -35,7 +37,7 @@ pub(super) fn read<R: Read + Seek>(
             .iter()
             .any(|(sheet, has_rows)| sheet.name == name && *has_rows))
     })?;
-    let mut rows = SheetRows::new(Format::Ods, worksheet.clone(), options, each);
+    let mut rows = SheetRows::new(Format::Ods, worksheet.clone(), options, expansion, each);
     let mut table: Option<SheetTable> = None;
     each_event(archive, |event| {
         if let Event::Start(element) = event
@@ -106,14 +108,4 @@ fn each_event<R: Read + Seek>(
             return Ok(());
         }
     }
-}
-
-fn attribute(element: &BytesStart<'_>, name: &str) -> Result<Option<String>, ListError> {
-    let Some(attribute) = element.try_get_attribute(name).map_err(damaged)? else {
-        return Ok(None);
-    };
-    let value = attribute
-        .normalized_value(XmlVersion::Implicit1_0)
-        .map_err(damaged)?;
-    Ok(Some(value.into_owned()))
 }

@@ -1,12 +1,14 @@
 //! Reads worksheets of .xls workbooks, the format of Excel before 2007.
 
-use std::io::{Cursor, Read};
+use std::io::{self, Cursor, Read, Write};
 
 use calamine::{Data, DataRef, Reader, Xls};
 use cfb::CompoundFile;
 
 use super::cell::plain_text;
-use super::rows::{SheetRows, set_cell};
+use super::expansion::Expansion;
+use super::row_cells::RowCells;
+use super::rows::SheetRows;
 use super::sheet::choose;
 use super::xlsx::worksheets;
 use super::{Each, damaged};
@@ -14,25 +16,17 @@ use crate::error::ListError;
 use crate::reader::ListOptions;
 use crate::summary::{Format, Summary};
 
-/// Maximum number of cells in all worksheets together, including empty ones. calamine loads each
-/// worksheet as a table that reaches to its last used row and column, and takes 24 bytes per cell.
-const MAX_CELLS: u64 = 8_000_000;
-
-/// Type of the record that begins a worksheet.
-const BEGIN: u16 = 0x0809;
-
-/// Types of the records that contain one or several cells of a row.
-const CELLS: [u16; 9] = [
-    0x0006, 0x00BD, 0x00D6, 0x00FD, 0x0203, 0x0204, 0x0205, 0x0207, 0x027E,
-];
+mod loading;
+mod records;
+mod shared_texts;
 
 pub(super) fn read(
     bytes: Vec<u8>,
     options: &ListOptions,
+    expansion: Expansion,
     each: Each<'_>,
 ) -> Result<Summary, ListError> {
-    check_size(&bytes)?;
-    let mut workbook = Xls::new(Cursor::new(bytes)).map_err(damaged)?;
+    let mut workbook = load(bytes)?;
     let sheets = worksheets(workbook.sheets_metadata());
     let worksheet = choose(&sheets, options.worksheet.as_deref(), |name| {
         let range = workbook.worksheet_range(name).map_err(damaged)?;
@@ -40,21 +34,29 @@ pub(super) fn read(
     })?;
     let range = workbook.worksheet_range(&worksheet).map_err(damaged)?;
     let (first_row, first_column) = range.start().unwrap_or_default();
-    let mut rows = SheetRows::new(Format::Xls, worksheet, options, each);
+    let mut rows = SheetRows::new(Format::Xls, worksheet, options, expansion, each);
     for (line, row) in (u64::from(first_row) + 1..).zip(range.rows()) {
-        let mut cells = Vec::new();
+        let mut cells = RowCells::new(line);
         for (column, value) in (first_column as usize..).zip(row) {
-            set_cell(&mut cells, column, text(value));
+            cells.set(column, &plain_text(&borrowed(value)))?;
         }
-        if !rows.push(line, &cells)? {
+        if !rows.push(&cells, 1)? {
             break;
         }
     }
     rows.finish()
 }
 
-fn text(value: &Data) -> String {
-    plain_text(&match value {
+fn load(bytes: Vec<u8>) -> Result<Xls<Cursor<Vec<u8>>>, ListError> {
+    let mut records = unwrap_records(bytes)?;
+    loading::prepare(&mut records)?;
+    let file = wrap_records(&records).map_err(damaged)?;
+    drop(records);
+    Xls::new(file).map_err(damaged)
+}
+
+fn borrowed(value: &Data) -> DataRef<'_> {
+    match value {
         Data::Int(number) => DataRef::Int(*number),
         Data::Float(number) => DataRef::Float(*number),
         Data::Bool(flag) => DataRef::Bool(*flag),
@@ -64,11 +66,11 @@ fn text(value: &Data) -> String {
             DataRef::SharedString(text)
         }
         Data::Empty => DataRef::Empty,
-    })
+    }
 }
 
-/// Refuses workbooks that would take much more memory than the size of their file.
-fn check_size(bytes: &[u8]) -> Result<(), ListError> {
+/// Returns the records of the workbook in a file.
+fn unwrap_records(bytes: Vec<u8>) -> Result<Vec<u8>, ListError> {
     let mut file = CompoundFile::open(Cursor::new(bytes)).map_err(damaged)?;
     if file.exists("EncryptedPackage") {
         return Err(damaged("a password protects it"));
@@ -81,43 +83,15 @@ fn check_size(bytes: &[u8]) -> Result<(), ListError> {
     read.map_err(|_| ListError::NotText {
         reason: "it is a document of another program",
     })?;
-    if cells(&records) > MAX_CELLS {
-        return Err(ListError::TooLarge {
-            what: "the table of the workbook",
-            limit: MAX_CELLS * size_of::<Data>() as u64,
-        });
-    }
-    Ok(())
+    Ok(records)
 }
 
-/// Counts the cells of all worksheets up to their last used row and column.
-fn cells(mut records: &[u8]) -> u64 {
-    let mut total = 0;
-    let (mut rows, mut columns) = (0, 0);
-    while let Some((kind, data, rest)) = record(records) {
-        records = rest;
-        if kind == BEGIN {
-            total += rows * columns;
-            (rows, columns) = (0, 0);
-        } else if CELLS.contains(&kind) && data.len() >= 4 {
-            rows = rows.max(u64::from(number(data)) + 1);
-            columns = columns.max(u64::from(number(&data[2..])) + 1);
-            // A record with several cells ends with the number of its last column.
-            if kind == 0x00BD {
-                columns = columns.max(u64::from(number(&data[data.len() - 2..])) + 1);
-            }
-        }
-    }
-    total + rows * columns
-}
-
-/// Splits off the first record. Returns its type, its data, and the remaining records.
-fn record(records: &[u8]) -> Option<(u16, &[u8], &[u8])> {
-    let (head, rest) = records.split_at_checked(4)?;
-    let (data, rest) = rest.split_at_checked(usize::from(number(&head[2..])))?;
-    Some((number(head), data, rest))
-}
-
-fn number(bytes: &[u8]) -> u16 {
-    u16::from_le_bytes([bytes[0], bytes[1]])
+/// Puts records into a file again, because calamine reads only whole files.
+fn wrap_records(records: &[u8]) -> io::Result<Cursor<Vec<u8>>> {
+    let mut file = CompoundFile::create(Cursor::new(Vec::new()))?;
+    let mut stream = file.create_stream("Workbook")?;
+    stream.write_all(records)?;
+    stream.flush()?;
+    drop(stream);
+    Ok(file.into_inner())
 }

@@ -5,18 +5,25 @@ use std::io::Cursor;
 use calamine::{Reader, SheetType, SheetVisible, Xlsx};
 
 use super::cell::{CellFormats, plain_text};
-use super::rows::{SheetRows, set_cell};
+use super::expansion::Expansion;
+use super::row_cells::RowCells;
+use super::rows::SheetRows;
 use super::sheet::{Sheet, choose};
 use super::{Each, damaged};
 use crate::error::ListError;
 use crate::reader::ListOptions;
 use crate::summary::{Format, Summary};
 
+/// Longest text that can count as an empty cell when a worksheet is chosen. Otherwise millions of
+/// cells could share one long text of spaces, which would be read again for each.
+const MAX_BLANK_BYTES: usize = 256;
+
 type Workbook = Xlsx<Cursor<Vec<u8>>>;
 
 pub(super) fn read(
     bytes: Cursor<Vec<u8>>,
     options: &ListOptions,
+    expansion: Expansion,
     each: Each<'_>,
 ) -> Result<Summary, ListError> {
     let mut workbook = Workbook::new(bytes).map_err(damaged)?;
@@ -29,24 +36,20 @@ pub(super) fn read(
         .worksheet_cells_reader(&worksheet)
         .map_err(damaged)?;
     let formats = CellFormats::new(cells.styles(), is_1904);
-    let mut rows = SheetRows::new(Format::Xlsx, worksheet, options, each);
-    let mut current = (0, Vec::new());
+    let mut rows = SheetRows::new(Format::Xlsx, worksheet, options, expansion, each);
+    let mut current = RowCells::new(1);
     while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(damaged)? {
         let (row, column) = cell.get_position();
-        if row != current.0 {
-            let (line, cells) = std::mem::replace(&mut current, (row, Vec::new()));
-            if !rows.push(u64::from(line) + 1, &cells)? {
+        let line = u64::from(row) + 1;
+        if line != current.line {
+            if !rows.push(&current, 1)? {
                 return rows.finish();
             }
+            current = RowCells::new(line);
         }
-        set_cell(
-            &mut current.1,
-            column as usize,
-            formats.text(cell.get_value(), style),
-        );
+        current.set(column as usize, &formats.text(cell.get_value(), style))?;
     }
-    let (line, cells) = current;
-    rows.push(u64::from(line) + 1, &cells)?;
+    rows.push(&current, 1)?;
     rows.finish()
 }
 
@@ -65,7 +68,8 @@ pub(super) fn worksheets(sheets: &[calamine::Sheet]) -> Vec<Sheet> {
 fn has_rows(workbook: &mut Workbook, name: &str) -> Result<bool, ListError> {
     let mut cells = workbook.worksheet_cells_reader(name).map_err(damaged)?;
     while let Some(cell) = cells.next_cell().map_err(damaged)? {
-        if !plain_text(cell.get_value()).trim().is_empty() {
+        let text = plain_text(cell.get_value());
+        if text.len() > MAX_BLANK_BYTES || !text.trim().is_empty() {
             return Ok(true);
         }
     }

@@ -9,4 +9,5 @@ mod json;
 mod limits;
 mod properties;
 mod support;
+mod workbook_limits;
 mod workbooks;

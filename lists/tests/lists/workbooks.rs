@@ -23,7 +23,7 @@ fn guests(sheet: &mut Worksheet) -> &mut Worksheet {
     sheet.write_string(0, 2, "note").unwrap()
 }
 
-fn packed(parts: &[(&str, &[u8])]) -> Vec<u8> {
+pub(crate) fn packed(parts: &[(&str, &[u8])]) -> Vec<u8> {
     let mut archive = ZipWriter::new(Cursor::new(Vec::new()));
     for (name, bytes) in parts {
         archive
@@ -34,7 +34,7 @@ fn packed(parts: &[(&str, &[u8])]) -> Vec<u8> {
     archive.finish().unwrap().into_inner()
 }
 
-fn ods(tables: &str) -> Vec<u8> {
+pub(crate) fn ods(tables: &str) -> Vec<u8> {
     let content = format!(
         r#"<office:document-content><office:automatic-styles><style:style style:name="ta2">
         <style:table-properties table:display="false"/></style:style></office:automatic-styles>
@@ -44,7 +44,7 @@ fn ods(tables: &str) -> Vec<u8> {
     packed(&[("content.xml", content.as_bytes())])
 }
 
-fn table(name: &str, style: &str, rows: &str) -> String {
+pub(crate) fn table(name: &str, style: &str, rows: &str) -> String {
     format!(r#"<table:table table:name="{name}" table:style-name="{style}">{rows}</table:table>"#)
 }
 
@@ -190,35 +190,41 @@ fn other_archives_are_named() {
     assert!(error(b"PK\x03\x04 cut").contains("cannot be opened"));
 }
 
-/// Creates a workbook in the format of Excel 97 from its binary records.
-fn xls(cells: &[(u16, u16, &str)]) -> Vec<u8> {
-    let record = |kind: u16, data: &[u8]| {
-        let length = u16::try_from(data.len()).unwrap();
-        [&kind.to_le_bytes()[..], &length.to_le_bytes(), data].concat()
+pub(crate) fn record(kind: u16, data: &[u8]) -> Vec<u8> {
+    let length = u16::try_from(data.len()).unwrap();
+    [&kind.to_le_bytes()[..], &length.to_le_bytes(), data].concat()
+}
+
+/// Returns the record of a cell, with the first style.
+pub(crate) fn cell_record(kind: u16, row: u16, column: u16, value: &[u8]) -> Vec<u8> {
+    let place = [row.to_le_bytes(), column.to_le_bytes(), [0, 0]].concat();
+    record(kind, &[&place, value].concat())
+}
+
+pub(crate) fn cell_records(cells: &[(u16, u16, &str)]) -> Vec<u8> {
+    let cell = |&(row, column, text): &(u16, u16, &str)| match text.parse::<f64>() {
+        Ok(number) => cell_record(0x0203, row, column, &number.to_le_bytes()),
+        Err(_) => {
+            let length = u16::try_from(text.len()).unwrap().to_le_bytes();
+            let value = [&length[..], &[0], text.as_bytes()].concat();
+            cell_record(0x0204, row, column, &value)
+        }
     };
+    cells.iter().flat_map(cell).collect()
+}
+
+/// Creates a workbook in the format of Excel 97 from its binary records: those that worksheets
+/// share, and the `cells`. All its `worksheets` point to the same cells.
+pub(crate) fn xls_of(shared: &[u8], worksheets: usize, cells: &[u8]) -> Vec<u8> {
     let begin = |kind: u8| record(0x0809, &[0, 6, kind, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
-    let sheet_name = b"\x06\0Guests";
-    let sheet = |position: usize| {
+    let sheets = |position: usize| {
         let position = u32::try_from(position).unwrap().to_le_bytes();
-        record(0x0085, &[&position[..], &[0, 0], sheet_name].concat())
+        let sheet = [&position[..], &[0, 0], b"\x06\0Guests"].concat();
+        record(0x0085, &sheet).repeat(worksheets)
     };
     let end = record(0x000A, &[]);
-    let position = begin(5).len() + sheet(0).len() + end.len();
-    let mut stream = [begin(5), sheet(position), end.clone(), begin(0x10)].concat();
-    for (row, column, text) in cells {
-        let place = [row.to_le_bytes(), column.to_le_bytes(), [0, 0]].concat();
-        stream.extend(match text.parse::<f64>() {
-            Ok(number) => record(0x0203, &[&place[..], &number.to_le_bytes()].concat()),
-            Err(_) => {
-                let length = u16::try_from(text.len()).unwrap().to_le_bytes();
-                record(
-                    0x0204,
-                    &[&place[..], &length, &[0], text.as_bytes()].concat(),
-                )
-            }
-        });
-    }
-    stream.extend(end);
+    let head = |position| [&begin(5)[..], &sheets(position), shared, &end].concat();
+    let stream = [&head(head(0).len())[..], &begin(0x10), cells, &end].concat();
     let mut file = cfb::CompoundFile::create(Cursor::new(Vec::new())).unwrap();
     file.create_stream("Workbook")
         .unwrap()
@@ -226,6 +232,10 @@ fn xls(cells: &[(u16, u16, &str)]) -> Vec<u8> {
         .unwrap();
     file.flush().unwrap();
     file.into_inner().into_inner()
+}
+
+fn xls(cells: &[(u16, u16, &str)]) -> Vec<u8> {
+    xls_of(&[], 1, &cell_records(cells))
 }
 
 #[test]
@@ -253,7 +263,7 @@ const SHEET: &str = r#"<worksheet><dimension ref="A1:B2"/><sheetData><row r="1">
     <t>phone</t></is></c></row><row r="2"><c r="A2" s="0"><v>966501110001</v></c><c r="B2" t="s"><v>0</v>
     </c></row></sheetData></worksheet>"#;
 
-const PARTS: [(&str, &str); 4] = [
+pub(crate) const PARTS: [(&str, &str); 4] = [
     (
         "_rels/.rels",
         r#"<Relationships><Relationship Id="r" Target="xl/workbook.xml" Type=

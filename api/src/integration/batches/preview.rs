@@ -6,8 +6,8 @@ use axum::extract::{Request, State};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 use utoipa::ToSchema;
-use zajil_actors::batch::{BLOCK_ROWS, BatchPreview, Progress};
-use zajil_lists::{ListOptions, Summary, read_list};
+use zajil_actors::batch::{BatchPreview, Progress};
+use zajil_lists::{ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
 
 use super::new_batch::{NewBatch, parse};
@@ -15,6 +15,7 @@ use crate::auth::{Authorized, SendGrant};
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::integration::upload::RefusedRowBody;
+use crate::integration::upload::block::RowBlock;
 use crate::integration::upload::rows::{read_row, refused_list};
 use crate::schema::Data;
 use crate::state::ApiState;
@@ -155,12 +156,14 @@ async fn try_out(
     let _present = client.drop_guard();
     let converting = tokio::task::spawn_blocking(move || {
         let _permit = permit;
-        let (mut block, country) = (Vec::new(), preview.record().country);
+        let (mut block, country) = (RowBlock::default(), preview.record().country);
+        let mut add = |rows: Vec<Row>| {
+            preview.add_rows(rows.into_iter().map(|row| read_row(row, country)).collect())
+        };
         let mut added = Ok(());
         let list = read_list(&*form.file, &options, |row| {
-            block.push(read_row(row, country));
-            if block.len() == BLOCK_ROWS {
-                added = preview.add_rows(std::mem::take(&mut block));
+            if let Some(rows) = block.push(row) {
+                added = add(rows);
             }
             if added.is_err() || disconnected.is_cancelled() {
                 ControlFlow::Break(())
@@ -170,7 +173,7 @@ async fn try_out(
         });
         let list = list.map_err(|error| refused_list(&error))?;
         added?;
-        preview.add_rows(block)?;
+        block.finish().map_or(Ok(()), add)?;
         Ok((list, preview))
     });
     converting.await.map_err(|error| {

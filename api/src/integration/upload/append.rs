@@ -1,11 +1,12 @@
-//! Appends the rows of a list to a batch, in blocks of 1,000 rows.
+//! Appends the rows of a list to a batch, block by block.
 
 use std::time::Duration;
 
-use zajil_actors::batch::{BLOCK_ROWS, Upload, UploadProgress};
+use zajil_actors::batch::{Upload, UploadProgress};
 use zajil_lists::Row;
 use zajil_model::phone::Country;
 
+use super::block::RowBlock;
 use super::rows;
 use super::text_list::TextList;
 use super::workbook::WorkbookRows;
@@ -46,22 +47,21 @@ impl RowTarget<'_> {
         mut reader: BodyReader,
         mut list: TextList,
     ) -> Result<(), ApiError> {
-        let mut block = Vec::new();
+        let mut block = RowBlock::default();
         loop {
             let piece = reader.next().await?;
             list.push(piece.as_deref());
             while let Some(row) = list.next_row()? {
-                block.push(row);
-                if block.len() == BLOCK_ROWS {
-                    reader.exclude_time(self.add(std::mem::take(&mut block)).await?);
+                if let Some(rows) = block.push(row) {
+                    reader.exclude_time(self.add(rows).await?);
                 }
             }
             if piece.is_none() {
                 break;
             }
         }
-        if !block.is_empty() {
-            self.add(block).await?;
+        if let Some(rows) = block.finish() {
+            self.add(rows).await?;
         }
         Ok(())
     }

@@ -4,16 +4,15 @@ use std::ops::ControlFlow;
 
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
-use zajil_actors::batch::BLOCK_ROWS;
 use zajil_lists::{ListError, ListOptions, Row, Summary, read_list};
 
+use super::block::RowBlock;
 use super::rows::refused_list;
 use crate::body::BufferedBody;
 use crate::error::ApiError;
 use crate::state::ApiState;
 
-/// Maximum number of blocks that wait to be stored while the next one is read. A block has up to
-/// [`BLOCK_ROWS`] rows.
+/// Maximum number of blocks that wait to be stored while the next one is read.
 const WAITING_BLOCKS: usize = 2;
 
 pub(super) struct WorkbookRows {
@@ -33,28 +32,27 @@ impl WorkbookRows {
         let (sender, blocks) = mpsc::channel(WAITING_BLOCKS);
         let reading = tokio::task::spawn_blocking(move || {
             let _permit = permit;
-            let mut block = Vec::new();
+            let mut block = RowBlock::default();
             let summary = read_list(&*file, &options, |row| {
-                block.push(row);
-                if block.len() < BLOCK_ROWS {
+                let Some(rows) = block.push(row) else {
                     return ControlFlow::Continue(());
-                }
+                };
                 // Stop if nobody receives the blocks any more: the upload failed, or the client
                 // disconnected.
-                match sender.blocking_send(std::mem::take(&mut block)) {
+                match sender.blocking_send(rows) {
                     Ok(()) => ControlFlow::Continue(()),
                     Err(_) => ControlFlow::Break(()),
                 }
             })?;
-            if !block.is_empty() {
-                sender.blocking_send(block).ok();
+            if let Some(rows) = block.finish() {
+                sender.blocking_send(rows).ok();
             }
             Ok(summary)
         });
         Ok(Self { blocks, reading })
     }
 
-    /// Returns the next rows, at most [`BLOCK_ROWS`], or `None` at the end.
+    /// Returns the next block, or `None` at the end.
     pub(super) async fn next(&mut self) -> Option<Vec<Row>> {
         self.blocks.recv().await
     }

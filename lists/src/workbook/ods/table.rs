@@ -3,12 +3,12 @@
 use quick_xml::escape::resolve_xml_entity;
 use quick_xml::events::{BytesRef, BytesStart, Event};
 
-use super::attribute;
 use crate::error::ListError;
 use crate::limits::{MAX_CELL_BYTES, MAX_ROW_CELLS};
 use crate::workbook::cell::number_text;
-use crate::workbook::damaged;
-use crate::workbook::rows::{SheetRows, set_cell};
+use crate::workbook::row_cells::RowCells;
+use crate::workbook::rows::SheetRows;
+use crate::workbook::{attribute, damaged};
 
 /// Maximum number of repetitions of a row: the rows of the longest possible worksheet.
 const MAX_REPEATED: u64 = 1_048_576;
@@ -18,7 +18,7 @@ const MAX_REPEATED: u64 = 1_048_576;
 pub(super) struct SheetTable {
     lines: u64,
     row_repeated: u64,
-    cells: Vec<String>,
+    cells: RowCells,
     column: usize,
     cell: Option<Cell>,
     in_note: bool,
@@ -46,7 +46,7 @@ impl SheetTable {
             Event::Text(text) => self.add(&text.xml10_content()),
             Event::GeneralRef(reference) => self.add_reference(reference)?,
             Event::End(element) => match element.name().as_ref() {
-                "table:table-cell" | "table:covered-table-cell" => self.end_cell(),
+                "table:table-cell" | "table:covered-table-cell" => self.end_cell()?,
                 "table:table-row" => return self.end_row(rows),
                 "office:annotation" => self.in_note = false,
                 "text:p" => self.in_paragraph = false,
@@ -62,6 +62,7 @@ impl SheetTable {
         match element.name().as_ref() {
             "table:table-row" => {
                 self.row_repeated = count(element, "table:number-rows-repeated")?;
+                self.cells = RowCells::new(self.lines.saturating_add(1));
                 self.column = 0;
             }
             "table:table-cell" | "table:covered-table-cell" => {
@@ -120,37 +121,25 @@ impl SheetTable {
         Ok(())
     }
 
-    fn end_cell(&mut self) {
+    fn end_cell(&mut self) -> Result<(), ListError> {
         let Some(cell) = self.cell.take() else {
-            return;
+            return Ok(());
         };
         let text = match cell.number {
             Some(number) => number_text(&cell.text, number),
             None => cell.text,
         };
         for column in 0..cell.repeated.min(MAX_ROW_CELLS + 1) {
-            set_cell(
-                &mut self.cells,
-                self.column.saturating_add(column),
-                text.clone(),
-            );
+            self.cells.set(self.column.saturating_add(column), &text)?;
         }
         self.column = self.column.saturating_add(cell.repeated);
+        Ok(())
     }
 
     fn end_row(&mut self, rows: &mut SheetRows<'_>) -> Result<bool, ListError> {
         let cells = std::mem::take(&mut self.cells);
-        let line = self.lines + 1;
         self.lines = self.lines.saturating_add(self.row_repeated);
-        if cells.is_empty() {
-            return Ok(true);
-        }
-        for line in (line..).take(self.row_repeated.min(MAX_REPEATED) as usize) {
-            if !rows.push(line, &cells)? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
+        rows.push(&cells, self.row_repeated.min(MAX_REPEATED))
     }
 }
 

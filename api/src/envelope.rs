@@ -1,10 +1,13 @@
 //! Format of successful responses: `{"success": true, "message"?, "data"?, "warnings"?}`.
 
+use std::borrow::Cow;
+
 use axum::body::Body;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use http::StatusCode;
 use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue, X_CONTENT_TYPE_OPTIONS};
 use serde::Serialize;
+use utoipa::ToSchema;
 
 use crate::error::ApiError;
 
@@ -17,49 +20,69 @@ const USUAL_HEADERS: usize = 10;
 
 pub(crate) type HandlerResult = Result<Response, ApiError>;
 
-#[derive(Debug, Serialize)]
-pub(crate) struct SuccessBody<'a, T> {
+/// A successful response.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Data<T> {
+    /// Always `true`.
     success: bool,
+    /// Result as a sentence for people.
     #[serde(skip_serializing_if = "Option::is_none")]
-    message: Option<&'a str>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    data: Option<T>,
+    #[schema(value_type = Option<String>)]
+    message: Option<Cow<'static, str>>,
+    /// Result of the request.
+    data: T,
+    /// Fields that were ignored, and other warnings.
     #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(value_type = Option<Vec<String>>)]
+    warnings: Vec<String>,
+    #[serde(skip)]
+    status: StatusCode,
+}
+
+/// A successful response without data.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Done {
+    /// Always `true`.
+    success: bool,
+    /// Result as a sentence for people.
+    #[schema(value_type = Option<String>)]
+    message: &'static str,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(ignore)]
     warnings: Vec<String>,
     #[serde(skip)]
     status: StatusCode,
 }
 
 /// A 200 response with data.
-pub(crate) const fn data<T: Serialize>(data: T) -> SuccessBody<'static, T> {
-    SuccessBody {
+pub(crate) const fn data<T: Serialize>(data: T) -> Data<T> {
+    Data {
         success: true,
         message: None,
-        data: Some(data),
+        data,
         warnings: Vec::new(),
         status: StatusCode::OK,
     }
 }
 
 /// A 200 response with a message and no data.
-pub(crate) const fn message_only(message: &str) -> SuccessBody<'_, ()> {
-    SuccessBody {
+pub(crate) const fn message_only(message: &'static str) -> Done {
+    Done {
         success: true,
-        message: Some(message),
-        data: None,
+        message,
         warnings: Vec::new(),
         status: StatusCode::OK,
     }
 }
 
-impl<'a, T: Serialize> SuccessBody<'a, T> {
+impl<T: Serialize> Data<T> {
     pub(crate) fn status(mut self, status: StatusCode) -> Self {
         self.status = status;
         self
     }
 
-    pub(crate) fn message(mut self, message: &'a str) -> Self {
-        self.message = Some(message);
+    pub(crate) fn message(mut self, message: impl Into<Cow<'static, str>>) -> Self {
+        self.message = Some(message.into());
         self
     }
 
@@ -69,19 +92,29 @@ impl<'a, T: Serialize> SuccessBody<'a, T> {
     }
 
     pub(crate) fn answer(self) -> HandlerResult {
-        Ok(self.into_response())
+        Ok(json(self.status, &self))
     }
 }
 
-impl<T: Serialize> IntoResponse for SuccessBody<'_, T> {
-    fn into_response(self) -> Response {
-        json(self.status, &self)
+impl Done {
+    pub(crate) fn status(mut self, status: StatusCode) -> Self {
+        self.status = status;
+        self
+    }
+
+    pub(crate) fn warnings(mut self, warnings: Vec<String>) -> Self {
+        self.warnings = warnings;
+        self
+    }
+
+    pub(crate) fn answer(self) -> HandlerResult {
+        Ok(json(self.status, &self))
     }
 }
 
 /// Body of a successful response, for callers that store it before they send it.
 pub(crate) fn to_json<T: Serialize>(
-    message: Option<&str>,
+    message: &'static str,
     data: &T,
     warnings: Vec<String>,
 ) -> Vec<u8> {
@@ -91,18 +124,11 @@ pub(crate) fn to_json<T: Serialize>(
 /// Like [`to_json`], for a body of about `size` bytes.
 pub(crate) fn to_large_json<T: Serialize>(
     size: usize,
-    message: Option<&str>,
+    message: &'static str,
     data: &T,
     warnings: Vec<String>,
 ) -> Vec<u8> {
-    let status = StatusCode::OK;
-    let success = SuccessBody {
-        success: true,
-        message,
-        data: Some(data),
-        warnings,
-        status,
-    };
+    let success = self::data(data).message(message).warnings(warnings);
     // Serialization fails only for maps whose keys are not strings. No response contains such a
     // map.
     serialize(&success, size).unwrap_or_default()

@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Response};
 use http::header::{HeaderValue, RETRY_AFTER};
 use http::{HeaderName, StatusCode};
 use serde::Serialize;
+use utoipa::ToSchema;
 use zajil_actors::accept::AcceptError;
 use zajil_actors::batch::BatchError;
 use zajil_actors::channel_management::ChannelError;
@@ -256,13 +257,22 @@ fn summary(errors: &FieldErrors) -> String {
     }
 }
 
-#[derive(Serialize)]
-struct ErrorBody<'e> {
+/// An error response.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Failure<'e> {
+    /// Always `false`.
+    #[schema(example = json!(false))]
     success: bool,
+    /// Error as a sentence for people.
     message: &'e str,
+    /// Stable code of the error, for programs.
+    #[schema(format = "ErrorCode", example = "validation")]
     error_code: &'static str,
+    /// Error messages by the path of the field.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<BTreeMap<String, Vec<String>>>)]
     errors: Option<&'e FieldErrors>,
+    /// Number of the row at which an upload must continue, after `row_gap`.
     #[serde(skip_serializing_if = "Option::is_none")]
     expected_row: Option<u64>,
 }
@@ -274,7 +284,7 @@ pub(crate) struct ErrorCode(pub(crate) &'static str);
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         debug_assert!(ERROR_CODES.contains(&self.code()), "{}", self.code());
-        let body = ErrorBody {
+        let body = Failure {
             success: false,
             message: &self.message(),
             error_code: self.code(),

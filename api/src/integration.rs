@@ -11,6 +11,7 @@ pub(crate) mod inbound;
 pub(crate) mod instances;
 pub(crate) mod me;
 pub(crate) mod media;
+mod message_key;
 pub(crate) mod message_statuses;
 pub(crate) mod message_views;
 pub(crate) mod messages;

@@ -31,7 +31,6 @@ mod operations;
 mod page;
 mod request;
 mod routes;
-pub mod schema;
 mod server;
 mod state;
 mod validate;

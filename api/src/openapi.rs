@@ -8,7 +8,7 @@ use utoipa::openapi::security::{
 };
 use utoipa::openapi::{ContentBuilder, OpenApi, PathItem, Ref, ResponseBuilder};
 
-use crate::schema;
+use crate::error::Failure;
 
 mod documents;
 mod headers;
@@ -61,6 +61,17 @@ const BODY_REFUSALS: [(&str, &str); 3] = [
     ),
 ];
 
+/// Id or name of an instance.
+#[derive(serde::Serialize, utoipa::ToSchema)]
+#[serde(untagged)]
+#[expect(dead_code, reason = "fields refer to this schema by their `format`")]
+enum InstanceIdOrName {
+    /// Id of the instance.
+    Id(u64),
+    /// Name of the instance, or the digits of its id.
+    Name(String),
+}
+
 #[derive(utoipa::OpenApi)]
 #[openapi(
     info(
@@ -68,7 +79,7 @@ const BODY_REFUSALS: [(&str, &str); 3] = [
         description = "API for sending WhatsApp messages. A 2xx response to a send request means \
                        the message is stored durably.",
     ),
-    components(schemas(schema::Failure, schema::InstanceIdOrName)),
+    components(schemas(Failure<'static>, InstanceIdOrName)),
     tags(
         (name = "Session", description = "Sign in and out."),
         (name = "Messages", description = "Send messages, follow them, and read replies."),

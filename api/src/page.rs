@@ -1,6 +1,7 @@
 //! Pagination of lists: page numbers, cursors, and responses in the format of Laravel's paginator.
 
 use serde::Serialize;
+use utoipa::ToSchema;
 use zajil_actors::directory::{Page, PageRequest};
 use zajil_model::id::MessageId;
 
@@ -124,34 +125,54 @@ pub(crate) struct PageItems<T> {
     pub(crate) next: Option<PageCursor>,
 }
 
-#[derive(Debug, Serialize)]
-pub(crate) struct PageBody<T> {
+/// A page of a list, in the format of Laravel's paginator.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Paged<T> {
+    /// Number of this page.
     current_page: u64,
+    /// Entries of this page.
     data: Vec<T>,
+    /// URL of the first page.
     first_page_url: String,
+    /// Position of the first entry of this page in the whole list, from 1.
     from: Option<u64>,
+    /// Number of the last page.
     last_page: u64,
+    /// URL of the last page.
     last_page_url: String,
-    links: Vec<PageBodyLink>,
+    /// Links to other pages, for display.
+    links: Vec<PageLink>,
+    /// URL of the next page.
     next_page_url: Option<String>,
+    /// URL of the list, without a query.
     path: String,
-    per_page: usize,
+    /// Maximum number of entries on a page.
+    per_page: u64,
+    /// URL of the previous page.
     prev_page_url: Option<String>,
+    /// Position of the last entry of this page in the whole list.
     to: Option<u64>,
+    /// Number of entries on all pages.
     total: u64,
+    /// `true` if more entries match than `total` says.
     #[serde(skip_serializing_if = "Option::is_none")]
     total_capped: Option<bool>,
+    /// Pass this as `cursor` to get the next page. Cost does not grow with the page number.
     next_cursor: Option<String>,
 }
 
-#[derive(Debug, Serialize, PartialEq, Eq)]
-struct PageBodyLink {
+/// A link to a page.
+#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
+pub(crate) struct PageLink {
+    /// URL of the page.
     url: Option<String>,
+    /// Text of the link.
     label: String,
+    /// Whether this is the current page.
     active: bool,
 }
 
-impl<T: Serialize> PageBody<T> {
+impl<T: Serialize> Paged<T> {
     pub(crate) fn new(url: &RequestUrl, query: PageQuery, page: PageItems<T>) -> Self {
         let per_page = query.per_page as u64;
         let last = page.total.div_ceil(per_page).max(1);
@@ -171,7 +192,7 @@ impl<T: Serialize> PageBody<T> {
             links: links(current, last, page_url),
             next_page_url: (has_next && current < last).then(|| page_url(current + 1)),
             path: url.base(),
-            per_page: query.per_page,
+            per_page,
             prev_page_url: (current > 1).then(|| page_url(current - 1)),
             to: first.map(|first| first + count - 1),
             total: page.total,
@@ -183,15 +204,15 @@ impl<T: Serialize> PageBody<T> {
 }
 
 /// The links that Laravel shows: previous page, some page numbers, next page.
-fn links(current: u64, last: u64, url: impl Fn(u64) -> String) -> Vec<PageBodyLink> {
-    let to = |page: u64, label: String| PageBodyLink {
+fn links(current: u64, last: u64, url: impl Fn(u64) -> String) -> Vec<PageLink> {
+    let to = |page: u64, label: String| PageLink {
         url: Some(url(page)),
         label,
         active: false,
     };
     let edge = |page: Option<u64>, label: &str| match page {
         Some(page) => to(page, label.to_owned()),
-        None => PageBodyLink {
+        None => PageLink {
             url: None,
             label: label.to_owned(),
             active: false,
@@ -201,7 +222,7 @@ fn links(current: u64, last: u64, url: impl Fn(u64) -> String) -> Vec<PageBodyLi
     let mut before = 0;
     for page in window(current, last) {
         if page > before + 1 {
-            links.push(PageBodyLink {
+            links.push(PageLink {
                 url: None,
                 label: "...".to_owned(),
                 active: false,
@@ -244,7 +265,7 @@ pub(crate) fn answer<T: Serialize>(
     query: PageQuery,
     page: PageItems<T>,
 ) -> HandlerResult {
-    crate::envelope::data(PageBody::new(url, query, page)).answer()
+    crate::envelope::data(Paged::new(url, query, page)).answer()
 }
 
 /// Responds with a page as the store returned it. `show` returns `None` for an entry that the
@@ -315,7 +336,7 @@ mod tests {
             next: None,
         };
 
-        let page = PageBody::new(&url(), query("page=2&per_page=2").unwrap(), page);
+        let page = Paged::new(&url(), query("page=2&per_page=2").unwrap(), page);
         let json = serde_json::to_value(&page).unwrap();
 
         assert_eq!(json["from"], 3);
@@ -339,7 +360,7 @@ mod tests {
             next: None,
         };
 
-        let json = serde_json::to_value(PageBody::new(&url(), query("").unwrap(), page)).unwrap();
+        let json = serde_json::to_value(Paged::new(&url(), query("").unwrap(), page)).unwrap();
 
         assert!(json["from"].is_null() && json["to"].is_null() && json["next_page_url"].is_null());
         assert_eq!(

@@ -181,9 +181,9 @@ impl WriteRequest {
 
     /// Reads a body field by field. Requests that send messages use this, because
     /// [`parse`](Self::parse) reads a body with unknown fields twice.
-    pub(crate) fn read<T>(
-        &self,
-        read: impl FnOnce(&mut ObjectReader<'_, '_>) -> T,
+    pub(crate) fn read<'a, T>(
+        &'a self,
+        read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
     ) -> Result<(T, ValidationReport), ApiError> {
         crate::validate::body(&self.body, read)
     }

@@ -118,11 +118,11 @@ fn dashboard_routes(classes: &mut RouteClasses) -> OpenApiRouter<ApiState> {
 
 fn shared_routes() -> Vec<Route> {
     let messages = vec![
-        route!(sends::send_message).class(AcceptsMessages),
+        route!(sends::text::send_message).class(AcceptsMessages),
         route!(bulk::send_bulk).class(AcceptsMessages),
-        route!(sends::send_poll).class(AcceptsMessages),
-        route!(sends::send_list).class(AcceptsMessages),
-        route!(sends::send_reaction).class(AcceptsMessages),
+        route!(sends::poll::send_poll).class(AcceptsMessages),
+        route!(sends::list::send_list).class(AcceptsMessages),
+        route!(sends::reaction::send_reaction).class(AcceptsMessages),
         route!(template::send_template).class(AcceptsMessages),
         route!(send_media::send_media).class(AcceptsMessages),
         route!(rich::send_buttons).class(AcceptsMessages),

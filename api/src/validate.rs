@@ -16,6 +16,7 @@ pub(crate) mod field;
 mod report;
 pub(crate) mod short_list;
 pub(crate) mod typed;
+pub(crate) mod unread;
 pub(crate) mod values;
 
 pub(crate) use report::{FieldErrors, FieldPath, ValidationReport};
@@ -81,15 +82,6 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
             .any(|(member, value)| member == name && *value != JsonValue::Null)
     }
 
-    /// Returns a text as the client wrote it, and leaves the field for a later check.
-    pub(crate) fn written_text(&self, name: &str) -> Option<Cow<'a, str>> {
-        let (_, value) = self.members.iter().find(|(member, _)| member == name)?;
-        match value {
-            JsonValue::Text(text) => Some(text.clone()),
-            _ => None,
-        }
-    }
-
     pub(crate) fn optional<T>(
         &mut self,
         name: &str,
@@ -113,31 +105,13 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         }
     }
 
-    /// Reads a field of an update. Absent is `None` (no change), null is `Some(None)` (clear).
-    pub(crate) fn change<T>(
-        &mut self,
-        name: &str,
-        parse: impl FnOnce(JsonValue<'a>) -> Result<T, FieldError>,
-    ) -> Option<Option<T>> {
-        let is_present = self.members.iter().any(|(member, _)| member == name);
-        is_present.then(|| self.optional(name, parse))
-    }
-
-    /// Reads a text that the `model` crate validates later. An absent text is read as an empty one.
-    pub(crate) fn text_or_empty(&mut self, name: &str) -> String {
-        self.optional(name, field::any_text).unwrap_or_default()
-    }
-
-    /// Reads a required object with `read`.
+    /// Reads an object with `read`. Returns `None` if it is absent or not an object.
     pub(crate) fn nested<T>(
         &mut self,
         name: &str,
         read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
     ) -> Option<T> {
-        let Some(value) = self.take(name) else {
-            self.error(name, "is required.");
-            return None;
-        };
+        let value = self.take(name)?;
         if !matches!(value, JsonValue::Object(_)) {
             self.error(name, "must be an object.");
             return None;
@@ -164,22 +138,6 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         self.report
             .borrow_mut()
             .add_error(FieldPath::Member(&self.path, name), error);
-    }
-
-    /// Reports an error as a complete sentence.
-    pub(crate) fn sentence(&self, name: &str, sentence: String) {
-        let path = FieldPath::Member(&self.path, name).to_string();
-        self.report.borrow_mut().add_sentence(path, sentence);
-    }
-
-    /// Reports errors that the `model` crate found, except for fields that already have an error.
-    pub(crate) fn add_model_errors(&self, errors: Vec<(String, String)>) {
-        let with_path = |(path, sentence): (String, String)| {
-            (FieldPath::Member(&self.path, &path).to_string(), sentence)
-        };
-        self.report
-            .borrow_mut()
-            .add_model_errors(errors.into_iter().map(with_path));
     }
 
     pub(crate) fn reject_unsupported(&mut self) {
@@ -236,9 +194,9 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
 }
 
 /// Reads a JSON body with `read`. Returns its result, and a report that may contain errors.
-pub(crate) fn body<T>(
-    bytes: &[u8],
-    read: impl FnOnce(&mut ObjectReader<'_, '_>) -> T,
+pub(crate) fn body<'a, T>(
+    bytes: &'a [u8],
+    read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
 ) -> Result<(T, ValidationReport), ApiError> {
     let value = crate::json::parse(bytes)
         .map_err(|reason| ApiError::Malformed(format!("The body is not valid JSON: {reason}.")))?;

@@ -7,9 +7,8 @@ use zajil_actors::directory;
 
 use crate::api_time::ApiTime;
 use crate::auth::{AnyKeyGrant, Authorized};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::request::RequestUrl;
-use crate::schema::Data;
 use crate::state::ApiState;
 use crate::validate::{self, field};
 

@@ -1,36 +1,29 @@
 //! Routes that create, change, connect, check and delete instances.
 
-use std::sync::Arc;
-
 use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::channel::Channels;
 use zajil_actors::channel_management::ChannelError;
-use zajil_actors::directory::{NewInstance, check_instance_name};
 use zajil_actors::runtime::{Barrier, EngineError};
-use zajil_model::instance::{DesiredSession, Instance, TransportKind, TransportSettings};
-use zajil_model::pace::PaceSpec;
-use zajil_transport::{Field, Secrets, TransportFactory};
+use zajil_model::instance::{DesiredSession, Instance};
 
-use super::pacing;
 use crate::auth::{Authorized, Caller, InstancesGrant};
 use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
 use crate::integration::instances::{InstanceDetail, find, instance_response};
 use crate::request::{PathParam, WriteRequest};
-use crate::schema::{self, Data};
 use crate::state::ApiState;
-use crate::validate::{ObjectReader, ValidationReport, field};
 
-const MAX_NAME: usize = 100;
+mod body;
+
+use body::{InstanceChange, NewInstance};
 
 /// Creates an instance.
 #[utoipa::path(
     post, path = "/instances", operation_id = "create_instance", tag = "Instances",
-    request_body = schema::NewInstance,
+    request_body = NewInstance<'static>,
     responses((status = 201, body = Data<InstanceDetail>, description = "The new instance."))
 )]
 pub(crate) async fn create_instance(
@@ -39,34 +32,8 @@ pub(crate) async fn create_instance(
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
-    let channels = api.engine.channels();
-    let (new, mut report) = request.read(|form| {
-        let name = form.required("instance_name", field::text(1, MAX_NAME));
-        let factory = read_transport(form, channels)?;
-        let (settings, secrets) = (
-            read_settings(form, &**factory),
-            read_secrets(form, &**factory),
-        );
-        let (settings, secrets) = (settings.unwrap_or_default(), secrets.unwrap_or_default());
-        check(form, &**factory, &settings, &secrets);
-        let base = factory.default_pace();
-        let pace = read_pace(form, &base).unwrap_or(base);
-        let queue = form.optional("queue_while_disconnected", field::boolean);
-        Some(NewInstance {
-            name: name?,
-            transport: factory.kind(),
-            settings,
-            secrets,
-            pace,
-            queue_while_disconnected: queue.unwrap_or_default(),
-        })
-    })?;
-    let factory = new.as_ref().and_then(|new| channels.get(new.transport));
-    if let Some(factory) = factory {
-        refuse_unknown_secrets(&**factory, &mut report);
-    }
-    let name = new.as_ref().map(|new| new.name.as_str());
-    report.add_directory_errors(name.and_then(|name| check_instance_name(name).err()));
+    let (body, mut report) = request.read(NewInstance::read)?;
+    let new = body.check(api.engine.channels(), &mut report);
     let warnings = report.into_warnings()?;
     let new = new.ok_or(ApiError::Internal)?;
     let everywhere = api
@@ -105,115 +72,11 @@ pub(crate) async fn create_instance(
         .answer()
 }
 
-/// Reads `transport`. Reports an error if this node has no such channel.
-fn read_transport<'c>(
-    form: &mut ObjectReader<'_, '_>,
-    channels: &'c Channels,
-) -> Option<&'c Arc<dyn TransportFactory>> {
-    let named = form.optional("transport", field::any_text);
-    let kind = named
-        .as_deref()
-        .map_or(Ok(TransportKind::SIMULATOR), str::parse);
-    let factory = kind.ok().and_then(|kind| channels.get(kind));
-    if factory.is_none() {
-        let names: Vec<String> = channels.kinds().iter().map(ToString::to_string).collect();
-        form.error(
-            "transport",
-            format!("must be one of: {}.", names.join(", ")),
-        );
-    }
-    factory
-}
-
-fn read_settings(
-    form: &mut ObjectReader<'_, '_>,
-    factory: &dyn TransportFactory,
-) -> Option<TransportSettings> {
-    let fields = factory.fields().iter().filter(|field| !field.secret);
-    read_fields(form, "transport_settings", fields, TransportSettings::set)
-}
-
-fn read_secrets(
-    form: &mut ObjectReader<'_, '_>,
-    factory: &dyn TransportFactory,
-) -> Option<Secrets> {
-    let fields = factory.fields().iter().filter(|field| field.secret);
-    read_fields(form, "secrets", fields, Secrets::set)
-}
-
-/// Reads an object whose fields are defined by a channel. `set` adds a field to the result.
-fn read_fields<'f, T: Default>(
-    form: &mut ObjectReader<'_, '_>,
-    name: &str,
-    fields: impl Iterator<Item = &'f Field>,
-    set: impl Fn(&mut T, &str, String),
-) -> Option<T> {
-    if !form.has(name) {
-        return None;
-    }
-    form.nested(name, |form| {
-        let mut read = T::default();
-        for channel_field in fields {
-            let text = field::text(1, channel_field.max_length);
-            if let Some(value) = form.optional(channel_field.name, text) {
-                set(&mut read, channel_field.name, value);
-            }
-        }
-        read
-    })
-}
-
-/// Refuses secrets that the channel does not have. If they were ignored, a misspelt name would
-/// leave the old secret in use.
-fn refuse_unknown_secrets(factory: &dyn TransportFactory, report: &mut ValidationReport) {
-    let secrets = factory.fields().iter().filter(|field| field.secret);
-    let mut names: Vec<&str> = secrets.map(|field| field.name).collect();
-    if names.is_empty() {
-        names.push("none");
-    }
-    let error = format!(
-        "is not a secret of the channel {}. It has: {}.",
-        factory.kind(),
-        names.join(", ")
-    );
-    for path in report.take_ignored() {
-        if path.starts_with("secrets.") {
-            report.add_error(path, error.clone());
-        } else {
-            report.add_ignored(path);
-        }
-    }
-}
-
-fn check(
-    form: &ObjectReader<'_, '_>,
-    factory: &dyn TransportFactory,
-    settings: &TransportSettings,
-    secrets: &Secrets,
-) {
-    for error in factory.check(settings, secrets) {
-        let is_secret = |field: &Field| field.name == error.field && field.secret;
-        let parent = if factory.fields().iter().any(is_secret) {
-            "secrets"
-        } else {
-            "transport_settings"
-        };
-        form.error(&format!("{parent}.{}", error.field), error.message);
-    }
-}
-
-fn read_pace(form: &mut ObjectReader<'_, '_>, base: &PaceSpec) -> Option<PaceSpec> {
-    if !form.has("pacing") {
-        return None;
-    }
-    form.nested("pacing", |form| pacing::read(form, base))
-}
-
 /// Updates the given fields of an instance.
 #[utoipa::path(
     patch, path = "/instances/{instance}", operation_id = "update_instance", tag = "Instances",
     params(("instance" = String, Path, description = "Id or name of the instance", example = "my-instance")),
-    request_body = schema::InstanceChange,
+    request_body = InstanceChange<'static>,
     responses(
         (status = 200, body = Data<InstanceDetail>, description = "The change is active."),
         (status = 202, body = Data<InstanceDetail>, description = "The change is stored, but the instance has not confirmed it yet.")
@@ -234,24 +97,8 @@ pub(crate) async fn update_instance(
         .channels()
         .secrets_of(&instance)
         .unwrap_or_default();
-    let ((change, secrets), mut report) = request.read(|form| {
-        let secrets = read_secrets(form, &*factory);
-        let change = InstancePatch {
-            name: form.optional("instance_name", field::text(1, MAX_NAME)),
-            settings: read_settings(form, &*factory),
-            pace: read_pace(form, &instance.pace),
-            queue: form.optional("queue_while_disconnected", field::boolean),
-        };
-        if change.settings.is_some() || secrets.is_some() {
-            let settings = change.settings.as_ref().unwrap_or(&instance.settings);
-            let all = current_secrets.replaced_by(secrets.clone().unwrap_or_default());
-            check(form, &*factory, settings, &all);
-        }
-        (change, secrets)
-    })?;
-    refuse_unknown_secrets(&*factory, &mut report);
-    let name = change.name.as_deref().filter(|name| *name != instance.name);
-    report.add_directory_errors(name.and_then(|name| check_instance_name(name).err()));
+    let (body, mut report) = request.read(InstanceChange::read)?;
+    let (change, secrets) = body.check(&instance, current_secrets, &*factory, &mut report);
     let warnings = report.into_warnings()?;
     let apply = move |instance: &mut Instance| change.apply(instance);
     let changed = api
@@ -269,28 +116,11 @@ pub(crate) async fn update_instance(
         .answer()
 }
 
-struct InstancePatch {
-    name: Option<String>,
-    settings: Option<TransportSettings>,
-    pace: Option<PaceSpec>,
-    queue: Option<bool>,
-}
-
-impl InstancePatch {
-    fn apply(&self, instance: &mut Instance) {
-        if let Some(name) = &self.name {
-            instance.name.clone_from(name);
-        }
-        if let Some(settings) = &self.settings {
-            instance.settings.clone_from(settings);
-        }
-        if let Some(pace) = &self.pace {
-            instance.pace.clone_from(pace);
-        }
-        if let Some(queue) = self.queue {
-            instance.queue_while_disconnected = queue;
-        }
-    }
+/// The change is stored, but some instances have not confirmed it yet.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Unconfirmed {
+    /// Names of the instances that have not confirmed the change yet. Empty if all have.
+    missing: Vec<String>,
 }
 
 /// Deletes an instance and cancels its unsent messages.
@@ -298,8 +128,8 @@ impl InstancePatch {
     delete, path = "/instances/{instance}", operation_id = "delete_instance", tag = "Instances",
     params(("instance" = String, Path, description = "Id or name of the instance")),
     responses(
-        (status = 200, body = schema::Done, description = "The instance is deleted."),
-        (status = 202, body = Data<schema::Unconfirmed>, description = "The instance is deleted, but has not confirmed it yet.")
+        (status = 200, body = Done, description = "The instance is deleted."),
+        (status = 202, body = Data<Unconfirmed>, description = "The instance is deleted, but has not confirmed it yet.")
     )
 )]
 pub(crate) async fn delete_instance(
@@ -324,7 +154,7 @@ pub(crate) async fn delete_instance(
     if deleted.barrier.is_confirmed() {
         return envelope::message_only("Instance deleted successfully").answer();
     }
-    envelope::data(schema::Unconfirmed {
+    envelope::data(Unconfirmed {
         missing: deleted.barrier.missing,
     })
     .status(StatusCode::ACCEPTED)

@@ -8,11 +8,10 @@ use zajil_actors::directory::LoginError;
 use crate::api_time::ApiTime;
 use crate::auth::{AnyKeyGrant, Authorized, Identity};
 use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
 use crate::integration::me::UserSummary;
 use crate::request::WriteRequest;
-use crate::schema::{self, Data};
 use crate::state::ApiState;
 use crate::validate::typed::request_body;
 use crate::validate::values::Text;
@@ -88,7 +87,7 @@ pub(crate) async fn login(State(api): State<ApiState>, request: Request) -> Hand
 /// Signs the user out and ends the session.
 #[utoipa::path(
     post, path = "/auth/logout", operation_id = "logout", tag = "Session",
-    responses((status = 200, body = schema::Done, description = "The token is no longer valid."))
+    responses((status = 200, body = Done, description = "The token is no longer valid."))
 )]
 pub(crate) async fn logout(
     State(api): State<ApiState>,

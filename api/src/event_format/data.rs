@@ -11,11 +11,10 @@ use zajil_model::suppression::OptOutScope;
 use zajil_model::webhook::DisabledReason;
 
 use crate::integration::inbound::{Inbound, InboundFile};
-use crate::integration::instances::HoldShown;
+use crate::integration::instances::{HoldShown, InstanceName};
 use crate::integration::message_views::{InstanceNames, MessageStatus};
 use crate::integration::stats::{Counts, counts};
 use crate::request::RequestUrl;
-use crate::schema::InstanceName;
 
 /// Maximum size of the text of an inbound message, in bytes of JSON. The 4,096 characters that
 /// WhatsApp allows take up to 16 KiB, and bodies must stay below the 20 kB that Standard Webhooks

@@ -16,11 +16,11 @@ use super::stats::{Counts, InstanceStats, counts};
 use super::suppressions::status;
 use crate::api_time::{ApiTime, optional_time};
 use crate::auth::{Authorized, Caller, SendGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
-use crate::page::{self, PageQuery};
+use crate::integration::instances::InstanceName;
+use crate::page::{self, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl, WriteRequest};
-use crate::schema::{Data, InstanceName, Paged};
 use crate::state::ApiState;
 use crate::validate;
 
@@ -356,7 +356,7 @@ async fn change(
             let code = status(&barrier, StatusCode::OK);
             envelope::data(BatchDetail::new(&view, barrier.missing))
                 .status(code)
-                .message(&format!("Batch {}", command.participle()))
+                .message(format!("Batch {}", command.participle()))
                 .warnings(late_warnings(&view, api.now()))
                 .answer()
         })

@@ -1,7 +1,5 @@
 //! Route for bulk requests, which send up to 100 messages. Each message is validated separately.
 
-use std::borrow::Cow;
-use std::cell::RefCell;
 use std::slice::from_ref;
 use std::time::Duration;
 
@@ -9,8 +7,6 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use zajil_actors::batch::Wording;
 use zajil_actors::opt_outs::SuppressionSet;
-use zajil_model::address::Address;
-use zajil_model::message::limits::MAX_BULK;
 use zajil_model::message::{DEFAULT_TTL_SECONDS, Lane, MediaMessage, Message, Payload, Purpose};
 use zajil_model::time::Timestamp;
 
@@ -22,19 +18,18 @@ use super::media::chosen_file::attach;
 use super::send_common::{self, DeliveryOptions, RecipientRef, SendContext, SendPlan, TextSource};
 use crate::auth::{Authorized, Caller, SendGrant};
 use crate::body::MAX_BULK as MAX_BULK_BYTES;
-use crate::envelope::HandlerResult;
+use crate::envelope::{Data, HandlerResult};
 use crate::error::ApiError;
-use crate::json::JsonValue;
 use crate::request::{IdempotencyCheck, WriteRequest};
-use crate::schema;
 use crate::state::ApiState;
-use crate::validate::typed::{FromMember, FromObject};
-use crate::validate::{FieldPath, ObjectReader, ValidationReport, field};
+use crate::validate::{FieldPath, ValidationReport};
 
 mod answer;
+mod body;
 mod shared_content;
 
-use answer::{ItemResult, answer};
+use answer::{BulkSent, ItemResult, answer};
+use body::SendBulk;
 use shared_content::{DefaultText, find_file};
 
 /// Treatment of valid messages if the same bulk also has invalid ones.
@@ -51,7 +46,7 @@ pub(crate) const ON_INVALID: &[(&str, OnInvalid)] =
 
 #[derive(Debug)]
 struct BulkDraft {
-    instance: Option<String>,
+    instance: String,
     lane: Lane,
     on_invalid: OnInvalid,
     media: Option<MediaChoice>,
@@ -90,8 +85,8 @@ enum ItemText {
 /// `"on_invalid": "reject"`, a single invalid message refuses them all.
 #[utoipa::path(
     post, path = "/send-bulk", operation_id = "send_bulk", tag = "Messages",
-    request_body = schema::SendBulk,
-    responses((status = 200, body = schema::Data<schema::BulkSent>, description = "The valid messages are stored durably."))
+    request_body = SendBulk<'static>,
+    responses((status = 200, body = Data<BulkSent<'static>>, description = "The valid messages are stored durably."))
 )]
 pub(crate) async fn send_bulk(
     State(api): State<ApiState>,
@@ -104,10 +99,10 @@ pub(crate) async fn send_bulk(
         IdempotencyCheck::New(ticket) => ticket,
     };
     let context = SendContext::of(&api, &caller).await?;
-    let (mut bulk, mut report) = request.read(|form| read(form, context))?;
+    let (mut bulk, mut report) = body::read(&request, context)?;
     let mut delivery = bulk.delivery;
     let instance =
-        send_common::find_instance(&api, &caller, bulk.instance.as_deref(), &mut report).await?;
+        send_common::find_instance(&api, &caller, Some(&bulk.instance), &mut report).await?;
     let shared = match (bulk.template, &instance) {
         (Some(chosen), Some(instance)) => {
             let text = batches::template::find(&api, from_ref(instance), chosen, &mut report);
@@ -184,124 +179,6 @@ fn last_expiry(items: &[BulkItem], shared: &DeliveryOptions, now: Timestamp) -> 
         due.max(now) + Duration::from_secs(u64::from(ttl))
     });
     expiries.max().unwrap_or(now)
-}
-
-fn read(form: &mut ObjectReader<'_, '_>, context: SendContext) -> BulkDraft {
-    let country = send_common::country(form, context.country);
-    let delivery = send_common::delivery_options(form, context);
-    let of_items = SendContext {
-        country,
-        ttl: delivery.ttl.unwrap_or(context.ttl),
-        on_ambiguous: delivery.on_ambiguous,
-        ..context
-    };
-    let bulk = BulkDraft {
-        instance: form.required("instance", field::instance),
-        lane: form
-            .optional("priority", field::choice(send_common::PRIORITIES))
-            .unwrap_or(Lane::Normal),
-        on_invalid: form
-            .optional("on_invalid", field::choice(ON_INVALID))
-            .unwrap_or(OnInvalid::Skip),
-        delivery,
-        media: read_media(form),
-        template: read_template(form),
-        text: send_common::read_text(form),
-        items: items(form, of_items),
-    };
-    form.reject_unsupported();
-    form.refuse_other_times("send_at");
-    bulk
-}
-
-fn read_media(form: &mut ObjectReader<'_, '_>) -> Option<MediaChoice> {
-    if form.has("media") && form.has("channel_template") {
-        form.error("media", "must not be present beside channel template.");
-    }
-    FromMember::take(form, "media")
-}
-
-fn read_template(form: &mut ObjectReader<'_, '_>) -> Option<BatchTemplate> {
-    if !form.has("channel_template") {
-        return None;
-    }
-    if send_common::has_text(form) {
-        let error = "must not be present beside content or template id.";
-        form.error("channel_template", error);
-    }
-    form.nested("channel_template", BatchTemplate::read)
-}
-
-fn items(form: &mut ObjectReader<'_, '_>, context: SendContext) -> Vec<BulkItem> {
-    let Some(values) = form.required("messages", field::list) else {
-        return Vec::new();
-    };
-    if values.is_empty() {
-        form.error("messages", "must have at least 1 item.");
-    }
-    if values.len() > MAX_BULK {
-        form.error(
-            "messages",
-            format!("must not have more than {MAX_BULK} items."),
-        );
-    }
-    values
-        .into_iter()
-        .take(MAX_BULK)
-        .map(|value| item(value, context))
-        .collect()
-}
-
-fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
-    let report = RefCell::new(ValidationReport::default());
-    let is_object = matches!(value, JsonValue::Object(_));
-    let mut form = ObjectReader::new(value, FieldPath::Root, &report);
-    if !is_object {
-        let text = ItemText::Own(None);
-        let (target, delivery, client_ref) = (None, DeliveryOptions::default(), None);
-        return BulkItem {
-            result: ItemResult::Refused { recipient: None },
-            target,
-            text,
-            delivery,
-            client_ref,
-            report: report.into_inner(),
-        };
-    }
-    let country = send_common::country(&mut form, context.country);
-    let written = form.written_text("recipient");
-    let target = send_common::target(&mut form, country);
-    // If `target` is an address, the recipient is valid. Its text need not be parsed again.
-    let was_read = matches!(target, Some(RecipientRef::Address(_)));
-    let is_invalid = |text: &Cow<'_, str>| !was_read && Address::read(text, country).is_err();
-    let invalid_recipient = written.filter(is_invalid).map(Cow::into_owned);
-    let text = if send_common::has_text(&form) {
-        ItemText::Own(send_common::read_text(&mut form))
-    } else {
-        let variables = form.optional("template_variables", field::pairs);
-        ItemText::Default(variables.unwrap_or_default())
-    };
-    if form.take("priority").is_some() {
-        form.error(
-            "priority",
-            "must be set beside messages: a bulk has one priority.",
-        );
-    }
-    let delivery = send_common::delivery_options(&mut form, context);
-    let client_ref = send_common::client_ref(&mut form);
-    form.reject_unsupported();
-    form.refuse_other_times("send_at");
-    form.finish();
-    BulkItem {
-        result: ItemResult::Refused {
-            recipient: invalid_recipient,
-        },
-        target,
-        text,
-        delivery,
-        client_ref,
-        report: report.into_inner(),
-    }
 }
 
 /// Takes the content out of an item, and returns its message. If the message is invalid, returns

@@ -8,10 +8,9 @@ use zajil_actors::feed::{self, FeedCursor, FeedEvent, FeedRequest, FeedType};
 
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, FeedGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::json::JsonValue;
 use crate::request::RequestUrl;
-use crate::schema::Data;
 use crate::state::ApiState;
 use crate::validate::{self, FieldError, field};
 

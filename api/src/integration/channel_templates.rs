@@ -10,13 +10,12 @@ use utoipa::ToSchema;
 use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
 
-use super::instances::{find, find_in_field};
+use super::instances::{InstanceName, find, find_in_field};
 use super::message_views::instances_of;
 use crate::auth::{Authorized, TemplatesGrant};
 use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::request::{RequestUrl, WriteRequest};
-use crate::schema::{Data, InstanceName};
 use crate::state::ApiState;
 use crate::validate::typed::request_body;
 use crate::validate::values::IdOrName;
@@ -47,10 +46,7 @@ pub(crate) struct ListedChannelTemplate {
 impl ListedChannelTemplate {
     fn new(instance: &Instance, template: &ChannelTemplate) -> Self {
         Self {
-            instance: InstanceName {
-                id: instance.id.get(),
-                name: instance.name.clone(),
-            },
+            instance: instance.into(),
             name: template.name.clone(),
             language: template.language.clone(),
             category: template.category.label(),

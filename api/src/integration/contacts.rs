@@ -12,11 +12,10 @@ use super::send_common;
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, ContactsGrant};
 use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
-use crate::page::{self, PageQuery};
+use crate::page::{self, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl, WriteRequest};
-use crate::schema::{self, Data, Paged};
 use crate::state::ApiState;
 use crate::validate::typed::request_body;
 use crate::validate::values::{Text, WrittenAddress};
@@ -287,7 +286,7 @@ async fn change(
 #[utoipa::path(
     delete, path = "/{id}", operation_id = "delete_contact", tag = "Contacts",
     params(("id" = u64, Path, description = "The id of the contact")),
-    responses((status = 200, body = schema::Done, description = "The contact is deleted."))
+    responses((status = 200, body = Done, description = "The contact is deleted."))
 )]
 pub(crate) async fn delete_contact(
     State(api): State<ApiState>,

@@ -10,16 +10,16 @@ use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::inbound::Selected;
 use zajil_model::time::Day;
 
-use super::instances::{find as find_instance, find_in_field};
+use super::instances::{InstanceName, find as find_instance, find_in_field};
 use super::message_views::{InstanceNames, instances_of, jid};
 use super::messages::days;
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, Caller, ReadGrant, SendGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
-use crate::page::{self, PageCursor, PageItems, PageQuery};
+use crate::integration::message_key::MessageKey;
+use crate::page::{self, PageCursor, PageItems, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl, WriteRequest};
-use crate::schema::{Data, Done, InstanceName, MessageKey, Paged};
 use crate::state::ApiState;
 use crate::validate::{self, field};
 
@@ -99,11 +99,11 @@ impl Inbound {
             id: record.id.get(),
             reply_to: record.reply_to.map(MessageId::get),
             instance: names.name(record.instance),
-            message_key: MessageKey {
-                remote_jid: chat.as_ref().map(jid).unwrap_or_default(),
-                from_me: false,
-                id: message.channel_id.into(),
-            },
+            message_key: MessageKey::new(
+                chat.as_ref().map(jid).unwrap_or_default(),
+                false,
+                message.channel_id.into(),
+            ),
             sender: InboundSender {
                 phone_number: message.sender.phone.map(|phone| phone.to_string()),
                 user_id: message.sender.user.map(|id| id.to_string()),

@@ -12,19 +12,19 @@ use zajil_model::instance::Instance;
 use super::message_views;
 use super::suppressions::status;
 use crate::auth::{Authorized, Caller, InstancesGrant};
-use crate::envelope::{self, HandlerResult, SuccessBody};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::request::PathParam;
-use crate::schema::Data;
 use crate::state::ApiState;
 use crate::validate::ValidationReport;
 use crate::validate::short_list::MAX_ITEMS;
 use crate::validate::values::IdOrName;
 
 pub(crate) mod commands;
+pub(crate) mod pacing;
 mod view;
 
-pub(crate) use view::{HoldShown, InstanceDetail, pacing};
+pub(crate) use view::{HoldShown, InstanceDetail, InstanceName, TransportSettings};
 use view::{InstanceStatus, InstanceSummary};
 
 /// Error for the field `instance`.
@@ -95,7 +95,7 @@ pub(crate) async fn instance_response(
     api: &ApiState,
     instance: &Arc<Instance>,
     barrier: Barrier,
-) -> SuccessBody<'static, InstanceDetail> {
+) -> Data<InstanceDetail> {
     let view = api.engine.instances().instance_view(instance).await;
     let code = status(&barrier, StatusCode::OK);
     envelope::data(InstanceDetail::new(api, instance, &view, barrier.missing)).status(code)

@@ -8,9 +8,8 @@ use zajil_actors::key_quota::Quota;
 
 use crate::api_time::ApiTime;
 use crate::auth::{AnyKeyGrant, Authorized, Identity};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
-use crate::schema::Data;
 use crate::state::ApiState;
 
 /// Response to a ping.

@@ -8,10 +8,9 @@ use zajil_model::id::MediaId;
 
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, Caller, SendGrant, SendOrReadGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
 use crate::request::PathParam;
-use crate::schema::{Data, Done};
 use crate::state::ApiState;
 
 pub(crate) mod choice;

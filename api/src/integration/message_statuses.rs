@@ -8,10 +8,9 @@ use zajil_model::id::MessageId;
 
 use super::message_views::{self, MessageStatus};
 use crate::auth::{Authorized, SendOrReadGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::json::JsonValue;
 use crate::request::RequestUrl;
-use crate::schema::Data;
 use crate::state::ApiState;
 use crate::validate::{self, FieldError, field};
 

@@ -19,7 +19,8 @@ use zajil_model::wa_id::WaId;
 use crate::api_time::{ApiTime, optional_time};
 use crate::auth::Caller;
 use crate::error::ApiError;
-use crate::schema::{InstanceName, MessageKey};
+use crate::integration::instances::InstanceName;
+use crate::integration::message_key::MessageKey;
 use crate::state::ApiState;
 
 /// Number of instances in one read.
@@ -199,11 +200,7 @@ impl MessageStatus {
 }
 
 fn message_key(record: &MessageRecord, wa_id: WaId) -> MessageKey {
-    MessageKey {
-        remote_jid: jid(&record.message().recipient),
-        from_me: true,
-        id: wa_id.to_string(),
-    }
+    MessageKey::new(jid(&record.message().recipient), true, wa_id.to_string())
 }
 
 /// Returns WhatsApp's id of the chat with a person (JID), as in `remoteJid` of a `message_key`.

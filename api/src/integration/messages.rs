@@ -12,12 +12,11 @@ use super::instances::find_in_field;
 use super::message_views::{self, InstanceNames, MessageDetail, MessageStatus, MessageSummary};
 use super::send_common;
 use crate::auth::{Authorized, Caller, ReadGrant, SendGrant, SendOrReadGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::json::JsonValue;
-use crate::page::{self, PageCursor, PageItems, PageQuery};
+use crate::page::{self, PageCursor, PageItems, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl, WriteRequest};
-use crate::schema::{Data, Paged};
 use crate::state::ApiState;
 use crate::validate::{self, FieldError, ObjectReader, field};
 

@@ -1,5 +1,4 @@
-//! Functions that all routes for sending messages share: parse fields, look up data, and store
-//! messages.
+//! Functions that all routes for sending messages share: look up data, and store messages.
 
 use std::sync::Arc;
 
@@ -22,9 +21,8 @@ use super::instances::{UNKNOWN_INSTANCE, find_optional};
 use crate::auth::Caller;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
-use crate::json::JsonValue;
 use crate::state::ApiState;
-use crate::validate::{FieldError, ObjectReader, ValidationReport, field};
+use crate::validate::{ObjectReader, ValidationReport, field};
 
 pub(crate) const PRIORITIES: &[(&str, Lane)] = &[("high", Lane::High), ("normal", Lane::Normal)];
 
@@ -60,6 +58,18 @@ pub(crate) struct DeliveryOptions {
     pub(crate) purpose: Option<Purpose>,
     /// Id of the message to quote.
     pub(crate) reply_to: Option<Box<str>>,
+}
+
+impl DeliveryOptions {
+    /// Reports a `send_at` that is too far ahead, or so far back that the message has expired.
+    pub(crate) fn check_due(&self, context: SendContext, report: &mut ValidationReport) {
+        let ttl = self.ttl.unwrap_or(context.ttl);
+        if let Some(due) = self.send_at
+            && let Err(sentence) = limits::check_due("send_at", due, ttl, context.now)
+        {
+            report.add_sentence("send_at".to_owned(), sentence);
+        }
+    }
 }
 
 /// Defaults for fields that a message omits.
@@ -102,122 +112,10 @@ pub(crate) fn country(
     form.optional("country", field::country).or(default)
 }
 
-/// Reads `recipient` or `contact_id`. Exactly one must be present.
-pub(crate) fn target(
-    form: &mut ObjectReader<'_, '_>,
-    country: Option<Country>,
-) -> Option<RecipientRef> {
-    let (by_phone, by_contact) = (form.has("recipient"), form.has("contact_id"));
-    if !by_phone && !by_contact {
-        form.error("recipient", "is required when contact id is not present.");
-    }
-    if by_phone && by_contact {
-        form.error("contact_id", "must not be present beside recipient.");
-    }
-    let address = form.optional("recipient", field::address(country));
-    let contact = form.optional("contact_id", field::id);
-    let contact = contact.map(RecipientRef::Contact);
-    address.map(RecipientRef::Address).or(contact)
-}
-
-/// Reads `content` or `template_id`, with `template_variables`. Returns `None` if both are absent
-/// or invalid.
-pub(crate) fn read_text(form: &mut ObjectReader<'_, '_>) -> Option<TextSource> {
-    let both = form.has("content") && form.has("template_id");
-    if both {
-        form.error("template_id", "must not be present beside content.");
-    }
-    let template = form.optional("template_id", field::id::<TemplateId>);
-    let variables = form
-        .optional("template_variables", field::pairs)
-        .unwrap_or_default();
-    let content = form
-        .optional("content", field::any_text)
-        .and_then(|content| {
-            let checked = limits::check_text(&content);
-            checked
-                .map_err(|sentence| form.sentence("content", sentence))
-                .ok()
-                .map(|()| content)
-        });
-    match (content, template) {
-        (Some(content), _) => Some(TextSource::Content(content, variables)),
-        (None, Some(id)) => Some(TextSource::Template(id, variables)),
-        (None, None) => None,
-    }
-}
-
-/// Whether a text is present, even if it is invalid.
-pub(crate) fn has_text(form: &ObjectReader<'_, '_>) -> bool {
-    form.has("content") || form.has("template_id")
-}
-
-/// Reads `send_at`, `ttl`, `on_ambiguous`, `purpose` and `reply_to`.
-pub(crate) fn delivery_options(
-    form: &mut ObjectReader<'_, '_>,
-    context: SendContext,
-) -> DeliveryOptions {
-    let send_at = form.optional("send_at", field::time);
-    let ttl = form
-        .optional("ttl", field::whole(i64::MIN, i64::MAX))
-        .and_then(|seconds| {
-            limits::check_ttl(seconds)
-                .map_err(|sentence| form.sentence("ttl", sentence))
-                .ok()
-        });
-    if let Some(due) = send_at
-        && let Err(sentence) =
-            limits::check_due("send_at", due, ttl.unwrap_or(context.ttl), context.now)
-    {
-        form.sentence("send_at", sentence);
-    }
-    DeliveryOptions {
-        send_at,
-        ttl,
-        on_ambiguous: on_ambiguous(form, context),
-        purpose: form.optional("purpose", field::choice(PURPOSES)),
-        reply_to: form.optional("reply_to", read_reply_to),
-    }
-}
-
-/// Reads `reply_to`: the `message_key` of the message to quote, or the `id` in it.
-pub(crate) fn read_reply_to(value: JsonValue<'_>) -> Result<Box<str>, FieldError> {
-    let id = match value {
-        JsonValue::Object(members) => {
-            let id = members.into_iter().find(|(name, _)| name == "id");
-            let id = id.ok_or("must have a member id, as every message_key has.")?;
-            field::any_text(id.1)?
-        }
-        other => field::any_text(other)?,
-    };
-    let most = limits::MAX_KEY_ID;
-    if (1..=most).contains(&id.len()) {
-        Ok(id.into())
-    } else {
-        Err(format!("must have 1 to {most} characters.").into())
-    }
-}
-
-pub(crate) fn on_ambiguous(form: &mut ObjectReader<'_, '_>, context: SendContext) -> OnAmbiguous {
-    form.optional("on_ambiguous", field::choice(ON_AMBIGUOUS))
-        .unwrap_or(context.on_ambiguous)
-}
-
 pub(crate) fn on_ambiguous_word(on_ambiguous: OnAmbiguous) -> &'static str {
     match on_ambiguous {
         OnAmbiguous::Unknown => "unknown",
         OnAmbiguous::Resend => "resend",
-    }
-}
-
-pub(crate) fn client_ref(form: &mut ObjectReader<'_, '_>) -> Option<Box<str>> {
-    let text = form.optional("client_ref", field::any_text)?;
-    match limits::check_client_ref(&text) {
-        Ok(()) => Some(text.into_boxed_str()),
-        Err(sentence) => {
-            form.sentence("client_ref", sentence);
-            None
-        }
     }
 }
 

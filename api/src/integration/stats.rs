@@ -9,13 +9,12 @@ use zajil_actors::engine::{StatusCounts, TotalsFilter};
 use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
 
-use super::instances::find_in_field;
+use super::instances::{InstanceName, find_in_field};
 use super::message_views::{self, InstanceNames};
 use super::messages::days;
 use crate::auth::{Authorized, ReadGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::request::RequestUrl;
-use crate::schema::{Data, InstanceName};
 use crate::state::ApiState;
 use crate::validate::{self, field};
 

@@ -13,12 +13,11 @@ use super::send_common;
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, ContactsGrant};
 use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
 use crate::json::JsonValue;
-use crate::page::{self, PageQuery};
+use crate::page::{self, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl, WriteRequest};
-use crate::schema::{self, Data, Paged};
 use crate::state::ApiState;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::{Text, WrittenAddress};
@@ -197,7 +196,7 @@ pub(crate) const fn status(barrier: &Barrier, confirmed: StatusCode) -> StatusCo
         ("phone" = String, Path, description = "Phone number, with or without its +, or user id", example = "+966507654321"),
         ("country" = Option<String>, Query, description = "Country (ISO 3166) of a phone number without a country code. Default: the account's country"),
     ),
-    responses((status = 200, body = schema::Done, description = "The opt-out is removed."))
+    responses((status = 200, body = Done, description = "The opt-out is removed."))
 )]
 pub(crate) async fn delete_suppression(
     State(api): State<ApiState>,

@@ -17,10 +17,9 @@ use zajil_model::phone::Country;
 use super::{batches, send_common};
 use crate::auth::{Authorized, Caller, SendGrant};
 use crate::body::{self, BodyReader, MAX_UPLOAD, UPLOAD_RATE};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::request::{PathParam, RequestUrl};
-use crate::schema::Data;
 use crate::state::ApiState;
 use crate::validate::{self, ObjectReader, field};
 

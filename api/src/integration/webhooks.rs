@@ -13,11 +13,10 @@ use zajil_model::id::EndpointId;
 
 use crate::api_time::{ApiTime, optional_time};
 use crate::auth::{Authorized, EndpointsGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
-use crate::page::{self, PageQuery};
+use crate::page::{self, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl};
-use crate::schema::{Data, Done, Paged};
 use crate::state::ApiState;
 use crate::validate;
 use deliveries::DeliveryAttempt;

@@ -19,11 +19,11 @@ use zajil_model::message::{Lane, MediaKind};
 use zajil_model::refusal::Reason;
 use zajil_model::webhook::{EventKind, StatusEvents};
 
-use crate::dashboard::pacing::UNITS;
 use crate::error::ERROR_CODES;
 use crate::integration::batches::new_batch::DUPLICATES;
 use crate::integration::bulk::ON_INVALID;
 use crate::integration::changes::TYPES;
+use crate::integration::instances::pacing::UNITS;
 use crate::integration::send_common::{ON_AMBIGUOUS, PRIORITIES, PURPOSES};
 use crate::integration::suppressions::SCOPES;
 

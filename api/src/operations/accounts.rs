@@ -138,7 +138,7 @@ pub(super) async fn change_account(
         .answer()
 }
 
-fn account_body(account: &Account) -> envelope::SuccessBody<'static, Value> {
+fn account_body(account: &Account) -> envelope::Data<Value> {
     envelope::data(account_data(account))
 }
 

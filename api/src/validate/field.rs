@@ -148,13 +148,6 @@ pub(crate) fn country(value: JsonValue<'_>) -> Result<Country, FieldError> {
     country.map_err(|error| format!("{error}.").into())
 }
 
-/// Reads a phone number as people write it, or a user id.
-pub(crate) fn address(
-    country: Option<Country>,
-) -> impl FnOnce(JsonValue<'_>) -> Result<Address, FieldError> {
-    move |value| read_address(&number_text(value)?, country)
-}
-
 /// Reads the text of a phone number, which some programs send as an integer.
 pub(crate) fn number_text(value: JsonValue<'_>) -> Result<Cow<'_, str>, FieldError> {
     match value {

@@ -92,6 +92,12 @@ impl ValidationReport {
         }
     }
 
+    /// Drops all errors except those of the whole body and of these fields.
+    pub(crate) fn keep_errors_of(&mut self, names: &[&str]) {
+        self.errors
+            .retain(|(path, _)| path == WHOLE || names.contains(&path.as_str()));
+    }
+
     pub(crate) fn is_clean(&self) -> bool {
         self.errors.is_empty()
     }

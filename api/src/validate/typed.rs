@@ -76,6 +76,30 @@ impl<T: FromObject> FromMember for Vec<T> {
     }
 
     fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
+        if !form.has(name) {
+            form.error(name, "is required.");
+        }
+        ListOrEmpty::take(form, name).0
+    }
+}
+
+/// A list of objects that the `model` crate validates later. An absent list is read as an empty
+/// one.
+#[derive(Debug)]
+pub(crate) struct ListOrEmpty<T>(pub(crate) Vec<T>);
+
+impl<T> Default for ListOrEmpty<T> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<T: FromObject> FromMember for ListOrEmpty<T> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+        from_parts(value)
+    }
+
+    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
         let read =
             |value: JsonValue<'_>, path: FieldPath<'_>, report: &RefCell<ValidationReport>| {
                 let mut form = ObjectReader::new(value, path, report);
@@ -83,11 +107,8 @@ impl<T: FromObject> FromMember for Vec<T> {
                 form.finish();
                 Some(item)
             };
-        if !form.has(name) {
-            form.error(name, "is required.");
-        }
         let items = form.items(name, read).unwrap_or_default();
-        items.into_iter().flatten().collect()
+        Self(items.into_iter().flatten().collect())
     }
 }
 
@@ -129,22 +150,25 @@ pub(crate) fn member_name(field: &str) -> &str {
 
 /// Defines an object of a request body. With `#[derive(ToSchema)]`, the doc comments of its fields
 /// become their descriptions in the OpenAPI document.
+///
+/// `row_id as "rowId": T` gives a field another name in JSON. An object with a lifetime can have
+/// [`Unread`](super::unread::Unread) fields. Only its function `read` reads it, not `serde`.
 macro_rules! request_body {
     (
         $(#[$about:meta])*
         $visible:vis struct $name:ident {
-            $($(#[$field_about:meta])* $field:ident: $type:ty,)*
+            $($(#[$field_about:meta])* $field:ident $(as $json:literal)?: $type:ty,)*
         }
     ) => {
         $(#[$about])*
         #[derive(Debug, Default)]
         $visible struct $name {
-            $($(#[$field_about])* $visible $field: $type,)*
+            $($(#[$field_about])* $(#[schema(rename = $json)])? $visible $field: $type,)*
         }
 
         impl<'de> serde::Deserialize<'de> for $name {
             fn deserialize<D: serde::Deserializer<'de>>(reader: D) -> Result<Self, D::Error> {
-                let names = [$($crate::validate::typed::member_name(stringify!($field))),*];
+                let names = [$($crate::validate::typed::request_body!(@name $field $($json)?)),*];
                 let [$($field),*] = $crate::json::members(reader, names)?;
                 Ok(Self {
                     $($field: $crate::validate::typed::FromMember::from_member($field)
@@ -158,11 +182,52 @@ macro_rules! request_body {
                 Self {
                     $($field: $crate::validate::typed::FromMember::take(
                         form,
-                        $crate::validate::typed::member_name(stringify!($field)),
+                        $crate::validate::typed::request_body!(@name $field $($json)?),
                     ),)*
                 }
             }
         }
+
+        impl $crate::validate::typed::FromMember for Option<$name> {
+            fn from_member(
+                value: Option<$crate::json::JsonValue<'_>>,
+            ) -> Result<Self, $crate::validate::FieldError> {
+                $crate::validate::typed::from_parts(value)
+            }
+
+            fn take(form: &mut $crate::validate::ObjectReader<'_, '_>, name: &str) -> Self {
+                form.nested(name, <$name as $crate::validate::typed::FromObject>::read)
+            }
+        }
+    };
+    (
+        $(#[$about:meta])*
+        $visible:vis struct $name:ident<$body:lifetime> {
+            $($(#[$field_about:meta])* $field:ident: $type:ty,)*
+        }
+    ) => {
+        $(#[$about])*
+        #[derive(Debug)]
+        $visible struct $name<$body> {
+            $($(#[$field_about])* $visible $field: $type,)*
+        }
+
+        impl<$body> $name<$body> {
+            $visible fn read(form: &mut $crate::validate::ObjectReader<'_, $body>) -> Self {
+                Self {
+                    $($field: $crate::validate::unread::FromBorrowed::take(
+                        form,
+                        $crate::validate::typed::request_body!(@name $field),
+                    ),)*
+                }
+            }
+        }
+    };
+    (@name $field:ident) => {
+        $crate::validate::typed::member_name(stringify!($field))
+    };
+    (@name $field:ident $json:literal) => {
+        $json
     };
 }
 

@@ -1,20 +1,29 @@
 //! Value types for the fields of request bodies, such as a text with a maximum length. Each type
 //! checks its input.
 
+use serde::Serialize;
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 
-use super::typed::FromValue;
+use super::typed::{FromMember, FromValue};
 use super::{FieldError, field};
 use crate::json::JsonValue;
 
 /// A text of `MIN` to `MAX` characters.
-#[derive(Debug, Default)]
+#[derive(Debug, Default, Serialize)]
 pub(crate) struct Text<const MIN: usize, const MAX: usize>(pub(crate) String);
 
 /// An integer from `MIN` to `MAX`, as a JSON number or a text of digits.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize)]
 pub(crate) struct Whole<const MIN: i64, const MAX: i64>(pub(crate) i64);
+
+/// A text that the `model` crate validates later. An absent text is read as an empty one.
+#[derive(Debug, Default, Serialize)]
+pub(crate) struct TextOrEmpty(pub(crate) String);
+
+/// A text that may be written as a number or a boolean.
+#[derive(Debug, Default)]
+pub(crate) struct Scalar(pub(crate) String);
 
 /// Id or name of an instance or account.
 #[derive(Debug, Default)]
@@ -34,6 +43,18 @@ impl<const MIN: usize, const MAX: usize> FromValue for Text<MIN, MAX> {
 impl<const MIN: i64, const MAX: i64> FromValue for Whole<MIN, MAX> {
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
         field::whole(MIN, MAX)(value).map(Self)
+    }
+}
+
+impl FromMember for TextOrEmpty {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+        Option::<String>::from_member(value).map(|text| Self(text.unwrap_or_default()))
+    }
+}
+
+impl FromValue for Scalar {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::scalar(value).map(Self)
     }
 }
 

@@ -395,3 +395,24 @@ async fn scheduled_message_can_be_cancelled_once() {
         (409, "wrong_state")
     );
 }
+
+#[tokio::test]
+async fn invalid_recipient_beside_contact_gets_both_errors() {
+    let server = TestServer::new().await;
+    let mut body = text("Hi");
+    body["recipient"] = true.into();
+    body["contact_id"] = 1.into();
+    body["ttl"] = "long".into();
+
+    let errors = server.post("/messages/send", body).await.json()["errors"].take();
+
+    let expected = json!({
+        "recipient": ["The recipient field must be a string: a phone number like +966501234567."],
+        "contact_id": [
+            "The contact id field must not be present beside recipient.",
+            "The contact id field is not the id of one of your contacts.",
+        ],
+        "ttl": ["The ttl field must be an integer."],
+    });
+    assert_eq!(errors, expected);
+}

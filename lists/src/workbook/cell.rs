@@ -66,7 +66,7 @@ fn format_code(style: &calamine::Style) -> Option<&str> {
     // the workbook.
     let local = matches!(format.format_id, Some(14 | 22));
     let plain = local || format.format_code.eq_ignore_ascii_case("general");
-    (!plain).then_some(&format.format_code)
+    (!plain).then_some(format.format_code.as_str())
 }
 
 /// Returns whether a formatted text still shows the whole number.

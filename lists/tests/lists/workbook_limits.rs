@@ -44,7 +44,7 @@ fn repeating_xls(text: &str, columns: u16, rows: u16) -> Vec<u8> {
     let rest = [&[1, 0x33, 0x06][..], &[9; 7], &length, &[0]].concat();
     let mut shared = [record(0x00FC, &first), record(0x003C, &rest)].concat();
     for piece in text.as_bytes().chunks(8_000) {
-        shared.extend(record(0x003C, &[&[0], piece].concat()));
+        shared.extend(record(0x003C, &[&[0][..], piece].concat()));
     }
     let mut cells = Vec::new();
     for row in 0..=rows {
@@ -104,10 +104,10 @@ fn row_limit_holds_in_every_workbook_format() {
 #[test]
 fn small_workbook_cannot_expand_to_many_long_rows() {
     for workbook in FORMATS {
-        let (rows, error) = count(&workbook(&"x".repeat(30_000), 2, 3_000));
+        let (rows, error) = count(&workbook(&"x".repeat(30_000), 2, 2_000));
 
         assert!(error.starts_with(REPEATED), "{error}");
-        assert!(rows < 2_000, "{rows}");
+        assert!(rows < 1_600, "{rows}");
     }
 }
 

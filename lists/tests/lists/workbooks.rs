@@ -198,7 +198,7 @@ pub(crate) fn record(kind: u16, data: &[u8]) -> Vec<u8> {
 /// Returns the record of a cell, with the first style.
 pub(crate) fn cell_record(kind: u16, row: u16, column: u16, value: &[u8]) -> Vec<u8> {
     let place = [row.to_le_bytes(), column.to_le_bytes(), [0, 0]].concat();
-    record(kind, &[&place, value].concat())
+    record(kind, &[&place[..], value].concat())
 }
 
 pub(crate) fn cell_records(cells: &[(u16, u16, &str)]) -> Vec<u8> {

@@ -11,8 +11,7 @@ use zajil_model::time::Timestamp;
 use super::template::BatchTemplate;
 use crate::error::ApiError;
 use crate::integration::media::choice::MediaChoice;
-use crate::integration::sends::request::Ttl;
-use crate::integration::sends::template::Parameters;
+use crate::integration::sends::values::{Parameters, Ttl};
 use crate::json::{self, JsonValue};
 use crate::validate::typed::{
     FromMember, FromObject, FromValue, from_parts, read_values, request_body,
@@ -109,12 +108,6 @@ impl FromMember for Option<InstanceList> {
 impl FromValue for Duplicates {
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
         field::choice(DUPLICATES)(value)
-    }
-}
-
-impl FromValue for TemplateId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        field::id(value)
     }
 }
 

@@ -12,12 +12,11 @@ use zajil_model::message::Message;
 
 use super::new_batch::{NewBatch, parse};
 use crate::auth::{Authorized, SendGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::integration::upload::RefusedRowBody;
 use crate::integration::upload::block::RowBlock;
 use crate::integration::upload::rows::{read_row, refused_list};
-use crate::schema::Data;
 use crate::state::ApiState;
 
 mod form;

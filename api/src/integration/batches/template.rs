@@ -8,11 +8,11 @@ use zajil_model::instance::Instance;
 use zajil_model::template::Template;
 
 use crate::error::ApiError;
-use crate::integration::sends::template::{Parameters, find as find_one};
-use crate::json::JsonValue;
+use crate::integration::sends::template::find as find_one;
+use crate::integration::sends::values::Parameters;
 use crate::state::ApiState;
-use crate::validate::typed::{FromMember, FromObject, from_parts, request_body};
-use crate::validate::{FieldError, ObjectReader, ValidationReport};
+use crate::validate::ValidationReport;
+use crate::validate::typed::request_body;
 
 /// Start of the template's field names in errors.
 const PATH_PREFIX: &str = "channel_template.";
@@ -20,7 +20,7 @@ const PATH_PREFIX: &str = "channel_template.";
 request_body! {
     /// A template that WhatsApp approved, for all messages of the request.
     #[derive(utoipa::ToSchema)]
-    pub struct BatchTemplate {
+    pub(crate) struct BatchTemplate {
         /// Name of the template.
         #[schema(example = "order_update")]
         name: String,
@@ -31,19 +31,6 @@ request_body! {
         /// column. A variable without a value here takes the column of its own name.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         parameters: Option<Parameters>,
-    }
-}
-
-impl FromMember for Option<BatchTemplate> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
-        from_parts(value)
-    }
-
-    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
-        if !form.has(name) {
-            return None;
-        }
-        form.nested(name, BatchTemplate::read)
     }
 }
 

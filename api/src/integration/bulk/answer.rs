@@ -1,6 +1,7 @@
 //! Response to a bulk request, with a result for each message.
 
 use serde::{Serialize, Serializer};
+use utoipa::ToSchema;
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_model::address::Address;
 use zajil_model::time::Timestamp;
@@ -29,27 +30,50 @@ pub(super) enum ItemResult {
     },
 }
 
-#[derive(Serialize)]
-struct BulkResponse<'b> {
+/// Result of a bulk request.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct BulkSent<'b> {
+    /// Number of messages in the request.
+    #[schema(value_type = u64)]
     total: usize,
+    /// Number of accepted messages.
+    #[schema(value_type = u64)]
     queued_count: usize,
+    /// Ids of the accepted messages, in the order of the request.
     message_ids: Vec<u64>,
+    /// Same as `queued_count`.
+    #[schema(value_type = u64)]
     success_count: usize,
+    /// Number of refused messages.
+    #[schema(value_type = u64)]
     failure_count: usize,
+    /// Pass this as `batch_id` to `GET /messages` to list these messages.
     batch_id: Option<u64>,
-    results: Vec<ItemResultBody<'b>>,
+    /// Result of each message, in the order of the request.
+    results: Vec<BulkResult<'b>>,
 }
 
-#[derive(Serialize)]
-struct ItemResultBody<'b> {
+/// Result of one message of a bulk request.
+#[derive(Serialize, ToSchema)]
+struct BulkResult<'b> {
+    /// Position of the message in the request, from 0.
+    #[schema(value_type = u64)]
     index: usize,
+    /// Phone number in E.164 format, or user id. An invalid recipient is returned as it was sent.
+    #[schema(value_type = Option<String>)]
     recipient: Recipient<'b>,
+    /// Whether the message was accepted.
     success: bool,
+    /// Id of the message, if it was accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
     message_id: Option<u64>,
+    /// `pending` or `scheduled`, if the message was accepted.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(format = "Status")]
     status: Option<&'static str>,
+    /// Error messages by field, if the message was refused.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<BTreeMap<String, Vec<String>>>)]
     errors: Option<FieldErrors>,
 }
 
@@ -75,7 +99,7 @@ pub(super) fn answer(reserved: &ReservedIds, items: &[BulkItem], warnings: Vec<S
         .iter()
         .enumerate()
         .map(|(index, item)| match &item.result {
-            ItemResult::Refused { recipient } => ItemResultBody {
+            ItemResult::Refused { recipient } => BulkResult {
                 index,
                 recipient: Recipient::Written(recipient.as_deref()),
                 success: false,
@@ -83,7 +107,7 @@ pub(super) fn answer(reserved: &ReservedIds, items: &[BulkItem], warnings: Vec<S
                 status: None,
                 errors: Some(item.report.field_errors()),
             },
-            ItemResult::Queued { recipient, send_at } => ItemResultBody {
+            ItemResult::Queued { recipient, send_at } => BulkResult {
                 index,
                 recipient: Recipient::Known(recipient),
                 success: true,
@@ -95,7 +119,7 @@ pub(super) fn answer(reserved: &ReservedIds, items: &[BulkItem], warnings: Vec<S
     let results: Vec<_> = results.collect();
     let message_ids: Vec<u64> = reserved.ids().map(|id| id.get()).collect();
     let queued = message_ids.len();
-    let body = BulkResponse {
+    let body = BulkSent {
         total: items.len(),
         queued_count: queued,
         message_ids,
@@ -105,6 +129,5 @@ pub(super) fn answer(reserved: &ReservedIds, items: &[BulkItem], warnings: Vec<S
         results,
     };
     let size = OTHER_BYTES + items.len() * RESULT_BYTES;
-    let message = Some("Bulk messages queued for sending");
-    to_large_json(size, message, &body, warnings)
+    to_large_json(size, "Bulk messages queued for sending", &body, warnings)
 }

@@ -5,9 +5,8 @@ use zajil_model::instance::Instance;
 
 use super::{InstanceDetail, find, instance_response};
 use crate::auth::{Authorized, Caller, InstancesGrant};
-use crate::envelope::HandlerResult;
+use crate::envelope::{Data, HandlerResult};
 use crate::request::{PathParam, WriteRequest};
-use crate::schema::Data;
 use crate::state::ApiState;
 
 /// Pauses an instance.

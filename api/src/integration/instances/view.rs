@@ -8,12 +8,48 @@ use zajil_actors::instance::InstanceView;
 use zajil_actors::instance::SessionStatus;
 use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, SessionState};
-use zajil_model::pace::Per;
 use zajil_model::phone::Phone;
 
+use super::pacing::Pacing;
 use crate::api_time::{ApiTime, optional_time};
-use crate::schema::{Pacing, Rate, TransportSettings};
 use crate::state::ApiState;
+
+/// Id and name of an instance.
+#[derive(Debug, Clone, Serialize, ToSchema)]
+pub(crate) struct InstanceName {
+    /// Id of the instance.
+    pub(crate) id: u64,
+    /// Name of the instance.
+    pub(crate) name: String,
+}
+
+impl From<&Instance> for InstanceName {
+    fn from(instance: &Instance) -> Self {
+        Self {
+            id: instance.id.get(),
+            name: instance.name.clone(),
+        }
+    }
+}
+
+/// The settings of a channel. `address` and `script` are for `simulator`, the others for `cloud`.
+#[derive(Debug, ToSchema)]
+#[expect(
+    dead_code,
+    reason = "documents an object whose fields each channel defines"
+)]
+pub(crate) struct TransportSettings {
+    /// Address (`host:port`) of a simulator process. Default: the simulator in the node.
+    address: Option<String>,
+    /// Script for the simulator in the node, as JSON text.
+    script: Option<String>,
+    /// Meta's id of the phone number.
+    phone_number_id: Option<String>,
+    /// Meta's id of the WhatsApp Business account.
+    waba_id: Option<String>,
+    /// Meta's id of the app.
+    app_id: Option<String>,
+}
 
 /// An instance in a list.
 #[derive(Debug, Serialize, ToSchema)]
@@ -189,29 +225,6 @@ impl InstanceStatus {
     }
 }
 
-pub(crate) fn pacing(instance: &Instance) -> Pacing {
-    let pace = &instance.pace;
-    Pacing {
-        rate: Rate {
-            count: pace.count,
-            per: unit_label(pace.per),
-        },
-        burst: Some(pace.effective_burst()),
-        jitter: pace.jitter,
-        daily_cap: pace.daily_cap,
-        time_zone: pace.time_zone.clone(),
-        follows_channel: pace.follows_channel,
-    }
-}
-
-const fn unit_label(per: Per) -> &'static str {
-    match per {
-        Per::Second => "second",
-        Per::Minute => "minute",
-        Per::Hour => "hour",
-    }
-}
-
 impl InstanceDetail {
     pub(crate) fn new(
         api: &ApiState,
@@ -228,7 +241,7 @@ impl InstanceDetail {
             phone_number: phone(instance, view.phone),
             transport: instance.transport.to_string(),
             transport_settings: settings(api, instance),
-            pacing: pacing(instance),
+            pacing: Pacing::from(&instance.pace),
             queue_while_disconnected: instance.queue_while_disconnected,
             paused: instance.paused,
             held: instance.held,

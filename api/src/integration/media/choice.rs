@@ -11,8 +11,8 @@ use crate::auth::Caller;
 use crate::error::ApiError;
 use crate::json::JsonValue;
 use crate::state::ApiState;
-use crate::validate::typed::{FromMember, FromObject, FromValue, from_parts, request_body};
-use crate::validate::{FieldError, ObjectReader, ValidationReport, field};
+use crate::validate::typed::{FromValue, request_body};
+use crate::validate::{FieldError, ValidationReport, field};
 
 const KINDS: &[(&str, MediaKind)] = &[
     ("image", MediaKind::Image),
@@ -25,7 +25,7 @@ const KINDS: &[(&str, MediaKind)] = &[
 request_body! {
     /// A file for all messages of the request. Their text becomes its caption.
     #[derive(utoipa::ToSchema)]
-    pub struct MediaChoice {
+    pub(crate) struct MediaChoice {
         /// How WhatsApp shows the file: `image`, `video`, `audio`, `document` or `sticker`.
         /// Default: by the type of the file.
         #[schema(value_type = Option<String>, format = "MediaKind", example = "image")]
@@ -39,19 +39,6 @@ request_body! {
         /// Name that recipients of a document see. Default: the name of the file.
         #[schema(max_length = 255)]
         filename: Option<String>,
-    }
-}
-
-impl FromMember for Option<MediaChoice> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
-        from_parts(value)
-    }
-
-    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
-        if !form.has(name) {
-            return None;
-        }
-        form.nested(name, MediaChoice::read)
     }
 }
 

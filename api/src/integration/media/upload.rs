@@ -16,10 +16,9 @@ use super::{MAX_FILE, Media};
 use crate::auth::{Authorized, Caller, SendGrant};
 use crate::body::form::{malformed, read_form};
 use crate::body::{self, BodyReader, UPLOAD_RATE};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::request::RequestUrl;
-use crate::schema::Data;
 use crate::state::ApiState;
 use crate::validate::{self, field};
 

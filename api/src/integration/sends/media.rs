@@ -6,12 +6,12 @@ use zajil_model::id::MediaId;
 use zajil_model::message::limits::MAX_CAPTION;
 use zajil_model::message::{MediaKind, Payload, Purpose};
 
+use super::SentShort;
 use super::request::send_request;
 use super::typed::TypedSend;
 use crate::auth::{Authorized, SendGrant};
-use crate::envelope::HandlerResult;
+use crate::envelope::{Data, HandlerResult};
 use crate::integration::media::choice::MediaChoice;
-use crate::schema;
 use crate::state::ApiState;
 use crate::validate::values::Text;
 
@@ -54,7 +54,7 @@ send_request! {
 #[utoipa::path(
     post, path = "/send-media", operation_id = "send_media", tag = "Messages",
     request_body = SendMedia,
-    responses((status = 201, body = schema::Data<schema::SentShort>, description = "The message is stored durably."))
+    responses((status = 201, body = Data<SentShort>, description = "The message is stored durably."))
 )]
 pub(crate) async fn send_media(
     State(api): State<ApiState>,

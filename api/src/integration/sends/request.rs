@@ -1,15 +1,15 @@
 //! Fields that all requests to send a message have, as types for parsing and documentation.
 
-use zajil_model::id::ContactId;
-use zajil_model::message::{Lane, OnAmbiguous, Purpose, limits};
+use zajil_model::id::{ContactId, TemplateId};
+use zajil_model::message::{Lane, OnAmbiguous};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 
-use super::send_common::{self, DeliveryOptions, RecipientRef, SendContext};
-use crate::json::JsonValue;
-use crate::validate::typed::{FromObject, FromValue};
+use super::send_common::{DeliveryOptions, RecipientRef, SendContext, TextSource};
+use super::values::{Content, Parameters};
+use crate::validate::typed::FromObject;
 use crate::validate::values::WrittenAddress;
-use crate::validate::{FieldError, ObjectReader, ValidationReport, field};
+use crate::validate::{ObjectReader, ValidationReport, field};
 
 /// Defines a request to send a message: its own fields, and those that all such requests have.
 macro_rules! send_request {
@@ -43,20 +43,28 @@ macro_rules! send_request {
                 send_at: Option<zajil_model::time::Timestamp>,
                 /// Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.
                 #[schema(value_type = Option<u32>, example = 86_400)]
-                ttl: Option<$crate::integration::sends::request::Ttl>,
+                ttl: Option<$crate::integration::sends::values::Ttl>,
                 /// What to do when the outcome of a send is unknown: `unknown` stops, `resend`
                 /// sends again and may duplicate.
                 #[schema(value_type = Option<String>, format = "OnAmbiguous", example = "unknown")]
                 on_ambiguous: Option<zajil_model::message::OnAmbiguous>,
                 /// The `message_key` of the message to quote, or the `id` in it.
                 #[schema(value_type = Option<String>)]
-                reply_to: Option<$crate::integration::sends::request::ReplyTo>,
+                reply_to: Option<$crate::integration::sends::values::ReplyTo>,
                 /// Your reference for this message. Returned in every response about it.
                 #[schema(value_type = Option<String>, max_length = 128)]
-                client_ref: Option<$crate::integration::sends::request::ClientRef>,
+                client_ref: Option<$crate::integration::sends::values::ClientRef>,
             }
         }
 
+        $crate::integration::sends::request::send_body!($name);
+    };
+}
+
+/// Implements [`SendBody`] for a request that has the fields of [`send_request`]. Requests that
+/// describe these fields in their own words use it directly.
+macro_rules! send_body {
+    ($name:ident) => {
         impl $crate::integration::sends::request::SendBody for $name {
             fn take_options(&mut self) -> $crate::integration::sends::request::SendOptions {
                 $crate::integration::sends::request::SendOptions {
@@ -76,7 +84,7 @@ macro_rules! send_request {
     };
 }
 
-pub(crate) use send_request;
+pub(crate) use {send_body, send_request};
 
 /// Body of a request to send a message, as [`send_request`] defines it.
 pub(crate) trait SendBody: FromObject {
@@ -84,13 +92,45 @@ pub(crate) trait SendBody: FromObject {
     fn take_options(&mut self) -> SendOptions;
 }
 
-/// Reads a request to send a message. Refuses unsupported fields that would change the message: if
-/// they were ignored, the recipient would get a wrong message.
-pub(crate) fn read<T: FromObject>(form: &mut ObjectReader<'_, '_>) -> T {
-    let body = T::read(form);
+/// Reads a request to send a message with `read`. Refuses unsupported fields that would change the
+/// message: if they were ignored, the recipient would get a wrong message.
+pub(crate) fn read<'a, T>(
+    form: &mut ObjectReader<'_, 'a>,
+    read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
+) -> T {
+    let body = read(form);
     form.reject_unsupported();
     form.refuse_other_times("send_at");
     body
+}
+
+/// Reports an error unless exactly one of `recipient` and `contact_id` is present, valid or not.
+pub(crate) fn require_one_recipient(form: &ObjectReader<'_, '_>) {
+    if let Some((name, error)) = recipient_error(form.has("recipient"), form.has("contact_id")) {
+        form.error(name, error);
+    }
+}
+
+/// Reports an error if both `content` and `template_id` are present. Returns whether one of them
+/// is, valid or not.
+pub(crate) fn allow_one_text(form: &ObjectReader<'_, '_>) -> bool {
+    let (content, template) = (form.has("content"), form.has("template_id"));
+    if content && template {
+        form.error("template_id", "must not be present beside content.");
+    }
+    content || template
+}
+
+pub(crate) fn text_source(
+    content: Option<Content>,
+    template: Option<TemplateId>,
+    variables: Option<Parameters>,
+) -> Option<TextSource> {
+    let variables = variables.unwrap_or_default().0;
+    match content {
+        Some(content) => Some(TextSource::Content(content.0, variables)),
+        None => template.map(|id| TextSource::Template(id, variables)),
+    }
 }
 
 #[derive(Debug)]
@@ -115,20 +155,12 @@ impl SendOptions {
         context: SendContext,
         report: &mut ValidationReport,
     ) -> (Option<RecipientRef>, DeliveryOptions) {
-        match (&self.recipient, self.contact_id) {
-            (None, None) if !report.has("recipient") && !report.has("contact_id") => {
-                report.add_error("recipient", "is required when contact id is not present.");
-            }
-            (Some(_), Some(_)) => {
-                report.add_error("contact_id", "must not be present beside recipient.");
-            }
-            _ => {}
-        }
-        let ttl = self.ttl.unwrap_or(context.ttl);
-        if let Some(due) = self.send_at
-            && let Err(sentence) = limits::check_due("send_at", due, ttl, context.now)
+        let error = recipient_error(self.recipient.is_some(), self.contact_id.is_some());
+        if let Some((name, error)) = error
+            && !report.has("recipient")
+            && !report.has("contact_id")
         {
-            report.add_sentence("send_at".to_owned(), sentence);
+            report.add_error(name, error);
         }
         let country = self.country.or(context.country);
         let address = self.recipient.take().and_then(|written| {
@@ -146,65 +178,16 @@ impl SendOptions {
             purpose: None,
             reply_to: self.reply_to.take(),
         };
+        delivery.check_due(context, report);
         (target, delivery)
     }
 }
 
-/// Time to live in seconds.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Ttl(pub(crate) u32);
-
-/// Id of the message to quote.
-#[derive(Debug)]
-pub(crate) struct ReplyTo(pub(crate) Box<str>);
-
-#[derive(Debug)]
-pub(crate) struct ClientRef(pub(crate) Box<str>);
-
-impl FromValue for Ttl {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        let bounds = (
-            limits::MIN_TTL_SECONDS.into(),
-            limits::MAX_TTL_SECONDS.into(),
-        );
-        let seconds = field::whole(bounds.0, bounds.1)(value)?;
-        Ok(Self(u32::try_from(seconds).unwrap_or_default()))
-    }
-}
-
-impl FromValue for ReplyTo {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        send_common::read_reply_to(value).map(Self)
-    }
-}
-
-impl FromValue for ClientRef {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        let text = field::text(0, limits::MAX_CLIENT_REF)(value)?;
-        Ok(Self(text.into_boxed_str()))
-    }
-}
-
-impl FromValue for ContactId {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        field::id(value)
-    }
-}
-
-impl FromValue for Lane {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        field::choice(send_common::PRIORITIES)(value)
-    }
-}
-
-impl FromValue for OnAmbiguous {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        field::choice(send_common::ON_AMBIGUOUS)(value)
-    }
-}
-
-impl FromValue for Purpose {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        field::choice(send_common::PURPOSES)(value)
+/// Returns the field and its error, unless exactly one of the two fields is set.
+const fn recipient_error(address: bool, contact: bool) -> Option<(&'static str, &'static str)> {
+    match (address, contact) {
+        (false, false) => Some(("recipient", "is required when contact id is not present.")),
+        (true, true) => Some(("contact_id", "must not be present beside recipient.")),
+        _ => None,
     }
 }

@@ -3,11 +3,11 @@
 use axum::extract::{Request, State};
 use zajil_model::message::{Button, Buttons, ContactCard, LinkButton, Location, Payload, Purpose};
 
+use super::SentShort;
 use super::request::send_request;
 use super::typed::TypedSend;
 use crate::auth::{Authorized, SendGrant};
-use crate::envelope::HandlerResult;
-use crate::schema;
+use crate::envelope::{Data, HandlerResult};
 use crate::state::ApiState;
 use crate::validate::ValidationReport;
 use crate::validate::typed::request_body;
@@ -118,7 +118,7 @@ request_body! {
 #[utoipa::path(
     post, path = "/send-buttons", operation_id = "send_buttons", tag = "Messages",
     request_body = SendButtons,
-    responses((status = 201, body = schema::Data<schema::SentShort>, description = "The message is stored durably."))
+    responses((status = 201, body = Data<SentShort>, description = "The message is stored durably."))
 )]
 pub(crate) async fn send_buttons(
     State(api): State<ApiState>,
@@ -138,7 +138,7 @@ pub(crate) async fn send_buttons(
 #[utoipa::path(
     post, path = "/send-location", operation_id = "send_location", tag = "Messages",
     request_body = SendLocation,
-    responses((status = 201, body = schema::Data<schema::SentShort>, description = "The message is stored durably."))
+    responses((status = 201, body = Data<SentShort>, description = "The message is stored durably."))
 )]
 pub(crate) async fn send_location(
     State(api): State<ApiState>,
@@ -163,7 +163,7 @@ pub(crate) async fn send_location(
 #[utoipa::path(
     post, path = "/send-contact", operation_id = "send_contact", tag = "Messages",
     request_body = SendContact,
-    responses((status = 201, body = schema::Data<schema::SentShort>, description = "The message is stored durably."))
+    responses((status = 201, body = Data<SentShort>, description = "The message is stored durably."))
 )]
 pub(crate) async fn send_contact(
     State(api): State<ApiState>,

@@ -5,17 +5,18 @@ use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::message::{Payload, TemplateMessage};
 
+use super::SentShort;
 use super::request::send_request;
 use super::typed::TypedSend;
+use super::values::Parameters;
 use crate::auth::{Authorized, SendGrant};
-use crate::envelope::HandlerResult;
+use crate::envelope::{Data, HandlerResult};
 use crate::error::ApiError;
 use crate::integration::send_common;
 use crate::json::JsonValue;
-use crate::schema;
 use crate::state::ApiState;
 use crate::validate::typed::FromValue;
-use crate::validate::{FieldError, ValidationReport, field};
+use crate::validate::{FieldError, ValidationReport};
 
 /// Maximum size of `components` in bytes: far more than fits into a template.
 const MAX_COMPONENTS: usize = 32 * 1_024;
@@ -46,19 +47,9 @@ send_request! {
     }
 }
 
-/// Values by the names of the variables.
-#[derive(Clone, Debug, Default)]
-pub struct Parameters(pub(crate) Vec<(String, String)>);
-
 /// Parameters in the channel's own format, as JSON text.
 #[derive(Debug)]
 pub(crate) struct Components(Box<str>);
-
-impl FromValue for Parameters {
-    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        field::pairs(value).map(Self)
-    }
-}
 
 impl FromValue for Components {
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
@@ -80,7 +71,7 @@ impl FromValue for Components {
 #[utoipa::path(
     post, path = "/send-template", operation_id = "send_template", tag = "Messages",
     request_body = SendTemplate,
-    responses((status = 201, body = schema::Data<schema::SentShort>, description = "The message is stored durably."))
+    responses((status = 201, body = Data<SentShort>, description = "The message is stored durably."))
 )]
 pub(crate) async fn send_template(
     State(api): State<ApiState>,

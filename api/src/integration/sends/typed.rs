@@ -1,20 +1,19 @@
-//! Shared handler code of the routes that send files, templates, buttons, locations and contacts.
-//!
-//! Their request bodies are defined by `send_request!`.
+//! Shared handler code of the routes that send one message to a `recipient` or a `contact_id`.
 
 use axum::extract::Request;
 use zajil_model::message::{Lane, Payload, Purpose};
 
 use super::request::{self, SendBody, SendOptions};
-use super::{DraftBody, SendDraft, queued, read_request, send};
+use super::{DraftBody, PendingSend, SendDraft, SentShort, send};
 use crate::auth::Caller;
+use crate::body::MAX_BODY;
 use crate::envelope::HandlerResult;
 use crate::error::ApiError;
 use crate::integration::media::choice::MediaChoice;
 use crate::integration::send_common::SendContext;
 use crate::request::WriteRequest;
 use crate::state::ApiState;
-use crate::validate::ValidationReport;
+use crate::validate::{ObjectReader, ValidationReport};
 
 /// A request whose handler converts the body to a payload.
 #[derive(Debug)]
@@ -39,11 +38,22 @@ impl<'a> TypedSend<'a> {
         caller: &'a Caller,
         request: Request,
     ) -> Result<(T, Self), ApiError> {
-        let (request, ((mut body, context), report)) =
-            read_request(api, caller, request, |form, context| {
-                (request::read::<T>(form), context)
-            })
-            .await?;
+        Self::read_checked(api, caller, request, |_| {}).await
+    }
+
+    /// Like [`read`](Self::read). `check` first sees which fields are present, valid or not.
+    pub(super) async fn read_checked<T: SendBody>(
+        api: &'a ApiState,
+        caller: &'a Caller,
+        request: Request,
+        check: fn(&ObjectReader<'_, '_>),
+    ) -> Result<(T, Self), ApiError> {
+        let request = WriteRequest::json(api, request, MAX_BODY).await?;
+        let context = SendContext::of(api, caller).await?;
+        let (mut body, report) = request.read(|form| {
+            check(form);
+            request::read(form, T::read)
+        })?;
         let options = body.take_options();
         let typed = Self {
             api,
@@ -59,22 +69,31 @@ impl<'a> TypedSend<'a> {
     }
 
     pub(super) async fn send(self, payload: Payload) -> HandlerResult {
+        self.send_with(DraftBody::Other(payload), |sent| {
+            sent.to_json("Message queued successfully", &SentShort::from(&sent))
+        })
+        .await
+    }
+
+    /// Sends a message whose route has a response of its own.
+    pub(super) async fn send_with(
+        self,
+        body: DraftBody,
+        answer: impl Fn(PendingSend<'_>) -> Vec<u8>,
+    ) -> HandlerResult {
         let (mut options, mut report) = (self.options, self.report);
         let (target, mut delivery) = options.check(self.context, &mut report);
         delivery.purpose = self.purpose;
         let draft = SendDraft {
-            instance: Some(options.instance),
+            instance: options.instance,
             target,
-            body: DraftBody::Other(payload),
+            body,
             file: self.file,
             lane: options.lane.unwrap_or(Lane::Normal),
             delivery,
             client_ref: options.client_ref,
         };
         let read = (draft, report);
-        send(self.api, self.caller, &self.request, read, |sent| {
-            queued("Message queued successfully", &sent)
-        })
-        .await
+        send(self.api, self.caller, &self.request, read, answer).await
     }
 }

@@ -75,7 +75,7 @@ impl MessageStream {
         ("status" = Option<String>, Query, format = "Status", description = "Only messages with this status"),
         ("cursor" = Option<String>, Query, description = "The next_cursor of a list of messages, to get only older ones")
     ),
-    responses((status = 200, body = crate::schema::Data<Vec<MessageSummary>>, description = "All messages of the batch."))
+    responses((status = 200, body = crate::envelope::Data<Vec<MessageSummary>>, description = "All messages of the batch."))
 )]
 pub(crate) async fn list_batch_messages(
     State(api): State<ApiState>,

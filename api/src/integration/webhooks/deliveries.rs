@@ -14,10 +14,9 @@ use super::answer::ReceiverAnswer;
 use super::endpoint_id;
 use crate::api_time::{ApiTime, optional_time};
 use crate::auth::{Authorized, EndpointsGrant};
-use crate::envelope::HandlerResult;
-use crate::page::{self, PageQuery};
+use crate::envelope::{Data, HandlerResult};
+use crate::page::{self, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl};
-use crate::schema::{Data, Paged};
 use crate::state::ApiState;
 use crate::validate::{self, field};
 

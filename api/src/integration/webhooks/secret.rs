@@ -13,10 +13,9 @@ use zajil_model::id::EndpointId;
 use super::{ShownEndpoint, endpoint_id};
 use crate::auth::{Authorized, Caller, EndpointsGrant};
 use crate::body::MAX_BODY;
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::request::{PathParam, WriteRequest};
-use crate::schema::Data;
 use crate::state::ApiState;
 
 /// Adds the secret of a webhook to a response that shows it.

@@ -7,9 +7,8 @@ use zajil_model::webhook::EventKind;
 use super::answer::ReceiverAnswer;
 use super::endpoint_id;
 use crate::auth::{Authorized, EndpointsGrant};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::{self, Data, HandlerResult};
 use crate::request::{PathParam, WriteRequest};
-use crate::schema::Data;
 use crate::state::ApiState;
 use crate::validate::typed::request_body;
 

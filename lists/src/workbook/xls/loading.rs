@@ -87,7 +87,7 @@ impl Loading {
 
     /// Measures a worksheet without its charts. Returns where it ends.
     fn worksheet(&mut self, stream: &mut [u8], mut next: usize) -> usize {
-        let (mut rows, mut columns, mut depth) = (0, 0, 0);
+        let (mut rows, mut columns, mut depth) = (0_u64, 0_u64, 0);
         while let Some(record) = Record::at(stream, next) {
             next = record.data.end;
             match record.kind {

@@ -91,8 +91,8 @@ impl<'s> TableReader<'s> {
 
 const fn utf8_size(character: &[u8]) -> u32 {
     match character {
-        [..0x80] | [..0x80, 0] => 1,
-        [_] | [_, ..0x08] => 2,
+        [0..0x80] | [0..0x80, 0] => 1,
+        [_] | [_, 0..0x08] => 2,
         _ => 3,
     }
 }

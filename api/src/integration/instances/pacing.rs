@@ -1,0 +1,140 @@
+//! The pacing of an instance, in requests and responses.
+
+use serde::{Serialize, Serializer};
+use utoipa::ToSchema;
+use zajil_model::pace::{PaceSpec, Per};
+
+use crate::json::JsonValue;
+use crate::validate::typed::{FromValue, request_body};
+use crate::validate::values::{Text, Whole};
+use crate::validate::{FieldError, ValidationReport, field};
+
+pub(crate) const UNITS: &[(&str, Per)] = &[
+    ("second", Per::Second),
+    ("minute", Per::Minute),
+    ("hour", Per::Hour),
+];
+
+/// Maximum length of the name of a time zone: three times the longest one.
+const MAX_ZONE: usize = 100;
+
+/// Largest number that a burst can be stored as. The `model` crate has a lower limit.
+const MAX_BURST: i64 = u32::MAX as i64;
+
+request_body! {
+    /// How fast an instance may send.
+    #[derive(Serialize, ToSchema)]
+    #[schema(example = json!({
+        "rate": { "count": 5, "per": "second" },
+        "burst": 2,
+        "jitter": 0.1,
+        "daily_cap": 10_000,
+        "time_zone": "Asia/Riyadh",
+        "follows_channel": false,
+    }))]
+    pub(crate) struct Pacing {
+        /// Average rate.
+        #[schema(value_type = Rate)]
+        rate: Option<Rate>,
+        /// Maximum number of messages that are sent at once after a pause. Default: a tenth of the
+        /// messages per second, at least 1.
+        #[schema(value_type = Option<u32>)]
+        burst: Option<Option<Whole<1, MAX_BURST>>>,
+        /// Random variation of the time between messages, as a fraction of it: 0 to 0.5.
+        #[schema(value_type = f64)]
+        jitter: Option<f64>,
+        /// Maximum number of messages per day.
+        #[schema(value_type = Option<u64>)]
+        daily_cap: Option<Option<Whole<1, { i64::MAX }>>>,
+        /// IANA time zone in which a day begins. Default: UTC.
+        #[schema(value_type = Option<String>, example = "Asia/Riyadh")]
+        time_zone: Option<Option<Text<1, MAX_ZONE>>>,
+        /// Whether to use the rate that the channel states for the number. Setting `rate` turns this
+        /// off.
+        #[schema(value_type = bool, required = false)]
+        follows_channel: Option<bool>,
+    }
+}
+
+request_body! {
+    /// Messages per unit of time.
+    #[derive(Serialize, ToSchema)]
+    pub(crate) struct Rate {
+        /// Number of messages. Fractions are allowed.
+        count: f64,
+        /// `second`, `minute` or `hour`.
+        #[schema(value_type = String, format = "RateUnit", example = "second")]
+        per: RateUnit,
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct RateUnit(Per);
+
+impl Pacing {
+    /// Returns `base` with the fields that a request has, and reports those that are invalid. In
+    /// errors, their names begin with `path_prefix`, such as `pacing.`.
+    pub(crate) fn applied_to(
+        self,
+        base: &PaceSpec,
+        path_prefix: &str,
+        report: &mut ValidationReport,
+    ) -> PaceSpec {
+        let path = |name: &str| format!("{path_prefix}{name}");
+        let is_complete = !report.has(&path("rate.count")) && !report.has(&path("rate.per"));
+        let mut spec = base.clone();
+        if let Some(rate) = self.rate.filter(|_| is_complete) {
+            (spec.count, spec.per, spec.follows_channel) = (rate.count, rate.per.0, false);
+        }
+        spec.follows_channel = self.follows_channel.unwrap_or(spec.follows_channel);
+        spec.jitter = self.jitter.unwrap_or(spec.jitter);
+        if let Some(burst) = self.burst {
+            spec.burst = burst.and_then(|burst| u32::try_from(burst.0).ok());
+        }
+        if let Some(cap) = self.daily_cap {
+            spec.daily_cap = cap.map(|cap| cap.0.unsigned_abs());
+        }
+        if let Some(zone) = self.time_zone {
+            spec.time_zone = zone.map(|zone| zone.0);
+        }
+        let sentence = |(name, error)| (path(name), format!("The {name} field {error}."));
+        report.add_model_errors(spec.check().into_iter().map(sentence));
+        spec
+    }
+}
+
+impl From<&PaceSpec> for Pacing {
+    fn from(pace: &PaceSpec) -> Self {
+        let cap = |cap: u64| Whole(i64::try_from(cap).unwrap_or(i64::MAX));
+        Self {
+            rate: Some(Rate {
+                count: pace.count,
+                per: RateUnit(pace.per),
+            }),
+            burst: Some(Some(Whole(pace.effective_burst().into()))),
+            jitter: Some(pace.jitter),
+            daily_cap: Some(pace.daily_cap.map(cap)),
+            time_zone: Some(pace.time_zone.clone().map(Text)),
+            follows_channel: Some(pace.follows_channel),
+        }
+    }
+}
+
+impl Default for RateUnit {
+    fn default() -> Self {
+        Self(Per::Second)
+    }
+}
+
+impl FromValue for RateUnit {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(UNITS)(value).map(Self)
+    }
+}
+
+impl Serialize for RateUnit {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let unit = UNITS.iter().find(|(_, per)| *per == self.0);
+        unit.map(|(word, _)| word).serialize(serializer)
+    }
+}

@@ -1,0 +1,123 @@
+//! Value types for the fields of requests that send messages. Each type checks its input.
+
+use zajil_model::id::{ContactId, TemplateId};
+use zajil_model::message::{Lane, OnAmbiguous, Purpose, limits};
+
+use crate::integration::send_common;
+use crate::json::JsonValue;
+use crate::validate::typed::FromValue;
+use crate::validate::{FieldError, field};
+
+/// Time to live in seconds.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Ttl(pub(crate) u32);
+
+/// Like [`Ttl`], but its error for a value that is not an integer names no range. Texts, polls,
+/// lists and bulks have answered so since the first release.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct PlainTtl(pub(crate) u32);
+
+/// Text of a message.
+#[derive(Debug)]
+pub(crate) struct Content(pub(crate) String);
+
+/// Values by the names of the variables.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Parameters(pub(crate) Vec<(String, String)>);
+
+/// Id of the message to quote: written as its `message_key`, or as the `id` in it.
+#[derive(Debug)]
+pub(crate) struct ReplyTo(pub(crate) Box<str>);
+
+#[derive(Debug)]
+pub(crate) struct ClientRef(pub(crate) Box<str>);
+
+impl FromValue for Ttl {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let bounds = (
+            limits::MIN_TTL_SECONDS.into(),
+            limits::MAX_TTL_SECONDS.into(),
+        );
+        let seconds = field::whole(bounds.0, bounds.1)(value)?;
+        Ok(Self(u32::try_from(seconds).unwrap_or_default()))
+    }
+}
+
+impl FromValue for PlainTtl {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let seconds = JsonValue::Whole(i64::from_value(value)?);
+        Ttl::from_value(seconds).map(|ttl| Self(ttl.0))
+    }
+}
+
+impl FromValue for Content {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let text = field::text(0, limits::MAX_CONTENT)(value)?;
+        if text.is_empty() {
+            return Err("is required.".into());
+        }
+        Ok(Self(text))
+    }
+}
+
+impl FromValue for Parameters {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::pairs(value).map(Self)
+    }
+}
+
+impl FromValue for ReplyTo {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let id = match value {
+            JsonValue::Object(members) => {
+                let id = members.into_iter().find(|(name, _)| name == "id");
+                let id = id.ok_or("must have a member id, as every message_key has.")?;
+                field::any_text(id.1)?
+            }
+            other => field::any_text(other)?,
+        };
+        let most = limits::MAX_KEY_ID;
+        if (1..=most).contains(&id.len()) {
+            Ok(Self(id.into()))
+        } else {
+            Err(format!("must have 1 to {most} characters.").into())
+        }
+    }
+}
+
+impl FromValue for ClientRef {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let text = field::text(0, limits::MAX_CLIENT_REF)(value)?;
+        Ok(Self(text.into_boxed_str()))
+    }
+}
+
+impl FromValue for ContactId {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::id(value)
+    }
+}
+
+impl FromValue for TemplateId {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::id(value)
+    }
+}
+
+impl FromValue for Lane {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(send_common::PRIORITIES)(value)
+    }
+}
+
+impl FromValue for OnAmbiguous {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(send_common::ON_AMBIGUOUS)(value)
+    }
+}
+
+impl FromValue for Purpose {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(send_common::PURPOSES)(value)
+    }
+}

@@ -1,19 +1,19 @@
 //! Helpers for the engine tests: an engine with a store in memory, a simulated WhatsApp, and a
 //! clock that runs on tokio's paused time.
 
-pub mod clocks;
+pub(crate) mod clocks;
 
-pub mod whatsapp;
+pub(crate) mod whatsapp;
 
-pub mod channel_files;
+pub(crate) mod channel_files;
 
-pub mod faulty_store;
+pub(crate) mod faulty_store;
 
-pub mod test_cluster;
+pub(crate) mod test_cluster;
 
-pub mod batches;
+pub(crate) mod batches;
 
-pub mod receiver;
+pub(crate) mod receiver;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,24 +36,24 @@ use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{Append, Entry, MemoryStore, Store};
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
-pub use clocks::{TokioClock, WrongClock};
-pub use whatsapp::{Frame, WhatsApp};
+pub(crate) use clocks::{TokioClock, WrongClock};
+pub(crate) use whatsapp::{Frame, WhatsApp};
 
 /// An engine, its WhatsApp and one account with one instance.
-pub struct World {
-    pub engine: Engine,
-    pub store: Arc<dyn Store>,
-    pub whatsapp: WhatsApp,
-    pub account: AccountId,
-    pub instance: Arc<Instance>,
-    pub clock: Arc<dyn Clock>,
+pub(crate) struct World {
+    pub(crate) engine: Engine,
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) whatsapp: WhatsApp,
+    pub(crate) account: AccountId,
+    pub(crate) instance: Arc<Instance>,
+    pub(crate) clock: Arc<dyn Clock>,
 }
 
-pub fn phone(text: &str) -> Phone {
+pub(crate) fn phone(text: &str) -> Phone {
     Phone::parse(text).unwrap()
 }
 
-pub fn opt_out(recipient: &str, at: Timestamp) -> Suppression {
+pub(crate) fn opt_out(recipient: &str, at: Timestamp) -> Suppression {
     Suppression {
         recipient: phone(recipient).into(),
         scope: OptOutScope::All,
@@ -64,14 +64,14 @@ pub fn opt_out(recipient: &str, at: Timestamp) -> Suppression {
 }
 
 /// A pace without bursts.
-pub fn per_second(count: f64) -> PaceSpec {
+pub(crate) fn per_second(count: f64) -> PaceSpec {
     PaceSpec {
         burst: Some(1),
         ..PaceSpec::per_second(count)
     }
 }
 
-pub fn text(recipient: &str, content: &str) -> Message {
+pub(crate) fn text(recipient: &str, content: &str) -> Message {
     Message {
         recipient: phone(recipient).into(),
         payload: Payload::Text(content.into()),
@@ -85,15 +85,15 @@ pub fn text(recipient: &str, content: &str) -> Message {
 }
 
 impl World {
-    pub async fn new(pace: PaceSpec) -> Self {
+    pub(crate) async fn new(pace: PaceSpec) -> Self {
         Self::on(Arc::new(MemoryStore::new()), pace).await
     }
 
-    pub async fn on(store: Arc<dyn Store>, pace: PaceSpec) -> Self {
+    pub(crate) async fn on(store: Arc<dyn Store>, pace: PaceSpec) -> Self {
         Self::at(store, Arc::new(TokioClock::new()), pace).await
     }
 
-    pub async fn at(store: Arc<dyn Store>, clock: Arc<dyn Clock>, pace: PaceSpec) -> Self {
+    pub(crate) async fn at(store: Arc<dyn Store>, clock: Arc<dyn Clock>, pace: PaceSpec) -> Self {
         let whatsapp = WhatsApp::new(clock.clone());
         let engine = start(&store, &clock, &whatsapp).await;
         let account = engine.directory().create_account("Acme").await.unwrap().id;
@@ -111,23 +111,27 @@ impl World {
     }
 
     /// Crashes the engine, and starts another one on the same store.
-    pub async fn crash_and_restart(&mut self) {
+    pub(crate) async fn crash_and_restart(&mut self) {
         self.whatsapp.engine_died();
         self.engine = start(&self.store, &self.clock, &self.whatsapp).await;
     }
 
     /// Creates another instance with the same pace as the first one.
-    pub async fn add_instance(&self, name: &str) -> Arc<Instance> {
+    pub(crate) async fn add_instance(&self, name: &str) -> Arc<Instance> {
         let new = simulated(name, self.instance.pace.clone());
         let directory = self.engine.directory();
         directory.create_instance(self.account, new).await.unwrap()
     }
 
-    pub async fn send(&self, messages: Vec<Message>) -> ReservedIds {
+    pub(crate) async fn send(&self, messages: Vec<Message>) -> ReservedIds {
         self.send_by(&self.instance, messages).await
     }
 
-    pub async fn send_by(&self, instance: &Arc<Instance>, messages: Vec<Message>) -> ReservedIds {
+    pub(crate) async fn send_by(
+        &self,
+        instance: &Arc<Instance>,
+        messages: Vec<Message>,
+    ) -> ReservedIds {
         let submission = submission(instance, Lane::Normal, messages);
         self.engine
             .acceptor()
@@ -136,7 +140,7 @@ impl World {
             .unwrap()
     }
 
-    pub async fn try_send(
+    pub(crate) async fn try_send(
         &self,
         lane: Lane,
         messages: Vec<Message>,
@@ -145,13 +149,13 @@ impl World {
         self.engine.acceptor().send(submission, false).await
     }
 
-    pub async fn state(&self, id: MessageId) -> MessageState {
+    pub(crate) async fn state(&self, id: MessageId) -> MessageState {
         self.store.message(id).await.unwrap().unwrap().state
     }
 
     /// Appends an event of a message directly to the store. The actor of the instance does not
     /// learn about it.
-    pub async fn write(&self, epoch: Epoch, id: MessageId, event: MessageEvent) {
+    pub(crate) async fn write(&self, epoch: Epoch, id: MessageId, event: MessageEvent) {
         let at = self.clock.now();
         let outcome = Outcome { id, at, event };
         let (reply, written) = tokio::sync::oneshot::channel();
@@ -166,7 +170,7 @@ impl World {
     }
 
     /// Waits until a message has a status.
-    pub async fn wait_for_status(&self, id: MessageId, status: Status) {
+    pub(crate) async fn wait_for_status(&self, id: MessageId, status: Status) {
         for _ in 0..100_000 {
             if self.state(id).await.status == status {
                 return;
@@ -177,7 +181,7 @@ impl World {
     }
 
     /// Changes the settings of the instance, and applies them.
-    pub async fn change(&mut self, change: impl Fn(&mut Instance) + Send + Sync) {
+    pub(crate) async fn change(&mut self, change: impl Fn(&mut Instance) + Send + Sync) {
         let directory = self.engine.directory();
         let changed = directory
             .update_instance(self.account, self.instance.id, change)
@@ -191,7 +195,7 @@ impl World {
     }
 }
 
-pub fn simulated(name: &str, pace: PaceSpec) -> NewInstance {
+pub(crate) fn simulated(name: &str, pace: PaceSpec) -> NewInstance {
     NewInstance {
         name: name.to_owned(),
         transport: TransportKind::SIMULATOR,
@@ -203,22 +207,22 @@ pub fn simulated(name: &str, pace: PaceSpec) -> NewInstance {
 }
 
 /// Returns a script for the simulated WhatsApp: sessions never come online.
-pub fn offline() -> Value {
+pub(crate) fn offline() -> Value {
     json!({ "connect": { "min_ms": u32::MAX, "max_ms": u32::MAX } })
 }
 
 /// Returns a script for the simulated WhatsApp: messages get no acks.
-pub fn silent() -> Value {
+pub(crate) fn silent() -> Value {
     json!({ "missing_acks": { "probability": 1 } })
 }
 
 /// Returns a script for the simulated WhatsApp: the first attempt of each message gets no ack.
-pub fn silent_once() -> Value {
+pub(crate) fn silent_once() -> Value {
     json!({ "missing_acks": { "probability": 1, "first_attempts": 1 } })
 }
 
 /// A key for the secrets of instances and webhook endpoints.
-pub fn secret_keys() -> SecretKeys {
+pub(crate) fn secret_keys() -> SecretKeys {
     SecretKeys::parse(&SecretKeys::file_text([1; KEY_BYTES])).unwrap()
 }
 

@@ -15,7 +15,7 @@ use zajil_model::message::OnAmbiguous;
 
 use super::test_cluster::TestCluster;
 
-pub fn new_batch(instances: &[Arc<Instance>]) -> NewBatch {
+pub(crate) fn new_batch(instances: &[Arc<Instance>]) -> NewBatch {
     NewBatch {
         name: "autumn".to_owned(),
         instances: instances.to_vec(),
@@ -34,7 +34,7 @@ pub fn new_batch(instances: &[Arc<Instance>]) -> NewBatch {
 }
 
 /// Returns rows with a different recipient each.
-pub fn rows(from: u64, to: u64) -> Vec<Result<NewRow, RowErrors>> {
+pub(crate) fn rows(from: u64, to: u64) -> Vec<Result<NewRow, RowErrors>> {
     let row = |n| NewRow {
         recipient: super::phone(&format!("+96650{n:07}")).into(),
         variables: Vec::new(),
@@ -45,7 +45,7 @@ pub fn rows(from: u64, to: u64) -> Vec<Result<NewRow, RowErrors>> {
 }
 
 /// Creates a batch that this node owns.
-pub async fn create_batch_on(
+pub(crate) async fn create_batch_on(
     cluster: &TestCluster,
     account: AccountId,
     instance: &Arc<Instance>,
@@ -62,7 +62,7 @@ pub async fn create_batch_on(
 }
 
 /// Sends a request to a node as another node would.
-pub async fn send_request<Q: OwnerRequest>(
+pub(crate) async fn send_request<Q: OwnerRequest>(
     engine: &Engine,
     shard: Shard,
     request: Q,

@@ -45,60 +45,60 @@ struct Inside {
 
 /// Clones share the files.
 #[derive(Clone, Debug)]
-pub struct ChannelFiles {
+pub(crate) struct ChannelFiles {
     inside: Arc<Mutex<Inside>>,
     clock: Arc<dyn Clock>,
 }
 
 impl ChannelFiles {
-    pub fn new(clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         Self {
             inside: Arc::default(),
             clock,
         }
     }
 
-    pub fn uploads(&self) -> usize {
+    pub(crate) fn uploads(&self) -> usize {
         self.inside.lock().files.len()
     }
 
     /// Returns the highest number of uploads at the same time.
-    pub fn most_uploads_at_once(&self) -> usize {
+    pub(crate) fn most_uploads_at_once(&self) -> usize {
         self.inside.lock().max_uploading
     }
 
-    pub fn set_download_time(&self, time: Duration) {
+    pub(crate) fn set_download_time(&self, time: Duration) {
         self.inside.lock().download = time;
     }
 
-    pub fn sent(&self) -> Vec<Vec<u8>> {
+    pub(crate) fn sent(&self) -> Vec<Vec<u8>> {
         self.inside.lock().sent.clone()
     }
 
     /// Deletes all files.
-    pub fn forget(&self) {
+    pub(crate) fn forget(&self) {
         let mut inside = self.inside.lock();
         inside.deleted = inside.files.len();
     }
 
     /// Makes downloads succeed and return these bytes.
-    pub fn set_inbound_file(&self, bytes: &[u8]) {
+    pub(crate) fn set_inbound_file(&self, bytes: &[u8]) {
         self.inside.lock().inbound = Some(bytes.to_vec());
     }
 
     /// Changes the only template of the channel.
-    pub fn set_template(&self, template: ChannelTemplate) {
+    pub(crate) fn set_template(&self, template: ChannelTemplate) {
         let mut inside = self.inside.lock();
         inside.template = Some(template);
         inside.template_error = None;
     }
 
     /// Makes reads of templates fail until [`set_template`](Self::set_template) is called.
-    pub fn fail_template_reads(&self, error: ManagementError) {
+    pub(crate) fn fail_template_reads(&self, error: ManagementError) {
         self.inside.lock().template_error = Some(error);
     }
 
-    pub fn template_reads(&self) -> usize {
+    pub(crate) fn template_reads(&self) -> usize {
         self.inside.lock().template_reads
     }
 
@@ -110,7 +110,12 @@ impl ChannelFiles {
 
     /// Records the file of a message, if it has one. The file is uploaded first, or again if it was
     /// deleted.
-    pub async fn send(&self, outbound: &Outbound, instance: InstanceId, media: &dyn MediaIds) {
+    pub(crate) async fn send(
+        &self,
+        outbound: &Outbound,
+        instance: InstanceId,
+        media: &dyn MediaIds,
+    ) {
         let Payload::Media(message) = &outbound.message.get().message().payload else {
             return;
         };

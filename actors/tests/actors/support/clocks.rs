@@ -6,10 +6,10 @@ use zajil_model::time::{Clock, Mono, Timestamp};
 
 /// Tokio's paused time, which moves only while all tasks wait.
 #[derive(Debug)]
-pub struct TokioClock(tokio::time::Instant);
+pub(crate) struct TokioClock(tokio::time::Instant);
 
 impl TokioClock {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self(tokio::time::Instant::now())
     }
 }
@@ -26,14 +26,14 @@ impl Clock for TokioClock {
 
 /// A [`TokioClock`] whose wall clock tests can set ahead or back.
 #[derive(Debug)]
-pub struct WrongClock {
+pub(crate) struct WrongClock {
     time: TokioClock,
     /// Microseconds by which the wall clock is ahead.
     ahead: AtomicI64,
 }
 
 impl WrongClock {
-    pub fn new() -> Self {
+    pub(crate) fn new() -> Self {
         Self {
             time: TokioClock::new(),
             ahead: AtomicI64::new(0),
@@ -41,7 +41,7 @@ impl WrongClock {
     }
 
     /// Sets by how many seconds the wall clock is ahead. Below 0, it is behind.
-    pub fn set_ahead_by(&self, seconds: i64) {
+    pub(crate) fn set_ahead_by(&self, seconds: i64) {
         self.ahead.store(seconds * 1_000_000, Ordering::Relaxed);
     }
 }

@@ -27,7 +27,7 @@ impl std::fmt::Debug for Waiting {
 }
 
 #[derive(Debug, Default)]
-pub struct FaultyStore {
+pub(crate) struct FaultyStore {
     inner: MemoryStore,
     /// Delay of reads of queues and of the schedule, after the data was read. So the result is
     /// outdated.
@@ -91,12 +91,12 @@ pub struct FaultyStore {
 }
 
 impl FaultyStore {
-    pub fn pause_appends(&self) {
+    pub(crate) fn pause_appends(&self) {
         self.waiting.lock().get_or_insert_default();
     }
 
     /// Resumes appends, and writes those that waited first.
-    pub fn resume_appends(&self) {
+    pub(crate) fn resume_appends(&self) {
         let waited = self.waiting.lock().take().unwrap_or_default();
         for (append, done) in waited.0 {
             self.append(append, done);
@@ -104,7 +104,7 @@ impl FaultyStore {
     }
 
     /// Writes the first append that waits. The others still wait.
-    pub fn write_one_append(&self) {
+    pub(crate) fn write_one_append(&self) {
         let first = {
             let mut waiting = self.waiting.lock();
             let waiting = waiting.as_mut().map(|waiting| &mut waiting.0);
@@ -116,146 +116,146 @@ impl FaultyStore {
         self.inner.append(append, done);
     }
 
-    pub fn paused_appends(&self) -> usize {
+    pub(crate) fn paused_appends(&self) -> usize {
         let waiting = self.waiting.lock();
         waiting.as_ref().map_or(0, |waiting| waiting.0.len())
     }
 
     /// Delays the results of reads of queues and of the schedule.
-    pub fn delay_read_results(&self, time: Duration) {
+    pub(crate) fn delay_read_results(&self, time: Duration) {
         self.read_result_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Delays reads of queues and recipients before they read the data.
-    pub fn delay_reads(&self, time: Duration) {
+    pub(crate) fn delay_reads(&self, time: Duration) {
         self.read_start_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
-    pub fn started_reads(&self) -> usize {
+    pub(crate) fn started_reads(&self) -> usize {
         self.reads.load(Ordering::Relaxed)
     }
 
     /// Refuses the next `count` appends that cancel messages.
-    pub fn refuse_cancels(&self, count: usize) {
+    pub(crate) fn refuse_cancels(&self, count: usize) {
         self.cancels_to_refuse.store(count, Ordering::Relaxed);
     }
 
     /// Refuses the next `count` appends that contain outcomes.
-    pub fn refuse_outcomes(&self, count: usize) {
+    pub(crate) fn refuse_outcomes(&self, count: usize) {
         self.outcomes_to_refuse.store(count, Ordering::Relaxed);
     }
 
     /// Blocks the thread of the next accept until later accepts have overtaken it.
-    pub fn block_next_accept(&self) {
+    pub(crate) fn block_next_accept(&self) {
         self.blocks_next_accept.store(true, Ordering::Relaxed);
     }
 
     /// Makes appends lose their accepted messages, but still writes their rows. The same happens to
     /// the appends of a node that no longer owns the shard.
-    pub fn discard_accepts(&self, discard: bool) {
+    pub(crate) fn discard_accepts(&self, discard: bool) {
         self.discards_accepts.store(discard, Ordering::Relaxed);
     }
 
     /// Whether the accept of [`block_next_accept`](Self::block_next_accept) is blocked.
-    pub fn is_accept_blocked(&self) -> bool {
+    pub(crate) fn is_accept_blocked(&self) -> bool {
         !self.blocks_next_accept.load(Ordering::Relaxed)
     }
 
     /// Delays the results of claims.
-    pub fn delay_claims(&self, time: Duration) {
+    pub(crate) fn delay_claims(&self, time: Duration) {
         self.claim_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Returns errors for the next `count` claims, although they are stored.
-    pub fn fail_durable_claims(&self, count: usize) {
+    pub(crate) fn fail_durable_claims(&self, count: usize) {
         self.claims_to_fail.store(count, Ordering::Relaxed);
     }
 
-    pub fn claims(&self) -> usize {
+    pub(crate) fn claims(&self) -> usize {
         self.claims.load(Ordering::Relaxed)
     }
 
     /// Delays reads that find the account of a batch.
-    pub fn delay_batch_reads(&self, time: Duration) {
+    pub(crate) fn delay_batch_reads(&self, time: Duration) {
         self.batch_read_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Delays the results of reads of the webhooks of an account.
-    pub fn delay_webhook_reads(&self, time: Duration) {
+    pub(crate) fn delay_webhook_reads(&self, time: Duration) {
         self.webhook_read_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Delays the results of writes of rows.
-    pub fn delay_writes(&self, time: Duration) {
+    pub(crate) fn delay_writes(&self, time: Duration) {
         self.write_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Returns the attempts that were appended, in order: 1 for the first attempt of a message, 2
     /// for its second. Includes refused appends.
-    pub fn attempts(&self) -> Vec<u8> {
+    pub(crate) fn attempts(&self) -> Vec<u8> {
         self.attempts.lock().clone()
     }
 
     /// Returns how many checkpoints of instances were appended.
-    pub fn checkpoints(&self) -> usize {
+    pub(crate) fn checkpoints(&self) -> usize {
         self.checkpoints.load(Ordering::Relaxed)
     }
 
     /// Makes queues corrupt, or readable again.
-    pub fn corrupt_queues(&self, corrupt: bool) {
+    pub(crate) fn corrupt_queues(&self, corrupt: bool) {
         self.queues_corrupt.store(corrupt, Ordering::Relaxed);
     }
 
     /// Delays the next reservation of a daily cap.
-    pub fn delay_next_reservation(&self) {
+    pub(crate) fn delay_next_reservation(&self) {
         self.delays_reservation.store(true, Ordering::Relaxed);
     }
 
     /// Whether the delayed reservation waits.
-    pub fn is_reservation_delayed(&self) -> bool {
+    pub(crate) fn is_reservation_delayed(&self) -> bool {
         !self.delays_reservation.load(Ordering::Relaxed)
     }
 
     /// Writes the delayed reservation.
-    pub fn write_delayed_reservation(&self) {
+    pub(crate) fn write_delayed_reservation(&self) {
         self.reservation_resumes.notify_one();
     }
 
     /// Makes checkpoints unreadable, or readable again.
-    pub fn fail_checkpoint_reads(&self, fail: bool) {
+    pub(crate) fn fail_checkpoint_reads(&self, fail: bool) {
         self.checkpoints_unreadable.store(fail, Ordering::Relaxed);
     }
 
     /// Makes the account of one instance unreadable.
-    pub fn fail_account_reads_of(&self, instance: Option<InstanceId>) {
+    pub(crate) fn fail_account_reads_of(&self, instance: Option<InstanceId>) {
         let id = instance.map_or(0, InstanceId::get);
         self.unreadable_instance.store(id, Ordering::Relaxed);
     }
 
     /// Refuses writes of leases, or allows them again.
-    pub fn fail_lease_writes(&self, fail: bool) {
+    pub(crate) fn fail_lease_writes(&self, fail: bool) {
         self.lease_writes_fail.store(fail, Ordering::Relaxed);
     }
 
     /// Makes the rows of one partition unreadable.
-    pub fn fail_reads_of_partition(&self, partition: Vec<u8>) {
+    pub(crate) fn fail_reads_of_partition(&self, partition: Vec<u8>) {
         *self.unreadable_partition.lock() = Some(partition);
     }
 
     /// Delays writes of files.
-    pub fn delay_file_writes(&self, time: Duration) {
+    pub(crate) fn delay_file_writes(&self, time: Duration) {
         self.file_write_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Returns the highest number of parts of files that were written at the same time.
-    pub fn max_concurrent_parts(&self) -> usize {
+    pub(crate) fn max_concurrent_parts(&self) -> usize {
         self.max_writing_parts.load(Ordering::Relaxed)
     }
 
@@ -271,19 +271,19 @@ impl FaultyStore {
     }
 
     /// Delays reads of the backlogs of all queues.
-    pub fn delay_backlog_reads(&self, time: Duration) {
+    pub(crate) fn delay_backlog_reads(&self, time: Duration) {
         self.backlog_read_ms
             .store(time.as_millis() as u64, Ordering::Relaxed);
     }
 
     /// Makes the actors of one instance panic when they start.
-    pub fn crash_actors_of(&self, instance: Option<InstanceId>) {
+    pub(crate) fn crash_actors_of(&self, instance: Option<InstanceId>) {
         let id = instance.map_or(0, InstanceId::get);
         self.crashing_instance.store(id, Ordering::Relaxed);
     }
 
     /// Refuses reads that pass more than this number of deleted rows, as Cassandra does.
-    pub fn limit_deleted_rows(&self, deleted: usize) {
+    pub(crate) fn limit_deleted_rows(&self, deleted: usize) {
         self.max_deleted.store(deleted, Ordering::Relaxed);
     }
 
@@ -304,17 +304,17 @@ impl FaultyStore {
         }
     }
 
-    pub fn refused(&self) -> usize {
+    pub(crate) fn refused(&self) -> usize {
         self.refused.load(Ordering::Relaxed)
     }
 
     /// Returns the number of messages that reads of queues have returned.
-    pub fn messages_read(&self) -> usize {
+    pub(crate) fn messages_read(&self) -> usize {
         self.messages_read.load(Ordering::Relaxed)
     }
 
     /// Stops all responses for one shard. `None` resumes them.
-    pub fn stop_responses_of(&self, shard: Option<Shard>) {
+    pub(crate) fn stop_responses_of(&self, shard: Option<Shard>) {
         *self.unresponsive_shard.lock() = shard;
     }
 
@@ -377,7 +377,7 @@ impl FaultyStore {
 }
 
 /// Returns the same store twice: to inject faults, and for an engine.
-pub fn store_with_faults() -> (Arc<FaultyStore>, Arc<dyn Store>) {
+pub(crate) fn store_with_faults() -> (Arc<FaultyStore>, Arc<dyn Store>) {
     let store = Arc::new(FaultyStore::default());
     (store.clone(), store)
 }

@@ -25,24 +25,24 @@ use zajil_transport::Secrets;
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Post {
-    pub id: String,
-    pub timestamp: String,
-    pub signature: String,
-    pub body: String,
+pub(crate) struct Post {
+    pub(crate) id: String,
+    pub(crate) timestamp: String,
+    pub(crate) signature: String,
+    pub(crate) body: String,
     /// Status of the response.
-    pub status: u16,
+    pub(crate) status: u16,
 }
 
 #[derive(Clone, Debug)]
-pub struct Receiver {
+pub(crate) struct Receiver {
     address: SocketAddr,
     status: Arc<AtomicU16>,
     posts: Arc<Mutex<Vec<Post>>>,
 }
 
 impl Receiver {
-    pub async fn start() -> Self {
+    pub(crate) async fn start() -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let receiver = Self {
             address: listener.local_addr().unwrap(),
@@ -59,12 +59,12 @@ impl Receiver {
     }
 
     /// Responds to all further posts with this status.
-    pub fn respond_with(&self, status: u16) {
+    pub(crate) fn respond_with(&self, status: u16) {
         self.status.store(status, Ordering::Relaxed);
     }
 
     /// Waits until this many posts got this status, and returns them in the order of their arrival.
-    pub async fn wait(&self, status: u16, count: usize) -> Vec<Post> {
+    pub(crate) async fn wait(&self, status: u16, count: usize) -> Vec<Post> {
         for _ in 0..100_000 {
             let posts = self.posts.lock().clone();
             let answered = posts.into_iter().filter(|post| post.status == status);
@@ -101,7 +101,7 @@ impl Receiver {
     }
 
     /// Creates a webhook endpoint that posts events of these kinds to this server.
-    pub async fn register(
+    pub(crate) async fn register(
         &self,
         engine: &Engine,
         account: AccountId,
@@ -110,7 +110,7 @@ impl Receiver {
         self.try_register(engine, account, events).await.unwrap()
     }
 
-    pub async fn try_register(
+    pub(crate) async fn try_register(
         &self,
         engine: &Engine,
         account: AccountId,
@@ -165,7 +165,7 @@ impl EventFormat for ShortFormat {
 }
 
 /// Makes an engine post events, also to loopback.
-pub fn start_posting(engine: &Engine) {
+pub(crate) fn start_posting(engine: &Engine) {
     let config = EgressConfig {
         allow_networks: vec!["127.0.0.1".parse().unwrap()],
         own_listeners: Vec::new(),

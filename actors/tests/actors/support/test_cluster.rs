@@ -30,19 +30,19 @@ use zajil_storage::{MemoryStore, Store};
 
 use super::{TokioClock, WhatsApp, secret_keys, simulated};
 
-pub struct Running {
-    pub engine: Engine,
-    pub cluster: Cluster,
+pub(crate) struct Running {
+    pub(crate) engine: Engine,
+    pub(crate) cluster: Cluster,
     task: JoinHandle<()>,
 }
 
-pub struct TestCluster {
-    pub store: Arc<dyn Store>,
-    pub clock: Arc<dyn Clock>,
-    pub whatsapp: WhatsApp,
-    pub network: FakeNetwork,
+pub(crate) struct TestCluster {
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) whatsapp: WhatsApp,
+    pub(crate) network: FakeNetwork,
     gossip: Arc<FakeGossip>,
-    pub nodes: BTreeMap<u64, Running>,
+    pub(crate) nodes: BTreeMap<u64, Running>,
     requests: u128,
 }
 
@@ -67,11 +67,11 @@ impl CallHandler for FirstRelease {
 
 impl TestCluster {
     /// Starts nodes 1 to `count`, and waits until each owns its share of the shards.
-    pub async fn new(count: u64) -> Self {
+    pub(crate) async fn new(count: u64) -> Self {
         Self::on(Arc::new(MemoryStore::new()), count).await
     }
 
-    pub async fn on(store: Arc<dyn Store>, count: u64) -> Self {
+    pub(crate) async fn on(store: Arc<dyn Store>, count: u64) -> Self {
         let clock: Arc<dyn Clock> = Arc::new(TokioClock::new());
         let mut cluster = Self {
             store,
@@ -89,14 +89,14 @@ impl TestCluster {
         cluster
     }
 
-    pub async fn start(&mut self, node: u64) {
+    pub(crate) async fn start(&mut self, node: u64) {
         let answers = OwnerRequestServer::default();
         self.start_with(node, answers.clone(), Arc::new(answers))
             .await;
     }
 
     /// Starts a node that responds like one of the first release.
-    pub async fn start_first_release(&mut self, node: u64) {
+    pub(crate) async fn start_first_release(&mut self, node: u64) {
         let answers = OwnerRequestServer::default();
         let serve = Arc::new(FirstRelease(answers.clone()));
         self.start_with(node, answers, serve).await;
@@ -157,7 +157,7 @@ impl TestCluster {
     }
 
     /// Crashes a node.
-    pub fn kill(&mut self, node: u64) {
+    pub(crate) fn kill(&mut self, node: u64) {
         let running = self.nodes.remove(&node).unwrap();
         self.whatsapp.node_died(node);
         self.network.crash(NodeId(node));
@@ -167,12 +167,12 @@ impl TestCluster {
     }
 
     /// Stops the lease renewal of a node. Its engine continues to run.
-    pub fn stop_lease_renewal(&self, node: u64) {
+    pub(crate) fn stop_lease_renewal(&self, node: u64) {
         self.nodes[&node].task.abort();
     }
 
     /// Drains and stops a node.
-    pub async fn drain(&mut self, node: u64) -> zajil_cluster::DrainReport {
+    pub(crate) async fn drain(&mut self, node: u64) -> zajil_cluster::DrainReport {
         let running = self.nodes.remove(&node).unwrap();
         let report = running.cluster.drain(Duration::from_secs(20)).await;
         running.engine.drain(Duration::from_secs(5)).await;
@@ -183,7 +183,7 @@ impl TestCluster {
     }
 
     /// Waits until every node owns its share of the shards.
-    pub async fn wait_until_balanced(&self) {
+    pub(crate) async fn wait_until_balanced(&self) {
         let share = 1_024 / self.nodes.len() as u16;
         for _ in 0..2_000 {
             let owned = |node: &Running| node.engine.ownership().owned();
@@ -200,26 +200,26 @@ impl TestCluster {
         panic!("not balanced: {:?}", owned.collect::<Vec<_>>());
     }
 
-    pub fn engine(&self, node: u64) -> &Engine {
+    pub(crate) fn engine(&self, node: u64) -> &Engine {
         &self.nodes[&node].engine
     }
 
-    pub fn owner(&self, instance: &Instance) -> u64 {
+    pub(crate) fn owner(&self, instance: &Instance) -> u64 {
         self.owner_of(instance.id.shard())
     }
 
-    pub fn owner_of(&self, shard: Shard) -> u64 {
+    pub(crate) fn owner_of(&self, shard: Shard) -> u64 {
         let owns = |node: &&u64| self.engine(**node).ownership().owns(shard);
         *self.nodes.keys().find(owns).expect("somebody owns it")
     }
 
     /// Returns a node that does not own the instance.
-    pub fn other(&self, instance: &Instance) -> u64 {
+    pub(crate) fn other(&self, instance: &Instance) -> u64 {
         let owner = self.owner(instance);
         *self.nodes.keys().find(|node| **node != owner).unwrap()
     }
 
-    pub async fn account(&self) -> AccountId {
+    pub(crate) async fn account(&self) -> AccountId {
         let any = self.nodes.values().next().unwrap();
         any.engine
             .directory()
@@ -229,7 +229,12 @@ impl TestCluster {
             .id
     }
 
-    pub async fn instance(&self, account: AccountId, name: &str, pace: PaceSpec) -> Arc<Instance> {
+    pub(crate) async fn instance(
+        &self,
+        account: AccountId,
+        name: &str,
+        pace: PaceSpec,
+    ) -> Arc<Instance> {
         let new = simulated(name, pace);
         let any = self.nodes.values().next().unwrap();
         any.engine
@@ -240,7 +245,7 @@ impl TestCluster {
     }
 
     /// Creates instances with the same pace.
-    pub async fn instances(
+    pub(crate) async fn instances(
         &self,
         account: AccountId,
         count: usize,
@@ -254,7 +259,7 @@ impl TestCluster {
         created
     }
 
-    pub async fn send(
+    pub(crate) async fn send(
         &mut self,
         through: u64,
         instance: &Arc<Instance>,
@@ -267,7 +272,7 @@ impl TestCluster {
             .await
     }
 
-    pub fn submission(
+    pub(crate) fn submission(
         &mut self,
         instance: &Arc<Instance>,
         messages: Vec<Message>,
@@ -283,7 +288,7 @@ impl TestCluster {
     }
 
     /// Waits until every node returns this status of a message.
-    pub async fn wait_for_status(&self, id: MessageId, status: Status) {
+    pub(crate) async fn wait_for_status(&self, id: MessageId, status: Status) {
         for _ in 0..100_000 {
             let mut statuses = Vec::new();
             for node in self.nodes.values() {

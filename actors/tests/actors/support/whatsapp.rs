@@ -25,14 +25,14 @@ use super::phone;
 
 /// A submitted attempt.
 #[derive(Clone, Debug)]
-pub struct Frame {
-    pub id: MessageId,
-    pub wa_id: WaId,
-    pub attempt: u8,
-    pub recipient: Phone,
-    pub at: Mono,
-    pub text: String,
-    pub node: u64,
+pub(crate) struct Frame {
+    pub(crate) id: MessageId,
+    pub(crate) wa_id: WaId,
+    pub(crate) attempt: u8,
+    pub(crate) recipient: Phone,
+    pub(crate) at: Mono,
+    pub(crate) text: String,
+    pub(crate) node: u64,
 }
 
 #[derive(Debug, Default)]
@@ -57,8 +57,8 @@ struct Inside {
 
 /// Clones share the simulator.
 #[derive(Clone, Debug)]
-pub struct WhatsApp {
-    pub files: ChannelFiles,
+pub(crate) struct WhatsApp {
+    pub(crate) files: ChannelFiles,
     simulator: Arc<SimulatorFactory>,
     inside: Arc<Mutex<Inside>>,
     clock: Arc<dyn Clock>,
@@ -67,7 +67,7 @@ pub struct WhatsApp {
 }
 
 impl WhatsApp {
-    pub fn new(clock: Arc<dyn Clock>) -> Self {
+    pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
         let whatsapp = Self {
             files: ChannelFiles::new(clock.clone()),
             simulator: Arc::new(SimulatorFactory::new(clock.clone(), TaskTracker::new(), 1)),
@@ -80,7 +80,7 @@ impl WhatsApp {
     }
 
     /// Returns a clone for another node.
-    pub fn of_node(&self, node: u64) -> Self {
+    pub(crate) fn of_node(&self, node: u64) -> Self {
         Self {
             node,
             ..self.clone()
@@ -88,18 +88,18 @@ impl WhatsApp {
     }
 
     /// Ignores the current engine from now on. The next engine counts as another node.
-    pub fn engine_died(&mut self) {
+    pub(crate) fn engine_died(&mut self) {
         self.node_died(self.node);
         self.node += 1;
     }
 
-    pub fn node_died(&self, node: u64) {
+    pub(crate) fn node_died(&self, node: u64) {
         self.inside.lock().crashed_nodes.insert(node);
     }
 
     /// Sets the script of sessions that open from now on. `docs/SIMULATOR.md` describes its fields.
     /// By default, acks take 10 ms and there are no receipts.
-    pub fn set_script(&self, script: Value) {
+    pub(crate) fn set_script(&self, script: Value) {
         let mut whole = json!({ "latency": { "min_ms": 10, "max_ms": 10 }, "receipts": null });
         let Value::Object(fields) = script else {
             panic!("a script is an object");
@@ -110,52 +110,52 @@ impl WhatsApp {
         self.inside.lock().settings = TransportSettings::default().with("script", text);
     }
 
-    pub fn frames(&self) -> Vec<Frame> {
+    pub(crate) fn frames(&self) -> Vec<Frame> {
         self.inside.lock().frames.clone()
     }
 
-    pub fn texts(&self) -> Vec<String> {
+    pub(crate) fn texts(&self) -> Vec<String> {
         self.frames().into_iter().map(|frame| frame.text).collect()
     }
 
     /// Returns the node that opened the last session of an instance.
-    pub fn last_opened_by(&self, instance: InstanceId) -> Option<u64> {
+    pub(crate) fn last_opened_by(&self, instance: InstanceId) -> Option<u64> {
         self.inside.lock().sessions.get(&instance).map(|it| it.0)
     }
 
     /// Makes the transport panic when it gets a message to this recipient.
-    pub fn panic_on_message_to(&self, recipient: &str) {
+    pub(crate) fn panic_on_message_to(&self, recipient: &str) {
         self.inside.lock().poison.insert(phone(recipient));
     }
 
     /// Delays the opening of the next session.
-    pub fn delay_next_session(&self) {
+    pub(crate) fn delay_next_session(&self) {
         self.inside.lock().delays_next_session = true;
     }
 
     /// Hides whether the channel detects repeated ids. A channel that has not connected yet does
     /// not report that either.
-    pub fn hide_capabilities(&self, hides: bool) {
+    pub(crate) fn hide_capabilities(&self, hides: bool) {
         self.inside.lock().hides_capabilities = hides;
     }
 
     /// Lets the instance wait this long for a report after a lost answer, as with Meta.
-    pub fn reports_within(&self, timeout: Duration) {
+    pub(crate) fn reports_within(&self, timeout: Duration) {
         self.inside.lock().report_timeout = timeout;
     }
 
     /// Ends every attempt without an outcome, as a gateway does that responds with 502.
-    pub fn set_gateway_down(&self, is_down: bool) {
+    pub(crate) fn set_gateway_down(&self, is_down: bool) {
         self.inside.lock().is_gateway_down = is_down;
     }
 
     /// Requires that files are uploaded before a message can refer to them, as Meta does.
-    pub fn stores_files(&self) {
+    pub(crate) fn stores_files(&self) {
         self.inside.lock().stores_files = true;
     }
 
     /// Reports an event to all sessions. This is for events that no script can cause.
-    pub async fn report(&self, event: TransportEvent) {
+    pub(crate) async fn report(&self, event: TransportEvent) {
         let sessions: Vec<_> = self.inside.lock().sessions.values().cloned().collect();
         for (_, sink) in sessions {
             sink.push(vec![event.clone()]).await.ok();

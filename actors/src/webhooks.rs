@@ -96,7 +96,7 @@ pub enum EndpointError {
     /// Nothing can be sent again to a disabled endpoint.
     #[error("the webhook is disabled")]
     Disabled,
-    /// A node still runs the first release. If it became the owner of the endpoint, it would post
+    /// A node still runs version 0.1. If it became the owner of the endpoint, it would post
     /// no events.
     #[error("not all nodes have this version: upgrade the others first")]
     EarlierRelease,

@@ -110,7 +110,7 @@ impl Client {
     }
 
     /// Like [`open_with_key`](Self::open_with_key), but prefers the operator token to an API key of
-    /// the environment or the settings. In the first release, `zajil instance` always used the
+    /// the environment or the settings. In version 0.1, `zajil instance` always used the
     /// token, and a key may have fewer permissions.
     ///
     /// # Errors

@@ -41,7 +41,7 @@ pub(crate) fn is_owner_row(key: &RowKey) -> bool {
 
 /// Returns the key of a marker row. Once it exists, only the owner of a key's shard writes the
 /// response for that key. All other nodes send their requests with that key to the owner. Nodes of
-/// the first release write responses themselves, so they can no longer join the cluster.
+/// version 0.1 write responses themselves, so they can no longer join the cluster.
 pub fn owners_decide_row_key() -> RowKey {
     RowKey::new(Table::Meta, "owners decide about keys", [])
 }
@@ -51,7 +51,7 @@ pub fn owners_decide_row_key() -> RowKey {
 /// rows get epoch 0, below all rows of new owners. Among themselves, imported rows keep their
 /// order.
 pub(crate) fn imported_row_key(key: RowKey) -> RowKey {
-    // Nodes of the first release store lists in the same table. Their partition keys are shorter.
+    // Nodes of version 0.1 store lists in the same table. Their partition keys are shorter.
     if !is_owner_row(&key) || key.partition.len() != size_of::<KeyHash>() {
         return key;
     }
@@ -70,7 +70,7 @@ pub fn day_list(day: Day, part: u8) -> Vec<u8> {
     [&day.0.to_be_bytes()[..], &[part]].concat()
 }
 
-/// Partition of [`Table::Idempotency`] where nodes of the first release list the keys of a day.
+/// Partition of [`Table::Idempotency`] where nodes of version 0.1 list the keys of a day.
 pub fn first_release_list(day: Day) -> Vec<u8> {
     [b"day".as_slice(), &day.0.to_be_bytes()].concat()
 }

@@ -60,7 +60,7 @@ pub enum Health {
 /// Version of the stored data that the nodes of a cluster share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum StoredFormat {
-    /// Format of the first release.
+    /// Format of version 0.1.
     V1,
     /// Flushes to a CQL database have write timestamps close to the current time. In `V1`, each
     /// change of a shard's owner moves the timestamps 12.7 days ahead, until the database refuses

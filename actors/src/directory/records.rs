@@ -70,7 +70,7 @@ pub enum Permission {
     /// Manage contacts and suppressions.
     ManageContacts,
     ManageTemplates,
-    /// Manage webhook endpoints. Nodes of the first release cannot read a key that has this
+    /// Manage webhook endpoints. Nodes of version 0.1 cannot read a key that has this
     /// permission, so [`Engine::create_key`](crate::engine::Engine::create_key) refuses it while
     /// such a node is live.
     ManageWebhooks,

@@ -63,7 +63,7 @@ impl KeyOwner {
     }
 
     fn decide_alone(&self) {
-        // Nodes of the first release may have stored responses for these keys since this node read
+        // Nodes of version 0.1 may have stored responses for these keys since this node read
         // them.
         self.unused.lock().clear();
         self.decides_alone.store(true, Ordering::Release);

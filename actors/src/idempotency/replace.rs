@@ -1,6 +1,6 @@
 //! Stores the response of an idempotency key.
 //!
-//! While a node of the first release is live, the owner writes by compare-and-set, as that release
+//! While a node of version 0.1 is live, the owner writes by compare-and-set, as that release
 //! does. After that, it writes unconditionally, because its lease excludes other writers. Each
 //! epoch has its own row, so that a late write of a former owner never hides a newer response.
 
@@ -93,7 +93,7 @@ impl Idempotency {
         }
     }
 
-    /// Stores a response on behalf of an owner that runs the first release.
+    /// Stores a response on behalf of an owner that runs version 0.1.
     async fn replace_for_owner(&self, request: &ReplaceStoredResponse) -> Result<bool, StoreError> {
         let responses = self.responses(&request.key).await?;
         match decided(&responses, request) {

@@ -50,7 +50,7 @@ impl Idempotency {
         let newest = (now - RESPONSE_TTL).day().0 - 1;
         let mut first_release = Ok(());
         for day in (newest - SWEEP_DAYS..=newest).map(Day) {
-            // Nodes of the first release used this list. Cassandra marks deleted rows with
+            // Nodes of version 0.1 used this list. Cassandra marks deleted rows with
             // tombstones for ten days, and refuses to read a list with more than 100,000 of them.
             // Delete the entries of the other lists in spite of such an error.
             let list = first_release_list(day);

@@ -2,11 +2,11 @@
 //! API.
 //!
 //! All are derived from the document that utoipa builds from the handlers. `/openapi.json` has the
-//! names and types of the first release. The documents for clients have short names, enums and date
+//! names and types of version 0.1. The documents for clients have short names, enums and date
 //! formats, and references in place of copied schemas.
 //!
 //! Handlers describe each field once. The `format` of a string names its enum or date format.
-//! `/openapi.json` leaves it out, because the first release had plain strings.
+//! `/openapi.json` leaves it out, because version 0.1 had plain strings.
 
 use std::collections::BTreeSet;
 use std::mem;

@@ -11,7 +11,7 @@ type Released = (
     fn(&InstanceFigures) -> f64,
 );
 
-/// Name, type, help and value of the metrics of the first release. Their labels have two flaws that
+/// Name, type, help and value of the metrics of version 0.1. Their labels have two flaws that
 /// cannot be corrected any more: Prometheus renames the label `instance`, because it adds a label
 /// with this name itself. Each new value of the label `state` starts another time series.
 const RELEASED: [Released; 5] = [

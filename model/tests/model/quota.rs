@@ -338,7 +338,7 @@ proptest! {
         }
     }
 
-    /// Clients of the first release rely on fixed hours, each with the full limit.
+    /// Clients of version 0.1 rely on fixed hours, each with the full limit.
     #[test]
     fn no_client_gets_less_than_in_fixed_hours(
         gaps in proptest::collection::vec(0..60_u64, 1..400),

@@ -46,7 +46,7 @@ pub(crate) struct TestCluster {
     requests: u128,
 }
 
-/// Responds like a node of the first release, which does not know the requests of later releases.
+/// Responds like a node of version 0.1, which does not know the requests of later releases.
 #[derive(Debug)]
 struct FirstRelease(OwnerRequestServer);
 
@@ -95,7 +95,7 @@ impl TestCluster {
             .await;
     }
 
-    /// Starts a node that responds like one of the first release.
+    /// Starts a node that responds like one of version 0.1.
     pub(crate) async fn start_first_release(&mut self, node: u64) {
         let answers = OwnerRequestServer::default();
         let serve = Arc::new(FirstRelease(answers.clone()));

@@ -13,7 +13,7 @@ use crate::validate::{FieldError, field};
 pub(crate) struct Ttl(pub(crate) u32);
 
 /// Like [`Ttl`], but its error for a value that is not an integer names no range. Texts, polls,
-/// lists and bulks have answered so since the first release.
+/// lists and bulks have answered so since version 0.1.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct PlainTtl(pub(crate) u32);
 

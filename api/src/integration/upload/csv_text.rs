@@ -17,7 +17,7 @@ pub(super) enum CsvText {
     Excel(ExcelCsv),
 }
 
-/// Query of a CSV download. Other parameters are ignored, as in the first release.
+/// Query of a CSV download. Other parameters are ignored, as in version 0.1.
 #[derive(Deserialize)]
 struct FormatQuery {
     format: Option<String>,

@@ -21,7 +21,7 @@ impl Overview {
         account: &str,
     ) -> Result<(), RequestError> {
         let answer = match client.call_dashboard(Method::GET, "/webhooks", None).await {
-            // A node of the first release does not support webhooks.
+            // A node of version 0.1 does not support webhooks.
             Err(error) if error.failure() == Failure::NotFound => return Ok(()),
             answer => answer?,
         };

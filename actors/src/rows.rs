@@ -126,6 +126,10 @@ impl<P, V> TypedTable<P, (), V> {
     }
 }
 
+#[expect(
+    clippy::needless_pass_by_value,
+    reason = "keys are ids and references, which callers pass as tuples"
+)]
 fn join(prefix: &str, key: impl ToBytes) -> Vec<u8> {
     let mut bytes = prefix.as_bytes().to_vec();
     key.write_to(&mut bytes);

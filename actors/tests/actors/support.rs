@@ -1,5 +1,9 @@
 //! Helpers for the engine tests: an engine with a store in memory, a simulated WhatsApp, and a
 //! clock that runs on tokio's paused time.
+#![expect(
+    clippy::disallowed_methods,
+    reason = "tasks of a test end with its runtime"
+)]
 
 pub(crate) mod clocks;
 

@@ -1,4 +1,5 @@
-//! Operations of a channel other than sending: checks, callback subscription, templates, read marks.
+//! Operations of a channel other than sending: checks, callback subscription, templates, read
+//! marks.
 //!
 //! Every node calls the channel directly. These operations do not need the owner of the instance.
 

@@ -1,4 +1,5 @@
-//! What all features build on: ids, timers, supervised actors, and requests to the owner of a shard.
+//! What all features build on: ids, timers, supervised actors, and requests to the owner of a
+//! shard.
 
 pub(crate) mod cache;
 pub mod context;

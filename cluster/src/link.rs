@@ -2,7 +2,7 @@
 //!
 //! A request about a shard contains the epoch of the shard, which rises with every change of owner.
 //! So the receiver notices if the caller does not know the current owner. This module does not
-//! interpret request bodies. [`TcpLink`] is the real implementation. [`fake`] connects nodes in one
+//! interpret request bodies. [`TcpLink`] is the real implementation. `fake` connects nodes in one
 //! process, for tests and simulations.
 //!
 //! After an error, [`LinkError::outcome`] returns whether the other node may have executed the

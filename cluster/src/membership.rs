@@ -9,7 +9,8 @@
 //!
 //! - [`gossip`] is the real implementation, over UDP. On a network, [`encryption`] encrypts its
 //!   datagrams.
-//! - [`fake`] is for tests and simulations, which choose what each node believes.
+//! - `fake` (feature `test-util`) is for tests and simulations, which choose what each node
+//!   believes.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -41,7 +41,8 @@ pub use secrets::{Secrets, SecretsError};
 
 pub use sink::{EventBatch, EventSink, SinkClosed, TryPushError};
 
-/// Messages per second of a channel that states no pace: fast enough for real use, slow enough to watch.
+/// Messages per second of a channel that states no pace: fast enough for real use, slow enough to
+/// watch.
 pub const DEFAULT_RATE: f64 = 10.0;
 
 /// Time after which an answer counts as lost, on a channel that states none: longer than any usual

@@ -22,8 +22,8 @@ const NUMBERS: TypedTable<(Terminated, AccountId, String), (), InstanceId> =
 /// Identifies a signing secret without revealing it.
 pub type SignerId = [u8; 8];
 
-/// An instance that gets events through the callback of an app. An app is registered at the channel,
-/// and all its instances share one callback URL.
+/// An instance that gets events through the callback of an app. An app is registered at the
+/// channel, and all its instances share one callback URL.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Route {
     pub instance: InstanceId,

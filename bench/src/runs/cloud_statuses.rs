@@ -30,9 +30,9 @@ const STATUSES: [(&str, usize); 3] = [("sent", 0), ("delivered", 200), ("read", 
 
 const NUMBERS: usize = 100;
 
-/// Number of connections: enough for all callbacks that wait for a response at the same time. A node
-/// responds when the status is stored durably. That takes up to 50 ms, because many statuses share
-/// a commit.
+/// Number of connections: enough for all callbacks that wait for a response at the same time. A
+/// node responds when the status is stored durably. That takes up to 50 ms, because many statuses
+/// share a commit.
 const CONNECTIONS: usize = 512;
 
 /// Rate at which each phone number sends the messages before the measurement, in messages per

@@ -1,5 +1,5 @@
-//! Management functions of Meta's Cloud API: diagnosis, callback subscription, read marks, templates
-//! and files.
+//! Management functions of Meta's Cloud API: diagnosis, callback subscription, read marks,
+//! templates and files.
 
 use async_trait::async_trait;
 use bytes::Bytes;

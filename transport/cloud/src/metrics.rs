@@ -1,4 +1,5 @@
-//! Prometheus metrics of the Cloud API client: skipped callbacks, ending access tokens, API version.
+//! Prometheus metrics of the Cloud API client: skipped callbacks, ending access tokens, API
+//! version.
 
 use ::metrics::{Counter, Unit, counter, describe_counter, describe_gauge, gauge};
 use zajil_model::time::Timestamp;

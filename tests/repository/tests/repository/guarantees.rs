@@ -37,7 +37,7 @@ fn guarantees_name_every_scenario() -> Result<()> {
         let group = group?;
         for file in fs::read_dir(group.path())? {
             let (group, file) = (group.file_name(), file?.file_name());
-            if file != "main.rs" {
+            if file != "main.rs" && file.to_string_lossy().ends_with(".rs") {
                 let (group, file) = (group.display(), file.display());
                 scenarios.insert(format!("tests/tests/{group}/{file}"));
             }

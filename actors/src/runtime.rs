@@ -1,6 +1,7 @@
 //! What all features build on: ids, timers, supervised actors, and requests to the owner of a
 //! shard.
 
+mod append;
 pub(crate) mod cache;
 pub mod context;
 pub mod ids;

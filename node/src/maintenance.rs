@@ -24,7 +24,7 @@ const RETENTION_INTERVAL: Duration = Duration::from_secs(3_600);
 const DELETE_EVENTS_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 
 /// Interval between checks whether all nodes can read the newest stored format.
-const CHECK_FORMAT_INTERVAL: Duration = Duration::from_secs(5);
+const CHECK_FORMAT_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Starts all tasks. They end when `stopping` is cancelled.
 pub fn start(

@@ -66,17 +66,29 @@ pub enum StoredFormat {
     /// change of a shard's owner moves the timestamps 12.7 days ahead, until the database refuses
     /// them.
     V2,
+    /// Format of version 0.3. It has tables and log records that earlier versions cannot read.
+    V3,
 }
 
 impl StoredFormat {
     /// Newest format that this build reads.
-    pub const NEWEST: Self = Self::V2;
+    pub const NEWEST: Self = Self::V3;
 
     /// Number of the format in messages between nodes.
     pub const fn number(self) -> u32 {
         match self {
             Self::V1 => 1,
             Self::V2 => 2,
+            Self::V3 => 3,
+        }
+    }
+
+    /// Returns the newest format of this build that a reader of this number can read.
+    pub const fn up_to(number: u32) -> Self {
+        match number {
+            0 | 1 => Self::V1,
+            2 => Self::V2,
+            _ => Self::V3,
         }
     }
 }

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
-use zajil_storage::RowWrite;
+use zajil_storage::{Entry, RowWrite};
 use zajil_transport::TransportEvent;
 
 use crate::callbacks::Callbacks;
@@ -133,16 +133,14 @@ impl Callbacks {
                 self.store_event(instance, event, &mut deferred).await?;
             }
         }
-        let (store, clock) = (&self.node.store, &self.node.clock);
-        if !deferred.rows.is_empty() {
-            store.write(deferred.rows).await?;
-        }
+        let shard = instance.id.shard();
+        let epoch = self.node.clocks.ensure_available(shard, 1).await?;
+        let rows = Some(deferred.rows).filter(|rows| !rows.is_empty());
+        let entries = rows.into_iter().map(Entry::Rows).collect();
+        let (account, received) = (instance.account, &deferred.received);
+        events::append_with(&self.node, (shard, epoch), entries, account, received).await?;
         for message in deferred.files {
             self.media.download_soon(message);
-        }
-        if !deferred.received.is_empty() {
-            let (account, received) = (instance.account, &deferred.received);
-            events::write_all(store.as_ref(), clock.as_ref(), account, received).await?;
         }
         Ok(())
     }

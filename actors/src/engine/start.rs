@@ -31,6 +31,7 @@ use crate::opt_outs::{OptOutList, OptOuts};
 use crate::runtime::context::{NodeContext, Runtimes};
 use crate::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
 use crate::runtime::shard_router::{RoutedStore, ShardRouter};
+use crate::runtime::stored_format::WrittenFormat;
 use crate::webhooks::Webhooks;
 
 impl Features {
@@ -116,12 +117,13 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
             Arc::new(RoutedStore::new(store, shard_router, clock.clone()))
         }
     };
-    let main = Handle::current();
+    let (main, is_alone) = (Handle::current(), shard_router.ownership().is_alone());
     Ok(NodeContext {
         runtimes: Runtimes { sending, main },
         clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
         wa_key: wa_key(store.as_ref()).await?,
         sending_held: AtomicBool::new(restore_hold::is_restored(store.as_ref()).await?),
+        written_format: WrittenFormat::read(store.as_ref(), is_alone).await?,
         ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
         stop: CancellationToken::new(),

@@ -10,20 +10,18 @@ use crate::directory::{ApiKey, DirectoryError, KeySecret, NewKey, Permission};
 use crate::runtime::EngineError;
 
 impl Engine {
-    /// Lets the store write the newest format if every live node can read it. Returns `false` if a
-    /// node cannot.
+    /// Begins to write the newest format that every live node can read. Returns `false` if that is
+    /// not yet the newest of this build.
     ///
     /// # Errors
     /// The store failed. The call can be repeated.
     pub async fn allow_newest_format(&self) -> Result<bool, EngineError> {
-        if !self.0.node.is_newest_format_readable().await? {
-            return Ok(false);
-        }
-        self.0.node.store.allow_format(StoredFormat::NEWEST);
-        if !self.ownership().is_alone() {
+        let readable = self.0.node.readable_format().await?;
+        if readable >= StoredFormat::V2 && !self.ownership().is_alone() {
             self.0.idempotency.let_owners_decide().await?;
         }
-        Ok(true)
+        self.0.node.allow_format(readable).await?;
+        Ok(readable == StoredFormat::NEWEST)
     }
 
     /// Creates an API key. Its secret text is only returned here: the store has a hash of it.

@@ -21,18 +21,20 @@ use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
 use zajil_model::hold::Hold;
-use zajil_model::id::{AccountId, BatchId, EndpointId, InstanceId, MessageId};
+use zajil_model::id::{AccountId, BatchId, EndpointId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::instance::CloseReason;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::{Clock, Day, Mono, Timestamp};
 use zajil_model::webhook::EventKind;
 use zajil_storage::{
-    FEED_RETENTION, RowStore, RowWrite, StatusCounts, StoreError, Table, WriteResult,
+    Entry, FEED_RETENTION, RowStore, RowWrite, StatusCounts, StoreError, Table, WriteResult,
 };
 
 use zajil_model::webhook::DisabledReason;
 
 use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::runtime::EngineError;
+use crate::runtime::context::NodeContext;
 
 /// Time by which readers stay behind the slowest known clock. It covers the duration of a write,
 /// and the clock of a node that does not respond, which may be even slower.
@@ -181,6 +183,26 @@ pub(crate) async fn write_all(
         }
     }
     Err(StoreError::Overloaded)
+}
+
+/// Appends entries to the log of a shard, with the events that report them.
+///
+/// # Errors
+/// The entries or the events may not be stored.
+pub(crate) async fn append_with(
+    node: &NodeContext,
+    (shard, epoch): (Shard, Epoch),
+    entries: Vec<Entry>,
+    account: AccountId,
+    events: &[AccountEvent],
+) -> Result<(), EngineError> {
+    if !entries.is_empty() {
+        node.append(shard, epoch, entries).await?;
+    }
+    if !events.is_empty() {
+        write_all(node.store.as_ref(), node.clock.as_ref(), account, events).await?;
+    }
+    Ok(())
 }
 
 /// Whether readers may have passed the time of an event before it was written: the write was slow,

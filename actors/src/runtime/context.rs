@@ -20,6 +20,7 @@ use zajil_storage::{MessageQueries, Store};
 use super::EngineError;
 use super::ids::ShardClocks;
 use super::shard_router::ShardRouter;
+use super::stored_format::WrittenFormat;
 use crate::metrics::Metrics;
 
 /// Tokio runtimes of a node.
@@ -51,6 +52,7 @@ pub struct NodeContext {
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
+    pub written_format: WrittenFormat,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,

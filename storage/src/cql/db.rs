@@ -3,7 +3,7 @@
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
 use std::time::Duration;
 
 use scylla::client::PoolSize;
@@ -62,8 +62,8 @@ pub(super) struct CqlDatabase {
     stamped: AtomicI64,
     /// Number of requests by kind.
     sent: [AtomicU64; RequestKind::ALL.len()],
-    /// Whether all nodes read [`StoredFormat::V2`].
-    is_v2: AtomicBool,
+    /// Number of the newest [`StoredFormat`] that all nodes read.
+    format: AtomicU32,
     /// Whether the last attempt to complete interrupted writes failed.
     pub(super) intents_fail: AtomicBool,
     /// Time since which every request has failed, in nanoseconds of the clock; 0 if the last one
@@ -97,7 +97,7 @@ impl CqlDatabase {
             profiles,
             stamped: AtomicI64::new(0),
             sent: Default::default(),
-            is_v2: AtomicBool::new(false),
+            format: AtomicU32::new(StoredFormat::V1.number()),
             intents_fail: AtomicBool::new(false),
             failing: AtomicU64::new(0),
         })
@@ -115,17 +115,12 @@ impl CqlDatabase {
 
     /// Format for new data.
     pub(super) fn format(&self) -> StoredFormat {
-        if self.is_v2.load(Ordering::Acquire) {
-            StoredFormat::V2
-        } else {
-            StoredFormat::V1
-        }
+        StoredFormat::up_to(self.format.load(Ordering::Acquire))
     }
 
     /// Allows the store to write this format. All nodes must be able to read it.
     pub(super) fn allow(&self, format: StoredFormat) {
-        self.is_v2
-            .fetch_or(format == StoredFormat::V2, Ordering::AcqRel);
+        self.format.fetch_max(format.number(), Ordering::AcqRel);
     }
 
     /// Returns how long all requests have failed, or `None` if the last one succeeded.

@@ -99,7 +99,7 @@ impl ShardHead {
     /// Stores a flush as the last committed one.
     pub(super) fn commit(&mut self, flush: FlushRecord, format: StoredFormat, now: Timestamp) {
         self.last_flush = flush;
-        if self.next_flush_at.is_some() || format == StoredFormat::V2 {
+        if self.next_flush_at.is_some() || format >= StoredFormat::V2 {
             self.next_flush_at = Some(now.as_micros().max(flush.at + 1));
         }
     }
@@ -187,8 +187,8 @@ impl StoredHead {
     fn next_flush_at(&self, format: StoredFormat, now: Timestamp) -> Option<i64> {
         let latest = match (self.head.next_flush_at, format) {
             (Some(at), _) => at,
-            (None, StoredFormat::V2) => epoch_timestamp(self.epoch, self.head.last_flush.seq + 1),
             (None, StoredFormat::V1) => return None,
+            (None, _) => epoch_timestamp(self.epoch, self.head.last_flush.seq + 1),
         };
         Some(now.as_micros().max(latest + 1))
     }

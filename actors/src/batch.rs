@@ -52,6 +52,7 @@ pub use port::{BatchInstances, PartPhase, PartState};
 pub use preview::BatchPreview;
 pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, RefusedRow};
 pub use remote_upload::Upload;
+pub use reports::BatchEvents;
 pub use row_conversion::{NewRow, RowErrors};
 pub use source::{RowSource, UploadRow};
 pub use store::part_state;

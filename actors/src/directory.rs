@@ -37,7 +37,8 @@ mod sessions;
 mod templates;
 
 pub use accounts::check_user;
-pub use instances::check_instance_name;
+pub(crate) use instances::instance_shards;
+pub use instances::{InstanceFeeds, check_instance_name};
 pub use records::{
     Account, AccountDefaults, ApiKey, AuditLine, Contact, Page, PageRequest, Permission,
     StoredTemplate, User,
@@ -103,6 +104,8 @@ struct DirectoryInner {
     ids: IdGenerator,
     tracker: TaskTracker,
     channels: Channels,
+    /// `None` on a single node, whose log has the feed of all shards.
+    feeds: Option<Arc<dyn InstanceFeeds>>,
     logins: LoginLimiter,
     keys: KeyCache,
     instances: InstanceCache,
@@ -129,6 +132,7 @@ impl Directory {
         ids: IdGenerator,
         tracker: TaskTracker,
         channels: Channels,
+        feeds: Option<Arc<dyn InstanceFeeds>>,
     ) -> Self {
         let inner = DirectoryInner {
             store,
@@ -136,6 +140,7 @@ impl Directory {
             ids,
             tracker,
             channels,
+            feeds,
             logins: LoginLimiter::new(),
             keys: KeyCache::new(),
             instances: InstanceCache::new(),

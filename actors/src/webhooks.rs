@@ -21,6 +21,7 @@ use zajil_storage::StoreError;
 use zajil_transport::SecretsError;
 
 use crate::directory::Directory;
+use crate::feed::Feed;
 use crate::media::MediaLibrary;
 use crate::runtime::context::NodeContext;
 use crate::runtime::ids::IdGenerator;
@@ -137,7 +138,12 @@ impl fmt::Debug for Webhooks {
 
 impl Webhooks {
     /// Must be called within the Tokio runtime.
-    pub(crate) fn new(node: Arc<NodeContext>, directory: Directory, media: MediaLibrary) -> Self {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        directory: Directory,
+        media: MediaLibrary,
+        feed: Feed,
+    ) -> Self {
         let (shard_router, ids) = (
             node.shard_router.clone(),
             IdGenerator::new(node.clocks.clone()),
@@ -148,6 +154,7 @@ impl Webhooks {
             channels: directory.channels().clone(),
             directory,
             media,
+            feed,
             ports: OnceLock::new(),
             slots: PostSlots::default(),
             metrics: EndpointMetrics::new(),

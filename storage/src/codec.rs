@@ -12,11 +12,12 @@ use zajil_model::lifecycle::{MessageState, Outcome};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
 
-use crate::projection::feed::FeedEntry;
+use crate::projection::feed::{self, FeedEntry};
 use crate::row::{RowKey, RowWrite, Table};
-use crate::{Entry, StoreError};
+use crate::{Entry, LoggedEvent, StoreError};
 
 mod chunk;
+pub(crate) mod events;
 mod imported;
 pub(crate) mod outcomes;
 pub(crate) mod varint;
@@ -60,6 +61,7 @@ pub(crate) enum Record {
     ImportedStates(Vec<(MessageId, MessageState)>),
     /// Change feed entries imported from another store.
     ImportedChanges(AccountId, Vec<FeedEntry>),
+    Events(AccountId, Vec<LoggedEvent>),
 }
 
 #[derive(Clone, Debug)]
@@ -104,12 +106,19 @@ pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>, StoreError> {
             }
             Entry::Rows(rows) if rows.is_empty() => {}
             Entry::Rows(rows) => records.push(encode_record(Record::Rows(changes(rows)))),
+            Entry::Events { events, .. } if events.is_empty() => {}
+            Entry::Events { account, events } => {
+                records.push(encode_record(Record::Events(account, events)));
+            }
             Entry::ImportedStates(states) if states.is_empty() => {}
             Entry::ImportedStates(states) => {
                 records.push(encode_record(Record::ImportedStates(states)))
             }
             Entry::ImportedChanges { changes, .. } if changes.is_empty() => {}
             Entry::ImportedChanges { account, changes } => {
+                if !feed::is_one_stream(&changes) {
+                    return Err(StoreError::Invalid("changes of several streams"));
+                }
                 records.push(encode_record(Record::ImportedChanges(account, changes)));
             }
         }
@@ -180,6 +189,10 @@ fn encode_record(record: Record) -> Encoded {
             imported::put_changes(&mut body, *account, changes);
             7
         }
+        Record::Events(account, list) => {
+            events::encode(&mut body, *account, list);
+            8
+        }
     };
     framed(record, kind, &body)
 }
@@ -211,6 +224,10 @@ pub(crate) fn decode(payload: &[u8]) -> Result<(RecordFlags, Record), StoreError
         7 => {
             let (account, changes) = imported::read_changes(&mut reader)?;
             Record::ImportedChanges(account, changes)
+        }
+        8 => {
+            let (account, events) = events::decode(&mut reader)?;
+            Record::Events(account, events)
         }
         _ => return Err(reader.fault(format!("kind {kind}"))),
     };

@@ -90,8 +90,8 @@ struct CqlInner {
     /// One lock for each shard, held while the shard is opened or closed. So a shard that opens
     /// slowly does not delay others.
     open_locks: Vec<tokio::sync::Mutex<()>>,
-    /// Time up to which readers of the change feed have seen all changes, as a tick (the time part
-    /// of a log position). New log records get later positions.
+    /// Highest tick (the time part of a log position) of an item of the change feed that a reader
+    /// has asked for. New log records get later positions.
     seen_tick: Arc<AtomicU64>,
     /// Bytes of all waiting appends.
     waiting: Arc<AtomicUsize>,

@@ -1,11 +1,14 @@
 //! Stores of rows and messages.
 //!
-//! A [`Store`] has three parts: [`RowStore`] for small data such as accounts, [`MessageLog`] for
-//! the owner of a shard, and [`MessageQueries`] for everybody who asks about messages.
+//! A [`Store`] has four parts: [`RowStore`] for small data such as accounts, [`MessageLog`] for
+//! the owner of a shard, [`MessageQueries`] for everybody who asks about messages, and
+//! [`ChangeFeed`].
 //!
 //! There are three implementations: [`EmbeddedStore`] in a local directory, [`CqlStore`] in a
 //! database that several nodes share, and `MemoryStore` for tests (feature `test-util`).
 
+mod blob;
+mod change_feed;
 mod codec;
 pub mod cql;
 pub mod embedded;
@@ -25,6 +28,10 @@ mod staged;
 mod store;
 pub mod transfer;
 
+pub use blob::Blob;
+pub use change_feed::{
+    ChangeFeed, FEED_RETENTION, FeedItem, FeedKey, FeedQuery, FeedStream, LoggedEvent,
+};
 pub use cql::{CqlConfig, CqlOpenError, CqlStore};
 pub use embedded::{EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, restore};
 pub use error::StoreError;
@@ -34,7 +41,7 @@ pub use message_log::{
     Append, AppendCallback, Entry, ExpiryRange, MessageLog, QueueBacklog, QueuedChunk, ShardOpened,
     initial_state,
 };
-pub use message_queries::{FEED_RETENTION, MessageQueries};
+pub use message_queries::MessageQueries;
 pub use projection::Budgets;
 pub use query::{
     ChangePage, Cursor, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,

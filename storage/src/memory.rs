@@ -12,7 +12,7 @@ use async_trait::async_trait;
 use parking_lot::{Mutex, RwLock};
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
+use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
 
@@ -25,9 +25,10 @@ use crate::projection::{Budgets, Positioned, Projection};
 use crate::row::is_violated;
 use crate::transfer::ExportSource;
 use crate::{
-    Append, AppendCallback, ChangePage, Cursor, ExpiryRange, Health, ListPage, ListRequest,
-    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
-    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    Append, AppendCallback, ChangeFeed, ChangePage, ExpiryRange, FeedItem, FeedQuery, Health,
+    ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk,
+    Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter,
+    WriteResult,
 };
 
 /// Accepted chunks by their position in the log (LSN).
@@ -333,15 +334,6 @@ impl MessageQueries for MemoryStore {
         self.projection.totals(&filter)
     }
 
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError> {
-        self.projection.changes(account, from, limit)
-    }
-
     async fn recipients(
         &self,
         instance: InstanceId,
@@ -354,6 +346,13 @@ impl MessageQueries for MemoryStore {
             queue: Queue::Part(batch),
         };
         self.projection.recipients(queue, after, limit)
+    }
+}
+
+#[async_trait]
+impl ChangeFeed for MemoryStore {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+        self.projection.feed(query.key, query.from, query.limit)
     }
 }
 

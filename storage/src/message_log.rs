@@ -15,7 +15,7 @@ use zajil_model::message::limits::is_scheduled;
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
 
-use crate::{Cursor, MessageRecord, RowWrite, StatusChange, StoreError};
+use crate::{Cursor, FeedItem, LoggedEvent, MessageRecord, RowWrite, StoreError};
 
 /// What the owner of a shard needs to send its messages: appends to the log, and reads of queues.
 #[warn(missing_docs)]
@@ -177,6 +177,13 @@ pub enum Entry {
     },
     /// Rows to write without conditions, together with the rest of the append.
     Rows(Vec<RowWrite>),
+    /// Events for the change feed of an account. Needs [`V3`](crate::StoredFormat::V3).
+    Events {
+        /// Account whose readers get the events.
+        account: AccountId,
+        /// In the order in which readers get them.
+        events: Vec<LoggedEvent>,
+    },
     /// Message states imported from another store. They apply only to messages that have no attempt
     /// and are not settled in this store. Totals and schedule are updated. The change feed is
     /// imported separately, as [`Entry::ImportedChanges`].
@@ -187,8 +194,8 @@ pub enum Entry {
     ImportedChanges {
         /// Account that the changes belong to.
         account: AccountId,
-        /// The changes with their cursors.
-        changes: Vec<(Cursor, StatusChange)>,
+        /// Items of one stream, with their cursors.
+        changes: Vec<(Cursor, FeedItem)>,
     },
 }
 

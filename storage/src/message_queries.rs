@@ -1,19 +1,12 @@
 //! The trait [`MessageQueries`]: what customers ask about their messages.
 
 use std::fmt;
-use std::time::Duration;
 
 use async_trait::async_trait;
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
+use zajil_model::id::{BatchId, InstanceId, MessageId};
 
-use crate::{
-    ChangePage, Cursor, ListPage, ListRequest, MessageRecord, StoreError, Totals, TotalsFilter,
-};
-
-/// Minimum time for which the change feed keeps a change. A client that is away for longer lists
-/// its messages instead. Changes are deleted in steps, up to two hours after this time.
-pub const FEED_RETENTION: Duration = Duration::from_secs(7 * 86_400);
+use crate::{ListPage, ListRequest, MessageRecord, StoreError, Totals, TotalsFilter};
 
 /// Reads the messages of any shard. For a shard that another node owns, a store returns the stored
 /// state, which may be slightly older than the state in the memory of the owner.
@@ -38,16 +31,6 @@ pub trait MessageQueries: Send + Sync + fmt::Debug {
 
     /// Counts messages by status, exactly.
     async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError>;
-
-    /// Returns status changes of an account, beginning with the one at the cursor `from`. The
-    /// changes of one message are in order. If the cursor is older than the feed
-    /// ([`FEED_RETENTION`]), the page begins with the oldest change.
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError>;
 
     /// Returns the recipients of a batch part in the order of acceptance, starting after `after`. A
     /// resumed upload reads them to recognize duplicates.

@@ -25,6 +25,7 @@ pub(crate) mod chunk_cache;
 mod count;
 mod export;
 pub(crate) mod feed;
+mod feed_query;
 mod fetch;
 mod flush;
 mod id_index;

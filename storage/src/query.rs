@@ -105,6 +105,22 @@ pub struct Cursor {
     pub within: u32,
 }
 
+impl Cursor {
+    pub const BEHIND_ALL: Self = Self {
+        record: u64::MAX,
+        within: u32::MAX,
+    };
+
+    /// Returns the cursor with which a reader continues after the item at this one.
+    #[must_use]
+    pub const fn behind(self) -> Self {
+        Self {
+            record: self.record,
+            within: self.within.saturating_add(1),
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StatusChange {
     pub id: MessageId,
@@ -113,18 +129,43 @@ pub struct StatusChange {
     pub at: Timestamp,
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ChangePage {
-    pub changes: Vec<(Cursor, StatusChange)>,
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChangePage<T = StatusChange> {
+    pub changes: Vec<(Cursor, T)>,
     /// Cursor to continue with; `None` if the account never had a change.
     pub next: Option<Cursor>,
     /// No change that is added after this page was read gets a cursor below this one. So pages of
     /// several nodes can be merged up to the lowest `upto` of these pages.
     pub upto: Cursor,
+    /// All present changes, also those that are not on this page, have lower cursors.
+    #[serde(default)]
+    pub end: Cursor,
     /// Wall clock of the node that returned the page, or the earliest clock if pages of several
     /// nodes were merged. The store leaves this `None`, and the node sets it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock: Option<Timestamp>,
+}
+
+impl<T> ChangePage<T> {
+    /// Creates the page for a reader that began at `from`.
+    pub fn new(changes: Vec<(Cursor, T)>, from: Option<Cursor>, upto: Cursor, end: Cursor) -> Self {
+        Self {
+            next: changes.last().map(|(last, _)| last.behind()).or(from),
+            changes,
+            upto,
+            end,
+            clock: None,
+        }
+    }
+
+    /// Returns the page that a reader gets while a shard has no owner.
+    pub fn incomplete(from: Option<Cursor>) -> Self {
+        Self::new(Vec::new(), from, Cursor::default(), Cursor::default())
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.upto > Cursor::default()
+    }
 }
 
 pub fn account_of(record: &MessageRecord) -> AccountId {

@@ -1,4 +1,4 @@
-//! The trait [`Store`]: rows, logs and queries together, and the maintenance of all three.
+//! The trait [`Store`]: rows, logs, queries and the change feed together, and their maintenance.
 
 use std::path::Path;
 use std::time::Duration;
@@ -6,12 +6,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use zajil_model::time::Timestamp;
 
-use crate::{MessageLog, MessageQueries, RowStore, StoreError};
+use crate::{ChangeFeed, MessageLog, MessageQueries, RowStore, StoreError};
 
 /// A whole store. Code that needs only one of its parts asks for the trait of that part.
 #[warn(missing_docs)]
 #[async_trait]
-pub trait Store: RowStore + MessageLog + MessageQueries {
+pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     /// Deletes expired data and returns the number of deleted periods, which are weeks of messages:
     /// - periods that ended `retention` before `now` and have no unsettled message;
     /// - log records that no remaining period and no replay needs;

@@ -5,7 +5,9 @@
 //! ```
 
 use serde::{Deserialize, Serialize};
+use zajil_model::id::{AccountId, Shard};
 
+use crate::FeedItem;
 use crate::row::{RowKey, Table};
 
 mod check;
@@ -68,13 +70,27 @@ pub(crate) const CEILING: &str = "ceiling";
 /// Name of the row with the random number that identifies an embedded store, big-endian.
 pub(crate) const STORE: &str = "store";
 
+/// Prefix of the partitions with the shards of an account's change feed. A single node does not keep
+/// them up to date, so a cluster finds them again after an import.
+pub const FEED_SHARDS: &str = "feed_shards";
+
+/// Returns the shard whose log gets an imported item of the change feed.
+const fn shard_of(account: AccountId, item: &FeedItem) -> Shard {
+    match item {
+        FeedItem::Status(change) => change.id.issuing_shard(),
+        FeedItem::Event(_) => account.shard(),
+    }
+}
+
 /// Whether an export contains the row. Rows that only concern one store or cluster are left out.
 fn is_exported(key: &RowKey) -> bool {
     match key.table {
         Table::Members | Table::Leases | Table::ShardOwners => false,
         Table::Meta => {
             let own = [EPOCH, CEILING, STORE].map(meta);
-            *key != held_row_key() && *key != unfinished_row_key() && !own.contains(key)
+            let is_feed_shard = key.partition.starts_with(FEED_SHARDS.as_bytes());
+            let is_marker = *key == held_row_key() || *key == unfinished_row_key();
+            !is_marker && !is_feed_shard && !own.contains(key)
         }
         _ => true,
     }

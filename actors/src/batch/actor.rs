@@ -18,9 +18,8 @@ use zajil_storage::{StoreError, Totals, WriteResult};
 
 use super::job::{BatchJob, BatchReply};
 use super::record::BatchRecord;
-use super::reports::{self, BatchReports};
+use super::reports::BatchReports;
 use super::{BatchError, BatchPorts, BatchShared, notify, rate, store};
-use crate::feed::events;
 use crate::rows::Version;
 use crate::runtime::Barrier;
 
@@ -198,7 +197,6 @@ impl BatchActor {
         let event = state
             .reports
             .on_change(before, &record, self.accepted_rows());
-        let account = record.account;
         let change = Box::new(PendingUpdate {
             job,
             record,
@@ -207,10 +205,14 @@ impl BatchActor {
         });
         let (ports, myself) = (self.ports.clone(), myself.clone());
         self.ports.tracker.spawn(async move {
-            let (store, clock) = (&*ports.rows, &*ports.clock);
             let written = match &event {
-                Some(event) => events::write_with(store, clock, account, event, writes).await,
-                None => store.write(writes).await,
+                Some(event) => {
+                    ports
+                        .events
+                        .write_change(&change.record, event, writes)
+                        .await
+                }
+                None => ports.rows.write(writes).await,
             };
             // Ignore an error: if the actor has stopped, the caller retries with the next actor.
             myself.send_message(BatchMsg::Stored(change, written)).ok();
@@ -408,10 +410,7 @@ impl BatchActor {
         if complete && rate::unsettled(&counts) == 0 && !state.busy && record.life.sealed {
             self.begin(myself, state, BatchJob::Tick(0), 0);
         } else if let Some(event) = progress {
-            let ports = self.ports.clone();
-            self.ports.tracker.spawn(async move {
-                reports::write_progress(ports, &record, event).await;
-            });
+            self.ports.events.write_progress(&record, &event);
         }
     }
 

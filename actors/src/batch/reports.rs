@@ -1,23 +1,51 @@
 //! Events for the account of a batch: changes of its state, and progress.
 
+use std::fmt;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use zajil_model::batch::BatchState;
 use zajil_model::time::Mono;
-use zajil_storage::StatusCounts;
+use zajil_storage::{RowWrite, StatusCounts, StoreError, WriteResult};
 
-use super::BatchPorts;
 use super::record::BatchRecord;
-use crate::feed::events::{self, AccountEvent, BatchReport};
+use crate::feed::Feed;
+use crate::feed::events::{AccountEvent, BatchReport};
 
 /// Minimum interval between two events about the progress of a batch.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
-/// Maximum number of attempts to write an event about progress. If all fail, the next event
-/// reports the progress.
-const MAX_ATTEMPTS: usize = 5;
+/// Adds events to the change feed of an account. Neither method waits for another node.
+#[async_trait]
+pub trait BatchEvents: Send + Sync + fmt::Debug {
+    /// Writes the rows of a batch, and its new state as an event: both or neither.
+    async fn write_change(
+        &self,
+        record: &BatchRecord,
+        event: &AccountEvent,
+        rows: Vec<RowWrite>,
+    ) -> Result<WriteResult, StoreError>;
 
-const RETRY_DELAY: Duration = Duration::from_secs(1);
+    /// If the node ends at once, the event is lost, and the next one reports the progress.
+    fn write_progress(&self, record: &BatchRecord, event: &AccountEvent);
+}
+
+#[async_trait]
+impl BatchEvents for Feed {
+    async fn write_change(
+        &self,
+        record: &BatchRecord,
+        event: &AccountEvent,
+        rows: Vec<RowWrite>,
+    ) -> Result<WriteResult, StoreError> {
+        let writer = (record.id.shard(), record.account);
+        self.write_with(writer, event, rows).await
+    }
+
+    fn write_progress(&self, record: &BatchRecord, event: &AccountEvent) {
+        self.write_soon(record.account, event);
+    }
+}
 
 pub(super) struct BatchReports {
     /// Messages by status, as last counted.
@@ -73,16 +101,5 @@ impl BatchReports {
             total,
             counts: self.counts,
         }))
-    }
-}
-
-/// Writes an event about progress.
-pub(super) async fn write_progress(ports: BatchPorts, record: &BatchRecord, event: AccountEvent) {
-    let (store, clock) = (&*ports.rows, &*ports.clock);
-    for _ in 0..MAX_ATTEMPTS {
-        let written = events::write(store, clock, record.account, &event).await;
-        let Err(error) = written else { return };
-        tracing::warn!(batch = %record.id, %error, "cannot report the progress of a batch yet");
-        tokio::time::sleep(RETRY_DELAY).await;
     }
 }

@@ -15,6 +15,7 @@ use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreErr
 
 use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
+use super::reports::BatchEvents;
 use crate::directory::Directory;
 use crate::metrics::AcceptedMetrics;
 use crate::opt_outs::OptOutList;
@@ -148,6 +149,7 @@ pub struct BatchPorts {
     /// Issues the ids of batches.
     pub ids: IdGenerator,
     pub directory: Directory,
+    pub events: Arc<dyn BatchEvents>,
     pub opt_outs: OptOutList,
     pub instances: Arc<dyn BatchInstances>,
     pub shard_router: ShardRouter,

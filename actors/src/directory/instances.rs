@@ -1,17 +1,19 @@
 //! Settings of instances (WhatsApp numbers): creation, changes, deletion, look-up by id or name.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use async_trait::async_trait;
 use tokio::sync::MutexGuard;
 use zajil_model::id::{AccountId, InstanceId, Shard};
 use zajil_model::instance::{DesiredSession, Instance, SealedSecrets};
-use zajil_storage::{RowKey, RowWrite, Table, WriteResult};
+use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table, WriteResult};
 use zajil_transport::{Secrets, SecretsError};
 
 use super::instance_count::InstanceCount;
 use super::requests::NewInstance;
 use super::{Directory, DirectoryError, check_length};
-use crate::rows::{Change, TypedRow, TypedTable, UpdateError};
+use crate::rows::{Change, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
 use crate::runtime::cache::Cache;
 use crate::runtime::shard_locks::ShardLocks;
 
@@ -27,6 +29,13 @@ const ACCOUNTS: TypedTable<InstanceId, (), AccountId> =
     TypedTable::plain(Table::InstanceOwners, "instance account");
 const NAMES: TypedTable<(AccountId, String), (), InstanceId> =
     TypedTable::plain(Table::UniqueNames, "instance name").prefixed("instance\0");
+
+/// The change feed of a cluster, which reads only the shards that an account uses.
+#[async_trait]
+pub trait InstanceFeeds: Send + Sync {
+    /// Returns when all readers of the account get what is appended to the shard from now on.
+    async fn add_shard(&self, account: AccountId, shard: Shard) -> Result<(), StoreError>;
+}
 
 #[derive(Debug)]
 pub(super) struct InstanceCache {
@@ -73,6 +82,18 @@ pub(super) fn put_instance(instance: &Instance) -> [RowWrite; 3] {
         INSTANCES.row(account, id).insert(instance),
         ACCOUNTS.row(id, ()).insert(&account),
     ]
+}
+
+/// Returns the shards of the present instances of an account.
+pub(crate) async fn instance_shards(
+    store: &dyn RowStore,
+    account: AccountId,
+) -> Result<BTreeSet<Shard>, StoreError> {
+    let (mut scan, mut shards) = (INSTANCES.scan(account), BTreeSet::new());
+    while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
+        shards.extend(rows.iter().filter_map(|row| Some(row.sort()?.shard())));
+    }
+    Ok(shards)
 }
 
 fn secrets_fault(error: &SecretsError) -> DirectoryError {
@@ -130,6 +151,9 @@ impl Directory {
         let mut instance = new.into_instance(id, account, self.now());
         instance.secrets = secrets;
         let instance = Arc::new(instance);
+        if let Some(feeds) = &self.inner.feeds {
+            feeds.add_shard(account, id.shard()).await?;
+        }
         let mut rows = Vec::from(put_instance(&instance));
         rows.extend(self.put_routes(&instance));
         match self.store().write(rows).await? {

@@ -9,6 +9,7 @@ use crate::batch::Batches;
 use crate::callbacks::Callbacks;
 use crate::channel_management::ChannelManagement;
 use crate::directory::Directory;
+use crate::feed::Feed;
 use crate::idempotency::Idempotency;
 use crate::instance::Instances;
 use crate::key_quota::KeyQuotas;
@@ -45,6 +46,7 @@ features! {
     callbacks: Callbacks,
     channel_management: ChannelManagement,
     directory: Directory,
+    feed: Feed,
     idempotency: Idempotency,
     instances: Instances,
     key_quotas: KeyQuotas,

@@ -10,7 +10,7 @@ use super::Engine;
 use crate::channel;
 use crate::channel::ids::{MESSAGE_IDS, SEARCHED_DAYS};
 use crate::directory::DirectoryError;
-use crate::feed::events::EVENTS;
+use crate::feed::event_rows::EVENTS;
 use crate::inbound::MESSAGES;
 
 const INSTANCE_BATCH_SIZE: usize = 1_000;

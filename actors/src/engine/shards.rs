@@ -35,6 +35,7 @@ impl Engine {
         let mut changed = ownership.changed();
         while ownership.epoch(shard) == Some(epoch) {
             if ownership.locate(shard) == ShardLocation::Local(epoch) {
+                self.feed().resume(vec![shard]);
                 self.media().resume_downloads(shard);
                 self.webhooks().open_shard(shard);
                 match self.instances().wake_all(|other| other == shard).await {

@@ -9,6 +9,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use zajil_model::id::Shard;
 use zajil_model::wa_id::WaIdKey;
 use zajil_storage::transfer::wa_key_row_key;
 use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, WriteResult};
@@ -20,7 +21,8 @@ use crate::batch::{BatchPorts, Batches};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
 use crate::channel_management::ChannelManagement;
-use crate::directory::Directory;
+use crate::directory::{Directory, InstanceFeeds};
+use crate::feed::Feed;
 use crate::idempotency::Idempotency;
 use crate::instance::context::InstanceContext;
 use crate::instance::{Instances, restore_hold};
@@ -38,12 +40,15 @@ impl Features {
     /// Creates the features, and starts their work in the background.
     pub(super) async fn start(ports: EnginePorts, sending: Handle) -> Result<Self, StartError> {
         let node = Arc::new(create_context(&ports, sending).await?);
+        let (feed, is_alone) = (Feed::new(node.clone()), node.ownership.is_alone());
+        let feeds: Arc<dyn InstanceFeeds> = Arc::new(feed.clone());
         let directory = Directory::new(
             node.store.clone(),
             node.clock.clone(),
             IdGenerator::new(node.clocks.clone()),
             node.tasks.clone(),
             Channels::new(ports.transports, ports.secrets),
+            (!is_alone).then_some(feeds),
         );
         let media = create_media(&node, &directory);
         let channel_management = ChannelManagement::new(node.clone(), directory.clone());
@@ -57,7 +62,7 @@ impl Features {
             reports,
         );
         let instances = Instances::new(context, channel_management.clone());
-        let batches = start_batches(&node, &directory, &list, &instances).await;
+        let batches = start_batches(&node, &directory, &feed, &list, &instances).await;
         let opt_outs = OptOuts::new(
             node.clone(),
             directory.clone(),
@@ -71,7 +76,7 @@ impl Features {
             opt_outs.clone(),
             media.clone(),
         );
-        let webhooks = Webhooks::new(node.clone(), directory.clone(), media.clone());
+        let webhooks = Webhooks::new(node.clone(), directory.clone(), media.clone(), feed.clone());
         let key_quotas = KeyQuotas::start(
             node.store.clone(),
             node.clock.clone(),
@@ -89,6 +94,9 @@ impl Features {
         callbacks.store_reports(reported);
         media.start_downloads();
         instances.start();
+        if is_alone {
+            feed.resume(Shard::all().collect());
+        }
         Ok(Self {
             node,
             acceptor,
@@ -96,6 +104,7 @@ impl Features {
             callbacks,
             channel_management,
             directory,
+            feed,
             idempotency,
             instances,
             key_quotas,
@@ -112,10 +121,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
     let shard_router = ShardRouter::new(ports.cluster_access.clone());
     let queries: Arc<dyn MessageQueries> = match opening {
         OpenMode::OnDemand => store.clone(),
-        OpenMode::ByOwner => {
-            let (store, shard_router) = (store.clone(), shard_router.clone());
-            Arc::new(RoutedStore::new(store, shard_router, clock.clone()))
-        }
+        OpenMode::ByOwner => Arc::new(RoutedStore::new(store.clone(), shard_router.clone())),
     };
     let (main, is_alone) = (Handle::current(), shard_router.ownership().is_alone());
     Ok(NodeContext {
@@ -153,6 +159,7 @@ fn create_media(node: &NodeContext, directory: &Directory) -> MediaLibrary {
 async fn start_batches(
     node: &NodeContext,
     directory: &Directory,
+    feed: &Feed,
     opt_outs: &OptOutList,
     instances: &Instances,
 ) -> Batches {
@@ -164,6 +171,7 @@ async fn start_batches(
         clocks: node.clocks.clone(),
         ids: IdGenerator::new(node.clocks.clone()),
         directory: directory.clone(),
+        events: Arc::new(feed.clone()),
         opt_outs: opt_outs.clone(),
         instances: Arc::new(instances.clone()),
         shard_router: node.shard_router.clone(),

@@ -6,6 +6,9 @@ use zajil_storage::Cursor;
 
 use crate::feed::events::EventCursor;
 
+/// Marks a position of events in the logs. It is no hexadecimal digit.
+const IN_LOGS: char = 'p';
+
 /// A field is `None` if nothing of its kind was read yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FeedCursor {
@@ -17,14 +20,14 @@ impl FeedCursor {
     /// Parses a cursor in the format of [`text`](Self::text).
     pub fn parse(text: &str) -> Option<Self> {
         let (statuses, events) = text.split_once('-').unwrap_or((text, ""));
-        let statuses = pair(statuses).and_then(|(record, within)| {
-            let within = u32::try_from(within).ok()?;
-            Some(Cursor { record, within })
-        });
-        let events = pair(events).and_then(|(at, serial)| {
-            let at = Timestamp::from_micros(i64::try_from(at).ok()?);
-            Some(EventCursor { at, serial })
-        });
+        let statuses = position(statuses);
+        let events = match events.strip_prefix(IN_LOGS) {
+            Some(events) => position(events).map(EventCursor::in_logs),
+            None => pair(events).and_then(|(at, serial)| {
+                let (log, at) = (None, Timestamp::from_micros(i64::try_from(at).ok()?));
+                Some(EventCursor { log, at, serial })
+            }),
+        };
         (statuses.is_some() || events.is_some()).then_some(Self { statuses, events })
     }
 
@@ -33,12 +36,19 @@ impl FeedCursor {
         let statuses = self
             .statuses
             .map(|cursor| format!("{:x}.{:x}", cursor.record, cursor.within));
-        let events = self
-            .events
-            .map(|cursor| format!("-{:x}.{:x}", cursor.at.as_micros(), cursor.serial));
+        let events = self.events.map(|cursor| match cursor.log {
+            Some(log) => format!("-{IN_LOGS}{:x}.{:x}", log.record, log.within),
+            None => format!("-{:x}.{:x}", cursor.at.as_micros(), cursor.serial),
+        });
         (statuses.is_some() || events.is_some())
             .then(|| statuses.unwrap_or_default() + &events.unwrap_or_default())
     }
+}
+
+fn position(text: &str) -> Option<Cursor> {
+    let (record, within) = pair(text)?;
+    let within = u32::try_from(within).ok()?;
+    Some(Cursor { record, within })
 }
 
 fn pair(text: &str) -> Option<(u64, u64)> {
@@ -58,10 +68,17 @@ mod tests {
             within: 7,
         });
         let events = Some(EventCursor {
-            at: Timestamp::from_seconds(1_800_000_000),
             serial: u64::MAX,
+            ..EventCursor::at(Timestamp::from_seconds(1_800_000_000))
         });
-        for (statuses, events) in [(statuses, None), (None, events), (statuses, events)] {
+        let logged = statuses.map(EventCursor::in_logs);
+        let cursors = [
+            (statuses, None),
+            (None, events),
+            (statuses, events),
+            (None, logged),
+        ];
+        for (statuses, events) in cursors {
             let cursor = FeedCursor { statuses, events };
             assert_eq!(FeedCursor::parse(&cursor.text().unwrap()), Some(cursor));
         }
@@ -75,10 +92,15 @@ mod tests {
             record: 0x1f,
             within: 2,
         });
-        let events = None;
-        assert_eq!(
-            FeedCursor::parse("1f.2"),
-            Some(FeedCursor { statuses, events })
-        );
+        let row = EventCursor {
+            serial: 0xb,
+            ..EventCursor::at(Timestamp::from_micros(0xa))
+        };
+        for (text, events) in [("1f.2", None), ("1f.2-a.b", Some(row))] {
+            assert_eq!(
+                FeedCursor::parse(text),
+                Some(FeedCursor { statuses, events })
+            );
+        }
     }
 }

@@ -74,6 +74,7 @@ impl Fixture {
             ids.clone(),
             tasks.clone(),
             Channels::default(),
+            None,
         );
         let library = MediaLibrary::new(MediaPorts {
             store: store.clone(),

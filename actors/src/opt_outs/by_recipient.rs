@@ -161,8 +161,7 @@ impl OptOuts {
         account: AccountId,
         event: &AccountEvent,
     ) -> Result<(), EngineError> {
-        let store = self.node.store.as_ref();
-        Ok(events::write(store, self.node.clock.as_ref(), account, event).await?)
+        events::write(&self.node, account, event).await
     }
 
     async fn resume_person(

@@ -70,6 +70,13 @@ impl NodeContext {
         Ok(())
     }
 
+    /// Begins to write the format that another node has begun.
+    pub(crate) async fn adopt_stored_format(&self) -> Result<(), StoreError> {
+        let stored = WRITTEN_FORMAT.row((), ()).get(self.store.as_ref()).await?;
+        let format = StoredFormat::up_to(stored.unwrap_or_default());
+        self.allow_format(format).await
+    }
+
     /// Whether all live nodes support webhooks. They came with format 2.
     pub(crate) async fn all_have_webhooks(&self) -> bool {
         let readable = self.readable_format().await;

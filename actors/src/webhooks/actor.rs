@@ -208,7 +208,6 @@ impl EndpointState {
         let (now, mono) = (node.clock.now(), node.clock.mono());
         // Do nothing without a valid lease, because another node may already post the events.
         let is_owner = node.ownership.may_send(mono);
-        self.reader.set_now(now);
         match self.phase {
             Phase::Running if !is_owner => {}
             Phase::Running if self.queue.health().must_disable(now) => self.disable(),

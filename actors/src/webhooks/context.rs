@@ -14,7 +14,7 @@ use crate::channel::Channels;
 use crate::directory::Directory;
 use crate::directory::DirectoryError;
 use crate::feed::events::AccountEvent;
-use crate::feed::{FeedCursor, FeedEvent};
+use crate::feed::{Feed, FeedCursor, FeedEvent};
 use crate::inbound::{self, InboundRecord};
 use crate::media::MediaLibrary;
 use crate::media::{InboundFile, MediaError};
@@ -33,6 +33,7 @@ pub(super) struct EndpointContext {
     pub(super) channels: Channels,
     pub(super) directory: Directory,
     pub(super) media: MediaLibrary,
+    pub(super) feed: Feed,
     /// Empty until the node can post events.
     pub(super) ports: OnceLock<EndpointPorts>,
     pub(super) slots: PostSlots,

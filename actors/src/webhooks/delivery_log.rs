@@ -212,7 +212,13 @@ pub(super) mod tests {
             instance,
             event: InstanceEvent::Connected,
         };
-        let event = FeedEvent::Account(EventCursor { at: NOW, serial }, connected);
+        let event = FeedEvent::Account(
+            EventCursor {
+                serial,
+                ..EventCursor::at(NOW)
+            },
+            connected,
+        );
         LoggedDelivery {
             event: EndpointEvent {
                 kind: event.kind().unwrap(),

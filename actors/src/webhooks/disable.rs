@@ -8,7 +8,7 @@ use zajil_storage::{StoreError, WriteResult};
 use super::context::EndpointContext;
 use super::record::{ENDPOINTS, EndpointRecord};
 use crate::directory::AuditLine;
-use crate::feed::events::{self, AccountEvent};
+use crate::feed::events::AccountEvent;
 use crate::rows::MAX_UPDATE_ATTEMPTS;
 
 impl EndpointContext {
@@ -36,7 +36,9 @@ impl EndpointContext {
                 url: record.url.to_string().into(),
                 reason,
             };
-            let written = events::write_with(store, clock, account, &event, vec![put]);
+            let written = self
+                .feed
+                .write_with((id.shard(), account), &event, vec![put]);
             if written.await? == WriteResult::Applied {
                 self.audit_disabled(account, id, reason, clock.now()).await;
                 return Ok(());

@@ -119,7 +119,10 @@ mod tests {
             status: Status::Read,
             at,
         };
-        let cursor = EventCursor { at, serial: 0x1f };
+        let cursor = EventCursor {
+            serial: 0x1f,
+            ..EventCursor::at(at)
+        };
         let connected = AccountEvent::Instance {
             instance,
             event: InstanceEvent::Connected,

@@ -2,11 +2,9 @@
 
 use std::time::Duration;
 
-use zajil_model::time::Timestamp;
 use zajil_model::webhook::PAGE_SIZE;
 
 use super::new_events::NewEvents;
-use crate::feed::events::{EventCursor, SETTLES_AFTER};
 use crate::feed::{FeedCursor, FeedType};
 
 /// Wait before the next read after a page with events. The wait causes most of the delay of an
@@ -29,8 +27,6 @@ const OTHERS_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) struct FeedReader {
     /// Position of the next read.
     after: FeedCursor,
-    /// Latest time that the reader has seen, to notice a clock that was set back.
-    latest: Timestamp,
     wait: Duration,
     /// Time since the last read of all event types, as the sum of the waits.
     since_all: Duration,
@@ -50,7 +46,6 @@ impl FeedReader {
     pub(super) const fn new(after: FeedCursor, is_alone: bool) -> Self {
         Self {
             after,
-            latest: Timestamp::from_micros(0),
             wait: Duration::ZERO,
             since_all: Duration::ZERO,
             max_wait: if is_alone {
@@ -71,21 +66,6 @@ impl FeedReader {
     /// yet. Otherwise, the reader gets every event within a second or two.
     pub(super) const fn is_behind(&self) -> bool {
         self.wait.is_zero()
-    }
-
-    /// Adopts the time of the caller. If the clock was set back, new events get times before the
-    /// position. So the reader goes back as well, and reads some events again.
-    pub(super) fn set_now(&mut self, now: Timestamp) {
-        self.latest = self.latest.max(now);
-        if now < self.latest
-            && let Some(events) = &mut self.after.events
-        {
-            let settled = EventCursor {
-                at: now - SETTLES_AFTER,
-                serial: 0,
-            };
-            *events = settled.min(*events);
-        }
     }
 
     /// Begins a read. `None` if another one has not ended.
@@ -159,32 +139,6 @@ mod tests {
         assert!(reader.begin().is_some() && reader.begin().is_none());
         reader.end(None);
         assert_eq!(reader.begin().map(|read| read.wait), Some(MAX_WAIT));
-    }
-
-    #[test]
-    fn reader_goes_back_with_the_clock() {
-        let (noon, hour) = (
-            Timestamp::from_seconds(1_800_000_000),
-            Duration::from_secs(3_600),
-        );
-        let position = |at| FeedCursor {
-            statuses: None,
-            events: Some(EventCursor { at, serial: 0 }),
-        };
-        let mut reader = FeedReader::new(position(noon), true);
-        reader.set_now(noon + hour);
-        assert_eq!(reader.begin().map(|read| read.after), Some(position(noon)));
-
-        // The clock is set back during the read.
-        reader.set_now(noon);
-        reader.end(Some(&NewEvents {
-            after: position(noon + hour),
-            ..page(1)
-        }));
-        reader.set_now(noon);
-
-        let next = reader.begin().map(|read| read.after);
-        assert_eq!(next, Some(position(noon - SETTLES_AFTER)));
     }
 
     #[test]

@@ -17,7 +17,6 @@ use super::{
     EndpointChange, EndpointError, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks,
     delivery_log,
 };
-use crate::feed;
 use crate::rows::MAX_UPDATE_ATTEMPTS;
 
 /// How long posts are also signed with the former secret after a rotation. Receivers can switch to
@@ -58,7 +57,7 @@ impl Webhooks {
             enabled_at: now,
             created_at: now,
         };
-        let end = feed::end(&*self.0.context.node.queries, account, now).await?;
+        let end = self.0.context.feed.end(account).await?;
         let progress = EndpointProgress::new(&record, DeliveryProgress::new(end), None, None);
         self.add(&record, &progress).await?;
         self.notify_owner(account, id).await;

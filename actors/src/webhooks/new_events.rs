@@ -11,7 +11,7 @@ use super::context::EndpointContext;
 use super::event::EndpointEvent;
 use super::record::EndpointRecord;
 use crate::feed::events::AccountEvent;
-use crate::feed::{self, FeedCursor, FeedEvent, FeedRequest, FeedType};
+use crate::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
 
 /// Maximum number of inbound messages that an endpoint reads at once.
 const MAX_READS: usize = 8;
@@ -77,7 +77,7 @@ impl EndpointContext {
             limit,
             types,
         };
-        let page = feed::read(&*self.node.store, &*self.node.queries, request, self.now()).await?;
+        let page = self.feed.follow(request).await?;
         let total = page.events.len();
         let oldest = page.events.iter().map(FeedEvent::at).min();
         let select = |event: FeedEvent| {

@@ -34,10 +34,7 @@ impl ResendJob {
         Self {
             next: FeedCursor {
                 statuses: None,
-                events: Some(EventCursor {
-                    at: since,
-                    serial: 0,
-                }),
+                events: Some(EventCursor::at(since)),
             },
             since,
             until: now,

@@ -376,7 +376,7 @@ async fn change_feed_is_complete_on_any_node_after_a_takeover() {
     for turn in 0..400_usize {
         let nodes: Vec<u64> = cluster.nodes.keys().copied().collect();
         let engine = cluster.engine(nodes[turn % nodes.len()]);
-        let page = engine.queries().changes(account, after, 7).await.unwrap();
+        let page = engine.feed().statuses(account, after, 7).await.unwrap();
         let acks = page
             .changes
             .iter()

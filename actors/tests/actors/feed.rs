@@ -1,5 +1,8 @@
 //! Tests of the change feed on several nodes, and of the events that nodes add to it.
 
+mod events;
+mod owners;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,10 +10,12 @@ use crate::support::batches::send_request;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, WrongClock, per_second, phone, text};
+use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::{ReadChanges, ReportEvents};
-use zajil_actors::feed::{self, FeedCursor, FeedRequest, FeedType};
-use zajil_model::id::Shard;
+use zajil_actors::feed::{FeedCursor, FeedPage, FeedRequest, FeedType};
+use zajil_model::id::{AccountId, Shard};
 use zajil_model::inbound::{InboundMessage, Sender};
+use zajil_model::instance::Instance;
 use zajil_model::lease::SEND_DURATION;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_transport::TransportEvent;
@@ -27,8 +32,8 @@ async fn node_with_an_expired_lease_returns_no_changes() {
     let count_changes = async || {
         let page = cluster
             .engine(owner)
-            .queries()
-            .changes(account, None, 10)
+            .feed()
+            .statuses(account, None, 10)
             .await;
         page.unwrap().changes.len()
     };
@@ -71,6 +76,40 @@ async fn node_returns_no_changes_of_shards_that_it_lost() {
     assert!(count_changes(owner).await > 0);
 }
 
+/// Starts a cluster that has begun format 3.
+async fn upgraded_cluster(count: u64) -> TestCluster {
+    let cluster = TestCluster::new(count).await;
+    for running in cluster.nodes.values() {
+        assert!(running.engine.allow_newest_format().await.unwrap());
+    }
+    cluster
+}
+
+const fn request(account: AccountId, after: FeedCursor, types: &[FeedType]) -> FeedRequest<'_> {
+    FeedRequest {
+        account,
+        after,
+        limit: 10,
+        types,
+    }
+}
+
+/// Reads the events of inbound messages after a cursor.
+async fn read_received(engine: &Engine, account: AccountId, after: FeedCursor) -> FeedPage {
+    let request = request(account, after, &[FeedType::Received]);
+    engine.feed().read(request).await.unwrap()
+}
+
+/// Reports a message to the owner of an instance.
+async fn receive(owner: &Engine, instance: &Arc<Instance>, number: usize) {
+    let report = ReportEvents {
+        instance: instance.clone(),
+        events: vec![inbound(number, owner.clock().now())],
+    };
+    let stored = send_request(owner, instance.id.shard(), report).await;
+    stored.unwrap();
+}
+
 /// Returns the message with this number from a person.
 fn inbound(number: usize, at: Timestamp) -> TransportEvent {
     TransportEvent::Inbound(Box::new(InboundMessage {
@@ -89,7 +128,7 @@ fn inbound(number: usize, at: Timestamp) -> TransportEvent {
     }))
 }
 
-/// A reader of the feed asks for the events after the time that it has reached. A node stamps
+/// Before format 3, a reader asks for the events after the time that it has reached. A node stamps
 /// events with its own clock. If this clock is behind, a new event gets an earlier time than the
 /// reader has reached. The reader must still get this event.
 #[tokio::test(start_paused = true)]
@@ -97,7 +136,7 @@ async fn events_of_a_node_with_a_late_clock_are_not_skipped() {
     let mut cluster = TestCluster::new(1).await;
     let late = Arc::new(WrongClock::new());
     late.set_ahead_by(-60);
-    let clock = std::mem::replace(&mut cluster.clock, late.clone());
+    cluster.clock = late.clone();
     cluster.start(2).await;
     cluster.wait_until_balanced().await;
     let account = cluster.account().await;
@@ -112,9 +151,7 @@ async fn events_of_a_node_with_a_late_clock_are_not_skipped() {
             limit: 10,
             types: &[FeedType::Status, FeedType::Received],
         };
-        let engine = cluster.engine(1);
-        let page = feed::read(engine.rows(), engine.queries(), request, clock.now()).await;
-        page.unwrap()
+        cluster.engine(1).feed().read(request).await.unwrap()
     };
 
     let before = read(FeedCursor::default()).await;

@@ -361,15 +361,16 @@ async fn repeated_block_is_counted_once_after_a_partial_upload() {
         .unwrap();
     let id = made.record.id;
     let parent = cluster.owner_of(id.shard());
-    let cut = cluster.nodes.keys().find(|node| **node != parent).unwrap();
+    let mut owners = instances.iter().map(|instance| cluster.owner(instance));
+    let cut = owners.find(|node| *node != parent).unwrap();
     let batches = cluster.engine(parent).batches();
     let mut upload = batches.upload(account, id, 0).await.unwrap();
     upload.append_rows(rows(0, 100)).await.unwrap();
 
-    cluster.network.cut(NodeId(parent), NodeId(*cut));
+    cluster.network.cut(NodeId(parent), NodeId(cut));
     upload.append_rows(rows(100, 400)).await.unwrap_err();
     drop(upload);
-    cluster.network.heal(NodeId(parent), NodeId(*cut));
+    cluster.network.heal(NodeId(parent), NodeId(cut));
     let mut upload = batches.upload(account, id, 100).await.unwrap();
     let progress = upload.append_rows(rows(100, 400)).await.unwrap().progress;
 
@@ -392,16 +393,17 @@ async fn changed_rows_of_a_repeated_block_get_messages() {
         .unwrap();
     let id = made.record.id;
     let parent = cluster.owner_of(id.shard());
-    let cut = cluster.nodes.keys().find(|node| **node != parent).unwrap();
+    let mut owners = instances.iter().map(|instance| cluster.owner(instance));
+    let cut = owners.find(|node| *node != parent).unwrap();
     let batches = cluster.engine(parent).batches();
     let mut upload = batches.upload(account, id, 0).await.unwrap();
 
     // The requests to one node are lost. So only some parts get their rows, and the progress of the
     // upload is not stored.
-    cluster.network.cut(NodeId(parent), NodeId(*cut));
+    cluster.network.cut(NodeId(parent), NodeId(cut));
     upload.append_rows(rows(0, 300)).await.unwrap_err();
     drop(upload);
-    cluster.network.heal(NodeId(parent), NodeId(*cut));
+    cluster.network.heal(NodeId(parent), NodeId(cut));
     let mut upload = batches.upload(account, id, 0).await.unwrap();
     upload.append_rows(rows(500, 800)).await.unwrap();
     let progress = upload.append_rows(rows(800, 900)).await.unwrap().progress;

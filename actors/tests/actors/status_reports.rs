@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
-use zajil_actors::feed::events::{self, EventCursor};
+use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
 use zajil_model::lease::SEND_DURATION;
 use zajil_model::webhook::EventKind;
 use zajil_transport::{SessionEvent, TransportEvent};
@@ -29,10 +29,14 @@ async fn events_of_replaced_session(has_lease: bool) -> Vec<EventKind> {
     cluster.whatsapp.report(replaced).await;
     tokio::time::sleep(REPORT_TIME).await;
 
-    let (start, now) = (EventCursor::default(), cluster.clock.now());
-    let page = events::read(&*cluster.store, account, start, now, 10, |_| true).await;
-    let events = page.unwrap().events;
-    events.iter().map(|(_, event)| event.kind()).collect()
+    let request = FeedRequest {
+        account,
+        after: FeedCursor::default(),
+        limit: 10,
+        types: &[FeedType::Instance],
+    };
+    let page = cluster.engine(1).feed().read(request).await.unwrap();
+    page.events.iter().filter_map(FeedEvent::kind).collect()
 }
 
 #[tokio::test(start_paused = true)]

@@ -38,6 +38,7 @@ mod verdict;
 mod whatsapp;
 mod wire;
 mod world;
+mod wrong_clocks;
 
 /// Seeds of a normal test run. They are always the same, so that a change does not pass or fail by
 /// chance.

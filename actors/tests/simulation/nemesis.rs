@@ -99,7 +99,7 @@ pub(crate) fn run(seed: u64, variant: Variant, records_trace: bool) -> Verdict {
 
 impl World {
     /// Waits until all engines have started and each node owns its share of the shards.
-    fn settle_in(&mut self) {
+    pub(crate) fn settle_in(&mut self) {
         let mut rounds = 0;
         while self.ready().len() < self.nodes.len() || !self.is_balanced() {
             self.gossip.spread();

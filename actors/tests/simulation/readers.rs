@@ -84,14 +84,14 @@ impl Readers {
             (reader.turn, reader.cursor)
         };
         at.handle().spawn(async move {
-            let page = engine.queries().changes(account, after, limit).await;
+            let page = engine.feed().statuses(account, after, limit).await;
             let mut reader = reader.lock();
             if reader.turn != turn {
                 return;
             }
             reader.waits_until = None;
             let Ok(page) = page else { return };
-            if page.upto == Cursor::default() {
+            if !page.is_complete() {
                 oracle.reached.note(Rare::FeedWaits);
             }
             if !page.changes.is_empty() {

@@ -31,7 +31,7 @@ use crate::variant::{Variant, VariantRows};
 use crate::whatsapp::{ProcessTransport, WhatsApp};
 use crate::wire::{End, Wire};
 
-mod setup;
+pub(crate) mod setup;
 
 /// Number of shards: few, so that thousands of runs finish quickly, but enough that nodes can own
 /// different numbers of them.

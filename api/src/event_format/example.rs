@@ -73,7 +73,7 @@ pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
         status => return status_details(status, now),
     };
     let inbound = (kind == EventKind::MessageReceived).then(|| inbound(now));
-    let cursor = EventCursor { at: now, serial: 0 };
+    let cursor = EventCursor::at(now);
     Some(EventDetails {
         file: inbound.as_ref().map(|_| file(now)),
         inbound,

@@ -4,7 +4,7 @@ use axum::extract::State;
 use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
-use zajil_actors::feed::{self, FeedCursor, FeedEvent, FeedRequest, FeedType};
+use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
 
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, FeedGrant};
@@ -196,7 +196,7 @@ pub(crate) async fn list_changes(
         limit: usize::try_from(limit).unwrap_or(1),
         types: &types,
     };
-    let page = feed::read(api.engine.rows(), api.engine.queries(), request, api.now()).await?;
+    let page = api.engine.feed().read(request).await?;
     envelope::data(Changes {
         changes: page.events.iter().map(Change::new).collect(),
         next_cursor: page.next.text(),

@@ -87,16 +87,30 @@ fn states() -> Vec<(MessageId, MessageState)> {
 
 fn feed_entries() -> Vec<FeedEntry> {
     let cursor = |record, within| Cursor { record, within };
-    let change = |n, status| StatusChange {
-        id: id(n),
-        status,
-        at: at(n as i64),
+    let change = |n, status| {
+        let (id, at) = (id(n), at(n as i64));
+        crate::FeedItem::Status(StatusChange { id, status, at })
     };
     vec![
         (cursor(7, 0), change(2, Status::Processing)),
         (cursor(7, 3), change(1, Status::Sent)),
         (cursor(1 << 50, 1), change(2, Status::Read)),
     ]
+}
+
+fn logged_events() -> Vec<LoggedEvent> {
+    let event = |(n, body): (i64, &str)| LoggedEvent {
+        at: at(n),
+        body: crate::Blob(body.into()),
+    };
+    let events = [(5, "reply 10"), (5, "reply 11"), (1, "reply"), (9, "")];
+    events.map(event).into()
+}
+
+fn event_entries() -> Vec<FeedEntry> {
+    let cursors = (0..).map(|within| Cursor { record: 7, within });
+    let items = logged_events().into_iter().map(crate::FeedItem::Event);
+    cursors.zip(items).collect()
 }
 
 #[test]
@@ -124,6 +138,8 @@ fn every_record_survives_a_round_trip() {
         Record::ApplyRetention(2_961),
         Record::ImportedStates(states()),
         Record::ImportedChanges(cancel.account, feed_entries()),
+        Record::ImportedChanges(cancel.account, event_entries()),
+        Record::Events(cancel.account, logged_events()),
     ];
 
     for record in records {

@@ -1,118 +1,148 @@
-//! Change feed of a node: merges the status changes of all its shards in the order of time.
+//! Change feed of a node: merges the items of several shards by their log positions.
 //!
-//! Log positions begin with the time, so the changes are ordered by log position.
+//! A reader that has passed a position does not see items that appear before it. So an item is
+//! returned only after every shard of the query has advanced its log to the position of the item,
+//! and has stored a ceiling above it. The next owner of a shard starts above the ceiling. Without
+//! new items, no log has to advance, and no ceiling is written.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use async_trait::async_trait;
-use futures_util::stream::{self, StreamExt as _};
-use zajil_model::id::{AccountId, SHARD_BITS, Tick};
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use zajil_model::id::{AccountId, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
 
 use super::log_clock::LogClock;
 use super::{CqlInner, ServedShard};
-use crate::StoreError;
-use crate::query::{ChangePage, Cursor, StatusChange};
+use crate::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError};
 
-/// Maximum number of shards whose log ceiling (the highest position that may be assigned) is raised
-/// at the same time. Each needs a conditional write, and one query may need such a write for every
-/// shard of the node. With this limit, such a query takes 100 ms on a node with a third of all
-/// shards, and the database has capacity left for sending.
-const MAX_CONCURRENT_EXTENSIONS: usize = 16;
+/// Maximum number of shards that one query reads, or whose log ceiling it raises, at the same time.
+/// With this limit, a query takes 100 ms for a third of all shards, and the database has capacity
+/// left for sending.
+const MAX_CONCURRENT_SHARDS: usize = 16;
 
 /// A served shard as source of the change feed.
 #[async_trait]
 pub trait FeedSource: Send + Sync {
     fn log(&self) -> &LogClock;
 
-    /// Whether the change feed may have entries of an account.
-    fn may_have_changes(&self, account: AccountId) -> bool;
+    /// Returns a cursor above all items of a stream, from memory.
+    fn feed_end(&self, key: FeedKey) -> Cursor;
 
     /// Raises the ceiling of the log, which is the highest position that may be assigned, and
     /// stores it.
     async fn extend_log(&self) -> Result<(), StoreError>;
 
-    /// Returns changes of an account, starting at a cursor.
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<Vec<(Cursor, StatusChange)>, StoreError>;
+    /// Returns the items of this shard that a query selects.
+    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError>;
 }
 
-#[derive(Clone, Copy, Debug)]
-pub struct FeedQuery {
-    pub account: AccountId,
-    /// Position to start from; `None` starts with the oldest change.
-    pub from: Option<Cursor>,
-    pub limit: usize,
-}
-
-/// Merges the changes of an account, up to the position that every shard has reached. `seen_tick`
-/// is the time up to which readers have seen all changes, as a tick (the time part of a log
-/// position).
-///
-/// After a reader has reached a position, it no longer sees changes that appear before that
-/// position. So every shard first advances its log to that position, even if it has no changes. It
-/// also stores a ceiling above that position. The next owner of the shard starts above the ceiling,
-/// so readers see the changes of that owner, too.
+/// Merges the items of a stream, up to the position that every shard has reached. `seen_tick` is
+/// that of the [`LogClock`]s.
 ///
 /// # Errors
 /// The error of a shard.
 pub async fn merge_changes<T: FeedSource>(
     shards: &[T],
     (seen_tick, now): (&AtomicU64, Timestamp),
-    query: FeedQuery,
-) -> Result<ChangePage, StoreError> {
-    let FeedQuery {
-        account,
-        from,
-        limit,
-    } = query;
-    let with_changes = shards
-        .iter()
-        .filter(|shard| shard.may_have_changes(account));
-    let last = with_changes.map(|shard| shard.log().last());
-    // If the log of one shard is ahead of the clock, the other shards advance to its position.
-    // Otherwise the changes of that one shard would be held back until the clock reaches them.
-    let target = last.fold(Tick::at(now), Tick::max);
-    seen_tick.fetch_max(target.0, Ordering::AcqRel);
-    let low = shards.iter().filter(|shard| !shard.log().covers(target));
+    query: &FeedQuery,
+) -> Result<ChangePage<FeedItem>, StoreError> {
+    let start = query.from.unwrap_or_default();
+    let end_of_all = || {
+        let ends = shards.iter().map(|shard| shard.feed_end(query.key));
+        ends.max().unwrap_or_default()
+    };
+    let end = end_of_all();
+    if end > start {
+        advance_logs(shards, seen_tick, end.record).await?;
+    }
+    // Below its ceiling, a log follows the clock for free. The items of other nodes then seldom
+    // need a second request to this one.
+    let now = Tick::at(now);
+    let reached = shards.iter().map(|shard| shard.log().advance_to(now)).min();
+    let upto = Cursor {
+        record: reached.unwrap_or(now.0 << SHARD_BITS),
+        within: 0,
+    };
+    // Select the shards only after `advance_to`. In the other order, an item could be applied in
+    // between, and the page would miss it.
+    let with_items = shards.iter().filter(|one| one.feed_end(query.key) > start);
+    let reads: Vec<_> = with_items.map(|shard| shard.items(query)).collect();
+    let mut reads = stream::iter(reads).buffered(MAX_CONCURRENT_SHARDS);
+    let mut changes = Vec::new();
+    while let Some(items) = reads.try_next().await? {
+        changes.extend(items.into_iter().filter(|(cursor, _)| *cursor < upto));
+        changes.sort_by_key(|(cursor, _)| *cursor);
+        changes.truncate(query.limit);
+    }
+    Ok(ChangePage::new(changes, query.from, upto, end_of_all()))
+}
+
+/// Makes sure that the shards assign only positions above `record` from now on.
+///
+/// # Errors
+/// A ceiling cannot be stored.
+pub async fn advance_logs<T: FeedSource>(
+    shards: &[T],
+    seen_tick: &AtomicU64,
+    record: u64,
+) -> Result<(), StoreError> {
+    let tick = Tick(record >> SHARD_BITS);
+    seen_tick.fetch_max(tick.0, Ordering::AcqRel);
+    let low = shards.iter().filter(|shard| !shard.log().covers(tick));
     let raises: Vec<_> = low.map(|shard| shard.extend_log()).collect();
-    let raised = stream::iter(raises).buffer_unordered(MAX_CONCURRENT_EXTENSIONS);
+    let raised = stream::iter(raises).buffer_unordered(MAX_CONCURRENT_SHARDS);
     // Wait for all updates, even if one fails. If an update of a stored shard head were
     // interrupted, the next update would mistake it for a change by another node.
     let raised: Vec<Result<(), StoreError>> = raised.collect().await;
     raised.into_iter().collect::<Result<(), _>>()?;
-    let mut changes: Vec<(Cursor, StatusChange)> = Vec::new();
-    let mut end_record = Tick(target.0 + 1).0 << SHARD_BITS;
     for shard in shards {
-        end_record = end_record.min(shard.log().advance_to(target));
-        // Check this only after `advance_to`. In the other order, the first change of the account
-        // could be applied in between, and the page would miss it.
-        if shard.may_have_changes(account) {
-            changes.extend(shard.changes(account, from, limit).await?);
-        }
+        shard.log().advance_to(tick);
     }
-    let end = Cursor {
-        record: end_record,
-        within: 0,
-    };
-    changes.retain(|(cursor, _)| *cursor < end);
-    changes.sort_unstable_by_key(|(cursor, _)| *cursor);
-    changes.truncate(limit);
-    let next = changes.last().map(|(cursor, _)| Cursor {
-        record: cursor.record,
-        within: cursor.within + 1,
-    });
-    Ok(ChangePage {
-        changes,
-        next: next.or(from),
-        upto: end,
-        clock: None,
-    })
+    Ok(())
+}
+
+impl CqlInner {
+    pub(super) async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+        let shards = self.feed_sources(query.shards.as_deref())?;
+        merge_changes(&shards, (&self.seen_tick, self.db.clock.now()), query).await
+    }
+
+    pub(super) async fn advance_logs(
+        &self,
+        shards: Option<&[Shard]>,
+        record: u64,
+    ) -> Result<(), StoreError> {
+        advance_logs(&self.feed_sources(shards)?, &self.seen_tick, record).await
+    }
+
+    pub(super) fn shards_with_feed(&self, account: AccountId) -> Vec<Shard> {
+        let keys = FeedStream::ALL.map(|stream| stream.of(account));
+        let has_items = |served: &ServedShard| {
+            let mut ends = keys.iter().map(|key| served.open.projection.feed_end(*key));
+            ends.any(|end| end > Cursor::default())
+        };
+        let shards = self.shards.read();
+        let with_items = shards.iter().filter(|(_, served)| has_items(served));
+        with_items.map(|(shard, _)| *shard).collect()
+    }
+
+    fn feed_sources(&self, shards: Option<&[Shard]>) -> Result<Vec<ShardFeed<'_>>, StoreError> {
+        self.check()?;
+        let served: Vec<ServedShard> = match shards {
+            Some(shards) => {
+                let served = shards.iter().map(|shard| self.serving(*shard));
+                served.collect::<Result<_, _>>()?
+            }
+            None => self.shards.read().values().cloned().collect(),
+        };
+        let source = |serving| ShardFeed {
+            shared: self,
+            serving,
+        };
+        Ok(served.into_iter().map(source).collect())
+    }
 }
 
 struct ShardFeed<'a> {
@@ -126,135 +156,23 @@ impl FeedSource for ShardFeed<'_> {
         &self.serving.open.log
     }
 
-    fn may_have_changes(&self, account: AccountId) -> bool {
-        self.serving.open.projection.may_have_changes(account)
+    fn feed_end(&self, key: FeedKey) -> Cursor {
+        self.serving.open.projection.feed_end(key)
     }
 
     async fn extend_log(&self) -> Result<(), StoreError> {
         self.serving.open.raise_log().await
     }
 
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<Vec<(Cursor, StatusChange)>, StoreError> {
+    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
+        let (key, from, limit) = (query.key, query.from, query.limit);
         let projection = Arc::clone(&self.serving.open.projection);
-        let query = self
+        let page = self
             .shared
-            .run_blocking(projection, move |p| p.changes(account, from, limit));
-        Ok(query.await?.changes)
+            .run_blocking(projection, move |p| p.feed(key, from, limit));
+        Ok(page.await?.changes)
     }
-}
-
-/// Returns changes of an account from the shards of this node.
-pub(super) async fn changes(
-    shared: &CqlInner,
-    account: AccountId,
-    from: Option<Cursor>,
-    limit: usize,
-) -> Result<ChangePage, StoreError> {
-    shared.check()?;
-    let served = |serving: &ServedShard| ShardFeed {
-        shared,
-        serving: serving.clone(),
-    };
-    let shards: Vec<ShardFeed<'_>> = shared.shards.read().values().map(served).collect();
-    let query = FeedQuery {
-        account,
-        from,
-        limit,
-    };
-    let now = shared.db.clock.now();
-    merge_changes(&shards, (&shared.seen_tick, now), query).await
 }
 
 #[cfg(test)]
-mod tests {
-    use zajil_model::id::Shard;
-
-    use super::*;
-
-    /// A shard without changes. If it `is_lost`, its updates fail.
-    struct Quiet {
-        log: LogClock,
-        has_changes: bool,
-        is_lost: bool,
-    }
-
-    #[async_trait]
-    impl FeedSource for Quiet {
-        fn log(&self) -> &LogClock {
-            &self.log
-        }
-
-        fn may_have_changes(&self, _account: AccountId) -> bool {
-            self.has_changes
-        }
-
-        async fn extend_log(&self) -> Result<(), StoreError> {
-            if self.is_lost {
-                return Err(StoreError::Closed);
-            }
-            tokio::task::yield_now().await;
-            self.log.raise(Tick(1_000));
-            Ok(())
-        }
-
-        async fn changes(
-            &self,
-            _account: AccountId,
-            _after: Option<Cursor>,
-            _limit: usize,
-        ) -> Result<Vec<(Cursor, StatusChange)>, StoreError> {
-            Ok(Vec::new())
-        }
-    }
-
-    fn quiet(number: u16, last: u64, seen_tick: &Arc<AtomicU64>) -> Quiet {
-        let shard = Shard::new(number).unwrap();
-        let log = LogClock::new(shard, Tick(last), Tick(last + 50), Arc::clone(seen_tick));
-        Quiet {
-            log,
-            has_changes: true,
-            is_lost: false,
-        }
-    }
-
-    fn query() -> FeedQuery {
-        FeedQuery {
-            account: AccountId::new(1).unwrap(),
-            from: None,
-            limit: 10,
-        }
-    }
-
-    #[tokio::test]
-    async fn quiet_shard_advances_to_the_position_that_readers_reached() {
-        let seen_tick = Arc::new(AtomicU64::new(0));
-        // The log of the first shard is ahead of the clock, as after a takeover.
-        let mut shards = [quiet(1, 500, &seen_tick), quiet(2, 90, &seen_tick)];
-        shards[1].has_changes = false;
-
-        let now = Tick(100).time();
-        let page = merge_changes(&shards, (&seen_tick, now), query()).await;
-
-        let end = page.unwrap().upto.record >> SHARD_BITS;
-        let quiet = &shards[1].log;
-        assert_eq!(end, 501);
-        assert!(quiet.last() >= Tick(500) && quiet.covers(Tick(500)));
-    }
-
-    #[tokio::test]
-    async fn failed_shard_does_not_interrupt_updates_of_others() {
-        let seen_tick = Arc::new(AtomicU64::new(0));
-        let mut shards = [quiet(1, 10, &seen_tick), quiet(2, 10, &seen_tick)];
-        shards[1].is_lost = true;
-
-        let page = merge_changes(&shards, (&seen_tick, Tick(100).time()), query()).await;
-
-        assert_eq!(page, Err(StoreError::Closed));
-        assert!(shards[0].log.covers(Tick(1_000)));
-    }
-}
+mod tests;

@@ -15,13 +15,13 @@ use zajil_model::time::Timestamp;
 
 use super::shard::ShardProjection;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
-use super::{CqlStore, feed, intents, row_table};
+use super::{CqlStore, intents, row_table};
 use crate::projection::key::QueueKey;
 use crate::{
-    Append, AppendCallback, ChangePage, Cursor, ExpiryRange, Health, ListPage, ListRequest,
-    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
-    RowWrite, ShardOpened, Store, StoreError, StoredFormat, Table, Totals, TotalsFilter,
-    WriteResult,
+    Append, AppendCallback, ChangeFeed, ChangePage, ExpiryRange, FeedItem, FeedQuery, Health,
+    ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk,
+    Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, StoredFormat, Table, Totals,
+    TotalsFilter, WriteResult,
 };
 
 /// Additional time that a claim needs under high load, compared with an append. A claim also checks
@@ -304,17 +304,6 @@ impl MessageQueries for CqlStore {
         self.run(Arc::clone(&self.shared).totals(filter)).await
     }
 
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError> {
-        let shared = Arc::clone(&self.shared);
-        self.run(async move { feed::changes(&shared, account, from, limit).await })
-            .await
-    }
-
     async fn recipients(
         &self,
         instance: InstanceId,
@@ -330,6 +319,24 @@ impl MessageQueries for CqlStore {
             projection.recipients(queue, after, limit)
         })
         .await
+    }
+}
+
+#[async_trait]
+impl ChangeFeed for CqlStore {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+        let (shared, query) = (Arc::clone(&self.shared), query.clone());
+        self.run(async move { shared.feed(&query).await }).await
+    }
+
+    async fn advance_logs(&self, shards: Option<&[Shard]>, record: u64) -> Result<(), StoreError> {
+        let (shared, shards) = (Arc::clone(&self.shared), shards.map(<[Shard]>::to_vec));
+        self.run(async move { shared.advance_logs(shards.as_deref(), record).await })
+            .await
+    }
+
+    fn shards_with_feed(&self, account: AccountId) -> Vec<Shard> {
+        self.shared.shards_with_feed(account)
     }
 }
 

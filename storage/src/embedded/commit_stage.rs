@@ -47,7 +47,7 @@ impl DurableGroup {
         let simple = |record: &Record| {
             matches!(
                 record,
-                Record::Accept(_) | Record::Outcomes(_) | Record::Rows(_)
+                Record::Accept(_) | Record::Outcomes(_) | Record::Rows(_) | Record::Events(..)
             )
         };
         self.calls.iter().map(CommitItem::bytes).sum::<usize>() <= SMALL_BYTES

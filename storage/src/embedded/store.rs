@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::sync::oneshot;
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
+use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 
@@ -22,10 +22,10 @@ use crate::kv::Direction;
 use crate::projection::Projection;
 use crate::projection::key::QueueKey;
 use crate::{
-    Append, AppendCallback, ChangePage, Condition, Cursor, ExpiryRange, Health, ListPage,
-    ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey,
-    RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
-    metrics,
+    Append, AppendCallback, ChangeFeed, ChangePage, Condition, ExpiryRange, FeedItem, FeedQuery,
+    Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog,
+    QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals,
+    TotalsFilter, WriteResult, metrics,
 };
 
 /// How long a read on the caller's thread may wait for the lock on the projection. Most appends
@@ -308,25 +308,6 @@ impl MessageQueries for EmbeddedStore {
             .await
     }
 
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError> {
-        // Webhooks and clients read the feed all the time. As long as they keep up, this needs no
-        // blocking thread: new changes are in memory or, most of the time, in fjall's cache.
-        if let Some(projection) = self.free_projection()?
-            && let Some(page) = projection
-                .newest_changes(account, from, limit)
-                .inspect_err(count_failure)?
-        {
-            return Ok(page);
-        }
-        self.run_blocking(move |projection| projection.changes(account, from, limit))
-            .await
-    }
-
     async fn recipients(
         &self,
         instance: InstanceId,
@@ -339,6 +320,24 @@ impl MessageQueries for EmbeddedStore {
             queue: Queue::Part(batch),
         };
         self.run_blocking(move |projection| projection.recipients(queue, after, limit))
+            .await
+    }
+}
+
+#[async_trait]
+impl ChangeFeed for EmbeddedStore {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+        let (key, from, limit) = (query.key, query.from, query.limit);
+        // Webhooks and clients read the feed all the time. As long as they keep up, this needs no
+        // blocking thread: new changes are in memory or, most of the time, in fjall's cache.
+        if let Some(projection) = self.free_projection()?
+            && let Some(page) = projection
+                .newest_feed(key, from, limit)
+                .inspect_err(count_failure)?
+        {
+            return Ok(page);
+        }
+        self.run_blocking(move |projection| projection.feed(key, from, limit))
             .await
     }
 }

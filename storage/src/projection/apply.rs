@@ -12,10 +12,9 @@ use super::chunk_cache::ChunkSource;
 use super::feed::FeedEntry;
 use super::key::{self, BlockKey};
 use super::memory::{FeedRange, ProjectionState};
-use crate::StoreError;
 use crate::codec::{Record, RowChange};
 use crate::kv::Kv;
-use crate::query::{Cursor, StatusChange};
+use crate::{Cursor, FeedItem, FeedKey, FeedStream, StatusChange, StoreError};
 
 /// Maximum number of settled blocks that one call skips to find the first unsettled message of a
 /// queue. A block contains messages that are stored together. The limit bounds how long the write
@@ -63,6 +62,11 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
                 self.import_changes(account, changes);
                 Ok(())
             }
+            Record::Events(account, events) => {
+                let items = events.into_iter().map(FeedItem::Event);
+                self.record_items(FeedStream::Events.of(account), items);
+                Ok(())
+            }
         };
         applied?;
         // Set this only after all changes of the record are in the feed. While the lock is
@@ -87,16 +91,21 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
 
     /// Adds changes of an account to the feed.
     pub(super) fn record_changes(&mut self, account: AccountId, changes: &[StatusChange]) {
-        let (record, first) = (self.record, self.within);
-        self.within += changes.len() as u32;
-        let cursors = (first..).map(|within| Cursor { record, within });
-        self.insert_changes(account, cursors.zip(changes.iter().copied()));
+        let items = changes.iter().copied().map(FeedItem::Status);
+        self.record_items(FeedStream::Statuses.of(account), items);
     }
 
-    /// Returns the LSN of the newest change of an account, or 0.
-    pub(super) fn last_change(&self, account: AccountId) -> u64 {
-        let feed_range = self.state.feed_ranges.get(&account);
-        feed_range.map_or(0, |feed_range| feed_range.last)
+    fn record_items(&mut self, feed: FeedKey, items: impl ExactSizeIterator<Item = FeedItem>) {
+        let (record, first) = (self.record, self.within);
+        self.within += items.len() as u32;
+        let cursors = (first..).map(|within| Cursor { record, within });
+        self.insert_changes(feed, cursors.zip(items));
+    }
+
+    /// Returns the LSN of the newest item of a stream, or 0.
+    pub(super) fn last_change(&self, feed: FeedKey) -> u64 {
+        let feed_range = self.state.feed_ranges.get(&feed);
+        feed_range.map_or(0, |feed_range| feed_range.end.record)
     }
 
     /// Returns the cursor for the next change of the current record.
@@ -116,7 +125,7 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
     /// Appends changes to the feed. No cursor may be lower than that of the change before it.
     pub(super) fn insert_changes(
         &mut self,
-        account: AccountId,
+        feed: FeedKey,
         changes: impl IntoIterator<Item = FeedEntry>,
     ) {
         let mut changes = changes.into_iter().peekable();
@@ -124,16 +133,17 @@ impl<'a, K: Kv, C: ChunkSource> Applier<'a, K, C> {
             return;
         };
         let state = &mut *self.state;
-        let feed_range = state.feed_ranges.entry(account).or_insert_with(|| {
+        let feed_range = state.feed_ranges.entry(feed).or_insert_with(|| {
             let start = Some(first.to_be_bytes().to_vec());
-            state.overlay.put(key::feed_start(account), start);
-            FeedRange { first, last: first }
+            state.overlay.put(key::feed_start(feed), start);
+            let end = Cursor::default();
+            FeedRange { first, end }
         });
-        let feed = state.feed.entry(account).or_default();
+        let pending = state.feed.entry(feed).or_default();
         for (cursor, change) in changes {
             state.dirty_bytes += CHANGE_BYTES;
-            feed_range.last = cursor.record;
-            feed.push((cursor, change));
+            feed_range.end = cursor.behind();
+            pending.push((cursor, change));
         }
     }
 

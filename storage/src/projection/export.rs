@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use zajil_model::id::{AccountId, MessageId};
+use zajil_model::id::MessageId;
 
 use super::Projection;
 use super::chunk_cache::ChunkSource;
@@ -11,9 +11,9 @@ use super::key::{self, BlockKey, QueueKey};
 use super::load::corrupt;
 use super::queue_head::QueueHead;
 use super::read::{SCAN_STEP, after};
-use crate::StoreError;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
 use crate::row::{Row, RowKey, Table};
+use crate::{FeedKey, StoreError};
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Returns every queue that has or had messages.
@@ -84,8 +84,8 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(cold.into_iter().chain(cached).min())
     }
 
-    /// Returns the accounts with entries in the change feed.
-    pub(crate) fn accounts(&self) -> Vec<AccountId> {
+    /// Returns the streams of the change feed that have items.
+    pub(crate) fn feeds(&self) -> Vec<FeedKey> {
         self.state.read().feed_ranges.keys().copied().collect()
     }
 

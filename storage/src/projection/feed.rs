@@ -1,4 +1,4 @@
-//! Change feed: status changes of the messages of each account, ordered by log position.
+//! Stored rows of the change feed: the items of each stream of an account, by log position.
 
 use std::ops::ControlFlow;
 
@@ -7,12 +7,17 @@ use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
 
 use super::{key, load};
-use crate::StoreError;
+use crate::codec::events::{put_event, read_event};
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
 use crate::query::{Cursor, StatusChange};
+use crate::{FeedItem, FeedKey, FeedStream, StoreError};
 
-const VERSION: u8 = 1;
+/// First byte of a row of statuses.
+const STATUSES: u8 = 1;
+
+/// First byte of a row of events.
+const EVENTS: u8 = 2;
 
 /// Maximum number of changes in a row, so that a page reads little more than it returns.
 pub(super) const ROW_CHANGES: usize = 512;
@@ -21,64 +26,94 @@ pub(super) const ROW_CHANGES: usize = 512;
 /// writes a row every few seconds, and such readers poll at least every two seconds.
 const NEWEST_ROWS: usize = 3;
 
-pub(crate) type FeedEntry = (Cursor, StatusChange);
+pub(crate) type FeedEntry = (Cursor, FeedItem);
 
+/// Returns the stream of the first item.
+pub(crate) fn stream_of(changes: &[FeedEntry]) -> FeedStream {
+    let first = changes.first().map(|(_, item)| item.stream());
+    first.unwrap_or(FeedStream::Statuses)
+}
+
+pub(crate) fn is_one_stream(changes: &[FeedEntry]) -> bool {
+    let stream = stream_of(changes);
+    changes.iter().all(|(_, item)| item.stream() == stream)
+}
+
+/// Encodes items of one stream.
 pub(crate) fn encode(changes: &[FeedEntry]) -> Vec<u8> {
     let mut out = Vec::with_capacity(4 + changes.len() * 12);
-    out.push(VERSION);
+    out.push(match stream_of(changes) {
+        FeedStream::Statuses => STATUSES,
+        FeedStream::Events => EVENTS,
+    });
     varint::put(&mut out, changes.len() as u64);
-    let (mut record, mut id, mut at) = (0_u64, 0_i64, 0_i64);
-    for (cursor, change) in changes {
+    let (mut record, mut id, mut at, mut before) = (0_u64, 0_i64, 0_i64, None);
+    for (cursor, item) in changes {
         varint::put(&mut out, cursor.record.wrapping_sub(record));
         varint::put(&mut out, u64::from(cursor.within));
-        varint::put_signed(&mut out, change.id.get() as i64 - id);
-        varint::put_signed(&mut out, change.at.as_micros() - at);
-        out.push(change.status as u8);
-        (record, id, at) = (cursor.record, change.id.get() as i64, change.at.as_micros());
+        record = cursor.record;
+        match item {
+            FeedItem::Status(change) => {
+                varint::put_signed(&mut out, change.id.get() as i64 - id);
+                varint::put_signed(&mut out, change.at.as_micros() - at);
+                out.push(change.status as u8);
+                (id, at) = (change.id.get() as i64, change.at.as_micros());
+            }
+            FeedItem::Event(event) => put_event(&mut out, before.replace(event), event),
+        }
     }
     out
 }
 
 pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<FeedEntry>, StoreError> {
     let mut reader = Reader::new("change feed", bytes);
-    if reader.byte()? != VERSION {
+    let kind = reader.byte()?;
+    if kind != STATUSES && kind != EVENTS {
         return Err(reader.fault("unknown version"));
     }
     let count = reader.small()? as usize;
-    let mut changes = Vec::with_capacity(count.min(ROW_CHANGES));
-    let (mut record, mut id, mut at) = (0_u64, 0_i64, 0_i64);
+    let mut changes: Vec<FeedEntry> = Vec::with_capacity(count.min(ROW_CHANGES));
+    let mut record = 0_u64;
     for _ in 0..count {
         record = record.wrapping_add(reader.number()?);
         let within = reader.small()?;
-        id = id.wrapping_add(reader.signed()?);
-        at = at.wrapping_add(reader.signed()?);
-        let message = u64::try_from(id).ok().and_then(MessageId::new);
-        let message = message.ok_or_else(|| reader.fault("an id out of range"))?;
-        let status = Status::from_number(reader.byte()?).ok_or_else(|| reader.fault("a status"))?;
-        let at = Timestamp::from_micros(at);
-        changes.push((
-            Cursor { record, within },
-            StatusChange {
-                id: message,
-                status,
-                at,
-            },
-        ));
+        let item = match changes.last().map(|(_, before)| before) {
+            Some(FeedItem::Status(before)) => read_status(&mut reader, Some(before))?,
+            Some(FeedItem::Event(before)) => {
+                FeedItem::Event(read_event(&mut reader, Some(before))?)
+            }
+            None if kind == STATUSES => read_status(&mut reader, None)?,
+            None => FeedItem::Event(read_event(&mut reader, None)?),
+        };
+        changes.push((Cursor { record, within }, item));
     }
     Ok(changes)
 }
 
-/// Reads at most `limit` changes of an account, from `from` (inclusive) to `below` (exclusive).
+fn read_status(
+    reader: &mut Reader<'_>,
+    before: Option<&StatusChange>,
+) -> Result<FeedItem, StoreError> {
+    let (id, at) = before.map_or((0, 0), |one| (one.id.get() as i64, one.at.as_micros()));
+    let id = u64::try_from(id.wrapping_add(reader.signed()?));
+    let id = id.ok().and_then(MessageId::new);
+    let id = id.ok_or_else(|| reader.fault("an id out of range"))?;
+    let at = Timestamp::from_micros(at.wrapping_add(reader.signed()?));
+    let status = Status::from_number(reader.byte()?).ok_or_else(|| reader.fault("a status"))?;
+    Ok(FeedItem::Status(StatusChange { id, status, at }))
+}
+
+/// Reads at most `limit` items of a stream, from `from` (inclusive) to `below` (exclusive).
 pub(crate) fn read<K: Kv>(
     kv: &K,
-    account: AccountId,
+    feed: FeedKey,
     from: Cursor,
     below: Option<Cursor>,
     limit: usize,
 ) -> Result<Vec<FeedEntry>, StoreError> {
-    let all = key::feeds(account);
+    let all = key::feeds(feed);
     let mut start = all.from.clone();
-    let before = crate::kv::after_prefix(&key::feed(account, from.record, from.within));
+    let before = crate::kv::after_prefix(&key::feed(feed, from.record, from.within));
     let range = KeyRange {
         from: all.from,
         to: before,
@@ -119,17 +154,17 @@ pub(crate) fn read<K: Kv>(
     fault.map_or(Ok(changes), Err)
 }
 
-/// Reads the changes of an account from `from` (inclusive) to `below` (exclusive), if they are in
+/// Reads the items of a stream from `from` (inclusive) to `below` (exclusive), if they are in
 /// the newest rows. Otherwise returns `None`. Needs one scan; [`read`] needs two.
 pub(crate) fn read_newest<K: Kv>(
     kv: &K,
-    account: AccountId,
+    feed: FeedKey,
     from: Cursor,
     below: Option<Cursor>,
 ) -> Result<Option<Vec<FeedEntry>>, StoreError> {
-    let first = key::feed(account, from.record, from.within);
+    let first = key::feed(feed, from.record, from.within);
     let (mut rows, mut is_cut) = (Vec::new(), false);
-    let all = key::feeds(account);
+    let all = key::feeds(feed);
     kv.scan(KvSpace::Main, &all, Direction::Down, &mut |key, value| {
         is_cut = rows.len() == NEWEST_ROWS;
         if is_cut {
@@ -155,10 +190,10 @@ pub(crate) fn read_newest<K: Kv>(
     Ok(Some(changes))
 }
 
-/// Returns every account with changes. Needs one short scan per account.
+/// Returns every account with statuses. Needs one short scan per account.
 pub(crate) fn accounts<K: Kv>(kv: &K) -> Result<Vec<AccountId>, StoreError> {
     let mut accounts = Vec::new();
-    let mut range = key::all_feeds();
+    let mut range = key::all_statuses();
     loop {
         let mut next = None;
         kv.scan(KvSpace::Main, &range, Direction::Up, &mut |key, _| {
@@ -170,11 +205,11 @@ pub(crate) fn accounts<K: Kv>(kv: &K) -> Result<Vec<AccountId>, StoreError> {
         };
         let (account, _) = next.ok_or_else(|| load::corrupt("change feed"))?;
         accounts.push(account);
-        range.from = key::feeds(account).to;
+        range.from = key::feeds(FeedStream::Statuses.of(account)).to;
     }
 }
 
-/// Expired rows of an account's feed.
+/// Expired rows of a stream.
 #[derive(Debug, Default)]
 pub(crate) struct ExpiredEntries {
     pub(crate) keys: Vec<Vec<u8>>,
@@ -184,11 +219,11 @@ pub(crate) struct ExpiredEntries {
     pub(crate) is_cut: bool,
 }
 
-/// Finds at most `limit` rows of an account, from record `first` on, whose changes are all older
+/// Finds at most `limit` rows of a stream, from record `first` on, whose changes are all older
 /// than record `below`. Rows are ordered, so this reads only one row more than it returns.
 pub(crate) fn outdated<K: Kv>(
     kv: &K,
-    account: AccountId,
+    feed: FeedKey,
     first: u64,
     below: u64,
     limit: usize,
@@ -196,8 +231,8 @@ pub(crate) fn outdated<K: Kv>(
     let mut expired = ExpiredEntries::default();
     let mut fault = None;
     let range = KeyRange {
-        from: key::feed(account, first, 0),
-        to: key::feeds(account).to,
+        from: key::feed(feed, first, 0),
+        to: key::feeds(feed).to,
     };
     kv.scan(KvSpace::Main, &range, Direction::Up, &mut |key, value| {
         let begins = key::read_feed(key).map(|(_, begins)| begins);

@@ -159,8 +159,8 @@ impl FlushBatch {
         for ((queue, day), cell) in &self.cells {
             writes.push(main(key::totals(*queue, *day), Some(cell.encode())));
         }
-        for (account, changes) in self.feed.iter() {
-            writes.extend(changes.writes(*account));
+        for (feed, changes) in self.feed.iter() {
+            writes.extend(changes.writes(*feed));
         }
         writes.push(main(key::PROJECTED.to_vec(), Some(self.projected.encode())));
         Ok(writes)

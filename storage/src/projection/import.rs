@@ -34,10 +34,10 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     /// feed. Otherwise it gets a new one.
     pub(super) fn import_changes(&mut self, account: AccountId, changes: Vec<FeedEntry>) {
         for (cursor, change) in changes {
-            let in_order =
-                self.last_change(account) <= cursor.record && cursor.record < self.record();
+            let feed = change.stream().of(account);
+            let in_order = self.last_change(feed) <= cursor.record && cursor.record < self.record();
             let cursor = if in_order { cursor } else { self.next_cursor() };
-            self.insert_changes(account, [(cursor, change)]);
+            self.insert_changes(feed, [(cursor, change)]);
         }
     }
 }

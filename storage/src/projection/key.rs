@@ -8,6 +8,7 @@ use zajil_model::time::{Day, Timestamp};
 
 use crate::kv::{KeyRange, KvSpace, after_prefix};
 use crate::row::{RowKey, Table};
+use crate::{FeedKey, FeedStream};
 
 /// Length of a period, the unit in which retention deletes data: one week.
 pub(crate) const PERIOD_SECONDS: i64 = 7 * 86_400;
@@ -234,17 +235,24 @@ pub(crate) fn read_pending_cancel(key: &[u8]) -> Option<(InstanceId, u64)> {
 }
 
 /// Key of the feed row that begins with this change.
-pub(crate) fn feed(account: AccountId, record: u64, within: u32) -> Vec<u8> {
+pub(crate) fn feed(feed: FeedKey, record: u64, within: u32) -> Vec<u8> {
     let mut out = Vec::with_capacity(21);
-    out.push(b'F');
-    out.extend(account.get().to_be_bytes());
+    out.push(feed_tag(feed.stream));
+    out.extend(feed.account.get().to_be_bytes());
     out.extend(record.to_be_bytes());
     out.extend(within.to_be_bytes());
     out
 }
 
-pub(crate) fn feeds(account: AccountId) -> KeyRange {
-    tagged(b'F', account.get())
+pub(crate) fn feeds(feed: FeedKey) -> KeyRange {
+    tagged(feed_tag(feed.stream), feed.account.get())
+}
+
+const fn feed_tag(stream: FeedStream) -> u8 {
+    match stream {
+        FeedStream::Statuses => b'F',
+        FeedStream::Events => b'f',
+    }
 }
 
 /// Returns the account and the LSN of the first change.
@@ -253,14 +261,17 @@ pub(crate) fn read_feed(key: &[u8]) -> Option<(AccountId, u64)> {
     Some((account, read_u64(key.get(9..)?)?))
 }
 
-pub(crate) fn all_feeds() -> KeyRange {
+pub(crate) fn all_statuses() -> KeyRange {
     KeyRange::prefix(b"F")
 }
 
-/// Key of the log position (LSN) at which the feed of an account begins.
-pub(crate) fn feed_start(account: AccountId) -> Vec<u8> {
+/// Key of the log position (LSN) at which a stream of the feed begins.
+pub(crate) fn feed_start(feed: FeedKey) -> Vec<u8> {
     let mut out = vec![b'G'];
-    out.extend(account.get().to_be_bytes());
+    out.extend(feed.account.get().to_be_bytes());
+    if feed.stream == FeedStream::Events {
+        out.push(feed_tag(feed.stream));
+    }
     out
 }
 
@@ -268,8 +279,10 @@ pub(crate) fn feed_starts() -> KeyRange {
     KeyRange::prefix(b"G")
 }
 
-pub(crate) fn read_feed_start(key: &[u8]) -> Option<AccountId> {
-    AccountId::new(read_u64(key.get(1..)?)?)
+pub(crate) fn read_feed_start(key: &[u8]) -> Option<FeedKey> {
+    let account = AccountId::new(read_u64(key.get(1..)?)?)?;
+    let mut feeds = FeedStream::ALL.map(|stream| stream.of(account)).into_iter();
+    feeds.find(|feed| feed_start(*feed) == key)
 }
 
 /// Key of the time at which the schedule of an instance begins.

@@ -15,9 +15,9 @@ use super::key::{self, BlockKey, QueueKey};
 use super::memory::{FeedRange, ProjectionState, ScheduleStart};
 use super::pending_cancel::PendingCancel;
 use super::queue_head::{DayCounts, QueueHead};
-use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
+use crate::{Cursor, FeedStream, StoreError};
 
 pub(crate) fn corrupt(what: &'static str) -> StoreError {
     StoreError::Corrupt {
@@ -233,24 +233,28 @@ fn read_number(value: &[u8]) -> Result<u64, StoreError> {
     Ok(u64::from_be_bytes(number))
 }
 
-/// Loads the accounts with changes, and where the feed of each begins.
+/// Loads the streams with items, and where each begins.
 fn feed_ranges<K: Kv>(kv: &K, state: &mut ProjectionState) -> Result<(), StoreError> {
     let mut starts = collect(kv, &key::feed_starts(), |key, value| {
-        let account = key::read_feed_start(key).ok_or_else(|| corrupt("change feed"))?;
-        Ok((account, read_number(value)?))
+        let feed = key::read_feed_start(key).ok_or_else(|| corrupt("change feed"))?;
+        Ok((feed, read_number(value)?))
     })?;
     if starts.is_empty() {
         // The first versions did not store where a feed begins.
         for account in feed::accounts(kv)? {
             let value = Some(0_u64.to_be_bytes().to_vec());
-            state.overlay.put(key::feed_start(account), value);
-            starts.push((account, 0));
+            let feed = FeedStream::Statuses.of(account);
+            state.overlay.put(key::feed_start(feed), value);
+            starts.push((feed, 0));
         }
     }
-    let last = state.applied;
+    let end = Cursor {
+        record: state.applied,
+        within: u32::MAX,
+    };
     let ranges = starts.into_iter();
     state.feed_ranges = ranges
-        .map(|(account, first)| (account, FeedRange { first, last }))
+        .map(|(feed, first)| (feed, FeedRange { first, end }))
         .collect();
     Ok(())
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
-use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
+use zajil_model::id::{InstanceId, MessageId, Shard};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
 
@@ -22,6 +22,7 @@ use super::overlay::Overlay;
 use super::pending_cancel::PendingCancel;
 use super::pending_feed::PendingFeed;
 use super::queue_head::{DayCounts, QueueHead};
+use crate::{Cursor, FeedKey};
 
 /// Blocks may exceed their budget by an eighth before eviction starts.
 const EVICT_SLACK: usize = 8;
@@ -45,15 +46,15 @@ pub(crate) struct CachedBlock {
     pub(crate) flush: u64,
 }
 
-pub(crate) type PendingFeeds = FxHashMap<AccountId, PendingFeed>;
+pub(crate) type PendingFeeds = FxHashMap<FeedKey, PendingFeed>;
 
-/// Range of log records with changes of an account.
+/// Range of log records with items of a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct FeedRange {
     /// All rows of the feed before the one that begins at this LSN are deleted.
     pub(crate) first: u64,
-    /// No change has a higher LSN.
-    pub(crate) last: u64,
+    /// All items have lower cursors. After a start, it is too high until a read has found the end.
+    pub(crate) end: Cursor,
 }
 
 /// Start of an instance's schedule.
@@ -90,14 +91,14 @@ pub(crate) struct ProjectionState {
     pub(crate) pending_cancels: FxHashMap<InstanceId, Vec<PendingCancel>>,
     /// Chunks that are missing in the stored id index.
     pub(crate) fresh_chunks: Vec<IdIndexEntry>,
-    pub(crate) feed_ranges: BTreeMap<AccountId, FeedRange>,
+    pub(crate) feed_ranges: BTreeMap<FeedKey, FeedRange>,
     pub(crate) due_from: FxHashMap<InstanceId, ScheduleStart>,
     /// Number of entries ever added to a schedule. If it changes during a scan, entries were added
     /// meanwhile.
     pub(crate) scheduled: u64,
-    /// Status changes since the last flush, for the change feed.
+    /// Items of the change feed since the last flush.
     pub(crate) feed: PendingFeeds,
-    /// Status changes that a running flush is writing.
+    /// Items of the change feed that a running flush is writing.
     pub(crate) frozen_feed: Arc<PendingFeeds>,
     /// Other changes since the last flush, by key.
     pub(crate) overlay: Overlay,
@@ -270,9 +271,9 @@ impl ProjectionState {
             .map(|(key, head)| (*key, head))
     }
 
-    /// Removes expired rows from the feed of an account.
-    pub(crate) fn trim(&mut self, account: AccountId, expired: ExpiredEntries) {
-        let Some(feed_range) = self.feed_ranges.get_mut(&account) else {
+    /// Removes expired rows from a stream of the feed.
+    pub(crate) fn trim(&mut self, feed: FeedKey, expired: ExpiredEntries) {
+        let Some(feed_range) = self.feed_ranges.get_mut(&feed) else {
             return;
         };
         if expired.keys.is_empty() {
@@ -286,7 +287,7 @@ impl ProjectionState {
             .keys
             .into_iter()
             .for_each(|key| self.overlay.put(key, None));
-        self.overlay.put(key::feed_start(account), Some(first));
+        self.overlay.put(key::feed_start(feed), Some(first));
     }
 
     /// Updates the start of a schedule for a new entry.

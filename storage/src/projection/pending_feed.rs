@@ -1,16 +1,13 @@
-//! Status changes of an account that are not flushed yet.
+//! Items of a stream of the change feed that are not flushed yet.
 //!
 //! A row is encoded as soon as it is full, while its changes are still in the processor caches. It
 //! then needs a fifth of the memory. And no list grows to many megabytes, which would have to be
 //! copied while the projection is locked.
 
-use zajil_model::id::AccountId;
-
 use super::feed::{self, FeedEntry, ROW_CHANGES};
 use super::key;
-use crate::StoreError;
 use crate::kv::{KvSpace, KvWrite};
-use crate::query::Cursor;
+use crate::{Cursor, FeedKey, StoreError};
 
 #[derive(Debug, Default)]
 pub(crate) struct PendingFeed {
@@ -55,7 +52,7 @@ impl PendingFeed {
         let add = |row: &[FeedEntry], changes: &mut Vec<FeedEntry>| {
             let begin = row.partition_point(|(cursor, _)| *cursor < start);
             let room = limit.saturating_sub(changes.len());
-            changes.extend(row[begin..].iter().take(room));
+            changes.extend(row[begin..].iter().take(room).cloned());
         };
         let begin = self.full_rows.partition_point(|row| row.last < start);
         for row in &self.full_rows[begin..] {
@@ -68,14 +65,14 @@ impl PendingFeed {
         Ok(())
     }
 
-    pub(crate) fn writes(&self, account: AccountId) -> impl Iterator<Item = KvWrite> {
+    pub(crate) fn writes(&self, feed: FeedKey) -> impl Iterator<Item = KvWrite> {
         let full = self.full_rows.iter();
         let full = full.map(|row| (row.first, row.bytes.to_vec()));
         let newest = self.newest.first();
         let newest = newest.map(|(first, _)| (*first, feed::encode(&self.newest)));
         full.chain(newest).map(move |(first, bytes)| KvWrite {
             space: KvSpace::Main,
-            key: key::feed(account, first.record, first.within),
+            key: key::feed(feed, first.record, first.within),
             value: Some(bytes),
         })
     }
@@ -83,12 +80,12 @@ impl PendingFeed {
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::id::MessageId;
+    use zajil_model::id::{AccountId, MessageId};
     use zajil_model::lifecycle::Status;
 
     use super::super::testing::START;
     use super::*;
-    use crate::query::StatusChange;
+    use crate::{FeedItem, FeedStream, StatusChange};
 
     fn filled(count: usize) -> (PendingFeed, Vec<FeedEntry>) {
         let entry = |number: u64| {
@@ -98,11 +95,11 @@ mod tests {
             };
             let id = MessageId::new(number).unwrap();
             let (status, at) = (Status::Sent, START);
-            (cursor, StatusChange { id, status, at })
+            (cursor, FeedItem::Status(StatusChange { id, status, at }))
         };
         let all: Vec<_> = (1..=count as u64).map(entry).collect();
         let mut pending = PendingFeed::default();
-        all.iter().for_each(|entry| pending.push(*entry));
+        all.iter().for_each(|entry| pending.push(entry.clone()));
         (pending, all)
     }
 
@@ -127,7 +124,7 @@ mod tests {
         for count in [1, ROW_CHANGES, 2 * ROW_CHANGES + 1] {
             let (pending, all) = filled(count);
 
-            let writes = pending.writes(AccountId::new(1).unwrap());
+            let writes = pending.writes(FeedStream::Statuses.of(AccountId::new(1).unwrap()));
             let rows = writes.map(|write| feed::decode(&write.value.unwrap()).unwrap());
 
             assert!(rows.eq(all.chunks(ROW_CHANGES)), "{count} changes");

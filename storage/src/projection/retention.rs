@@ -57,19 +57,19 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let mut outdated = Vec::new();
         let mut left = FEED_ROWS;
         if let Some(below) = below {
-            for (account, feed_range) in feeds
+            for (stream, feed_range) in feeds
                 .iter()
                 .filter(|(_, feed_range)| feed_range.first < below)
             {
-                let expired = feed::outdated(&self.kv, *account, feed_range.first, below, left)?;
+                let expired = feed::outdated(&self.kv, *stream, feed_range.first, below, left)?;
                 left -= expired.keys.len();
-                outdated.push((*account, expired));
+                outdated.push((*stream, expired));
             }
         }
         let more = outdated.iter().any(|(_, expired)| expired.is_cut);
         let mut state = self.state.write();
-        for (account, expired) in outdated {
-            state.trim(account, expired);
+        for (stream, expired) in outdated {
+            state.trim(stream, expired);
         }
         let expired_positions = positions.iter().take(old.saturating_sub(1));
         expired_positions.for_each(|(at, _)| state.overlay.put(key::log_position_at(*at), None));

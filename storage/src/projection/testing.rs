@@ -8,13 +8,27 @@ use zajil_model::message::{Chunk, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 
+use super::Projection;
 use super::chunk_cache::ChunkSource;
-use crate::StoreError;
 use crate::kv::map::MapKv;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
+use crate::{ChangePage, Cursor, FeedStream, StoreError};
 
 /// Monday, 2026-11-23 00:00 UTC.
 pub(crate) const START: Timestamp = Timestamp::from_seconds(1_795_392_000);
+
+impl<K: Kv, C: ChunkSource> Projection<K, C> {
+    /// Returns a page of the statuses of an account.
+    pub(crate) fn changes(
+        &self,
+        account: AccountId,
+        from: Option<Cursor>,
+        limit: usize,
+    ) -> Result<ChangePage, StoreError> {
+        let page = self.feed(FeedStream::Statuses.of(account), from, limit)?;
+        Ok(page.into_statuses())
+    }
+}
 
 /// Chunk source without chunks, for tests in which all chunks are in the cache.
 #[derive(Debug)]

@@ -6,10 +6,13 @@ use std::path::Path;
 use zajil_model::id::{MessageId, Shard, Tick};
 use zajil_model::time::Timestamp;
 
-use super::format::{ExportEnd, ExportItem, ExportedChunk, ExportedRow, ExportedShard, Header};
+use super::format::{
+    ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedRow, ExportedShard, Header,
+};
 use super::frames::ExportFrameReader;
-use super::{ImportError, Progress, TransferCounts, is_exported};
-use crate::query::Cursor;
+use super::{ImportError, Progress, TransferCounts, is_exported, shard_of};
+use crate::projection::feed;
+use crate::{Cursor, FeedKey, FeedStream};
 
 #[derive(Clone, Debug)]
 pub struct VerifiedExport {
@@ -74,8 +77,8 @@ struct ExportVerifier {
     section: ExportSection,
     shard: Option<Shard>,
     ceilings: BTreeMap<Shard, Tick>,
-    /// Account and position of the last change.
-    last_change: Option<(zajil_model::id::AccountId, Cursor)>,
+    /// Stream and position of the last change.
+    last_change: Option<(FeedKey, Cursor)>,
     feed_end: u64,
 }
 
@@ -122,24 +125,30 @@ impl ExportVerifier {
             }
             ExportItem::Told(exported) => {
                 self.enter(ExportSection::Changes)?;
-                self.counts.changes += exported.changes.len() as u64;
-                for (cursor, change) in &exported.changes {
-                    if !self.ceilings.contains_key(&change.id.issuing_shard()) {
-                        return Err("a change belongs to an unknown shard");
-                    }
-                    let before = self
-                        .last_change
-                        .filter(|(account, _)| *account == exported.account);
-                    let in_order = before.is_none_or(|(_, last)| last < *cursor);
-                    if !in_order || cursor.record >= self.feed_end {
-                        return Err("changes are out of order");
-                    }
-                    self.last_change = Some((exported.account, *cursor));
-                }
-                Ok(())
+                self.changes(&exported)
             }
             ExportItem::End(_) => Err("there are two ends"),
         }
+    }
+
+    fn changes(&mut self, exported: &ExportedChanges) -> Result<(), Problem> {
+        self.counts.changes += exported.changes.len() as u64;
+        let key = feed::stream_of(&exported.changes).of(exported.account);
+        for (cursor, item) in &exported.changes {
+            let shard = shard_of(exported.account, item);
+            if item.stream() == FeedStream::Events {
+                self.ceilings.entry(shard).or_default();
+            } else if !self.ceilings.contains_key(&shard) {
+                return Err("a change belongs to an unknown shard");
+            }
+            let before = self.last_change.filter(|(before, _)| *before == key);
+            let in_order = before.is_none_or(|(_, last)| last < *cursor);
+            if !in_order || item.stream() != key.stream || cursor.record >= self.feed_end {
+                return Err("changes are out of order");
+            }
+            self.last_change = Some((key, *cursor));
+        }
+        Ok(())
     }
 
     fn shard(&mut self, exported: ExportedShard) -> Result<(), Problem> {

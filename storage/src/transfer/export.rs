@@ -4,12 +4,12 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use std::path::Path;
 
-use zajil_model::id::{AccountId, Shard, Tick};
+use zajil_model::id::{Shard, Tick};
 use zajil_model::lifecycle::MessageState;
 use zajil_model::time::Timestamp;
 
 use super::format::{
-    Blob, ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedRow, ExportedShard, Header,
+    ExportEnd, ExportItem, ExportedChanges, ExportedChunk, ExportedRow, ExportedShard, Header,
 };
 use super::frames::ExportFrameWriter;
 use super::source::{ExportPart, ExportSource};
@@ -20,7 +20,7 @@ use crate::projection::key::QueueKey;
 use crate::query::Cursor;
 use crate::row::Table;
 use crate::staged::StagedFile;
-use crate::{QueuedChunk, StoreError, initial_state};
+use crate::{Blob, FeedKey, QueuedChunk, StoreError, initial_state};
 
 /// Approximate size of a frame before compression. Limits the memory for an export.
 const FRAME_BYTES: usize = 256 << 10;
@@ -192,14 +192,14 @@ impl ExportWriter<'_> {
     }
 
     fn write_changes(&mut self, source: &ExportSource) -> Result<(), ExportError> {
-        let mut feeds: BTreeMap<AccountId, Vec<&dyn ExportPart>> = BTreeMap::new();
+        let mut feeds: BTreeMap<FeedKey, Vec<&dyn ExportPart>> = BTreeMap::new();
         for part in &source.parts {
-            for account in part.accounts() {
-                feeds.entry(account).or_default().push(part.as_ref());
+            for key in part.feeds() {
+                feeds.entry(key).or_default().push(part.as_ref());
             }
         }
-        for (account, parts) in feeds {
-            let mut feed = MergedFeed::new(account, parts)?;
+        for (key, parts) in feeds {
+            let (account, mut feed) = (key.account, MergedFeed::new(key, parts)?);
             loop {
                 let changes = feed.page()?;
                 if changes.is_empty() {
@@ -246,9 +246,9 @@ impl ChunkPage {
     }
 }
 
-/// Merges the changes of an account from several shards, ordered by cursor.
+/// Merges one stream of the change feed from several shards, ordered by cursor.
 struct MergedFeed<'a> {
-    account: AccountId,
+    key: FeedKey,
     streams: Vec<PartFeed<'a>>,
     /// Cursor of the next change and index of its stream, for each stream that has more changes.
     next_cursors: BinaryHeap<Reverse<(Cursor, usize)>>,
@@ -262,14 +262,11 @@ struct PartFeed<'a> {
 
 impl PartFeed<'_> {
     /// Returns the cursor of the next change. Reads another page if necessary.
-    fn next(&mut self, account: AccountId) -> Result<Option<Cursor>, StoreError> {
+    fn next(&mut self, key: FeedKey) -> Result<Option<Cursor>, StoreError> {
         if self.page.is_empty() {
-            let page = self.part.changes(account, self.from, CHANGE_BATCH_SIZE)?;
+            let page = self.part.changes(key, self.from, CHANGE_BATCH_SIZE)?;
             if let Some((last, _)) = page.last() {
-                self.from = Cursor {
-                    record: last.record,
-                    within: last.within + 1,
-                };
+                self.from = last.behind();
             }
             self.page = page.into();
         }
@@ -278,14 +275,14 @@ impl PartFeed<'_> {
 }
 
 impl<'a> MergedFeed<'a> {
-    fn new(account: AccountId, parts: Vec<&'a dyn ExportPart>) -> Result<Self, StoreError> {
+    fn new(key: FeedKey, parts: Vec<&'a dyn ExportPart>) -> Result<Self, StoreError> {
         let streams = parts.into_iter().map(|part| PartFeed {
             part,
             page: VecDeque::new(),
             from: Cursor::default(),
         });
         let mut merged = Self {
-            account,
+            key,
             streams: streams.collect(),
             next_cursors: BinaryHeap::new(),
         };
@@ -296,7 +293,7 @@ impl<'a> MergedFeed<'a> {
     }
 
     fn push_next(&mut self, index: usize) -> Result<(), StoreError> {
-        let next = self.streams[index].next(self.account)?;
+        let next = self.streams[index].next(self.key)?;
         self.next_cursors
             .extend(next.map(|cursor| Reverse((cursor, index))));
         Ok(())

@@ -2,17 +2,16 @@
 //!
 //! Fields are stored by name, so that later versions can add fields.
 
-use std::fmt;
 use std::sync::Arc;
 
-use serde::de::{Deserializer, Visitor};
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, Shard, Tick};
 use zajil_model::lifecycle::MessageState;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
 
 use super::TransferCounts;
+use crate::Blob;
 use crate::projection::feed::FeedEntry;
 use crate::row::{Row, RowKey, Table};
 
@@ -27,7 +26,7 @@ pub(super) enum ExportItem {
     Shard(ExportedShard),
     /// Chunks of a queue are in the order of acceptance.
     Chunks(Vec<ExportedChunk>),
-    /// Change feed of an account, ordered by cursor.
+    /// One stream of the change feed of an account, ordered by cursor.
     Told(ExportedChanges),
     /// The last item.
     End(ExportEnd),
@@ -108,45 +107,4 @@ pub(super) struct ExportEnd {
     pub(super) frames: u64,
     /// Checksum of these frames.
     pub(super) sum: u32,
-}
-
-/// Bytes that are stored as binary data, not as an array of numbers.
-#[derive(Clone, PartialEq, Eq)]
-pub(super) struct Blob(pub(super) Vec<u8>);
-
-impl fmt::Debug for Blob {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // The bytes may be a key, so do not print them.
-        write!(f, "{} bytes", self.0.len())
-    }
-}
-
-impl Serialize for Blob {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(&self.0)
-    }
-}
-
-impl<'de> Deserialize<'de> for Blob {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Bytes;
-
-        impl Visitor<'_> for Bytes {
-            type Value = Blob;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("bytes")
-            }
-
-            fn visit_bytes<E>(self, bytes: &[u8]) -> Result<Blob, E> {
-                Ok(Blob(bytes.to_vec()))
-            }
-
-            fn visit_byte_buf<E>(self, bytes: Vec<u8>) -> Result<Blob, E> {
-                Ok(Blob(bytes))
-            }
-        }
-
-        deserializer.deserialize_byte_buf(Bytes)
-    }
 }

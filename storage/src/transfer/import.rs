@@ -15,7 +15,8 @@ use super::check::VerifiedExport;
 use super::format::{ExportItem, ExportedChanges, ExportedChunk, ExportedRow};
 use super::frames::ExportFrameReader;
 use super::{
-    ImportError, Progress, TransferCounts, held_row_key, unfinished_row_key, wa_key_row_key,
+    ImportError, Progress, TransferCounts, held_row_key, shard_of, unfinished_row_key,
+    wa_key_row_key,
 };
 use crate::idempotency::imported_row_key;
 use crate::projection::feed::FeedEntry;
@@ -85,6 +86,10 @@ pub async fn import(
         WriteResult::Conflict { .. } => return Err(ImportError::Unfinished(import.name)),
     }
     let epochs = open_shards(&import).await?;
+    // The logs of the old store may have been ahead of the clock. Its readers must not skip what
+    // the new store appends.
+    let feed_end = import.checked.feed_end;
+    import.store.advance_logs(None, feed_end).await?;
     let mut writer = ImportWriter {
         writes: PendingWrites::new(Arc::clone(&import.store)),
         appends: PendingAppends::new(Arc::clone(&import.store), epochs),
@@ -237,12 +242,12 @@ impl ImportWriter {
     async fn changes(&mut self, exported: ExportedChanges) -> Result<(), ImportError> {
         self.counts.changes += exported.changes.len() as u64;
         let ExportedChanges { account, changes } = exported;
-        let first = changes.first().map(|(_, change)| change.id.issuing_shard());
+        let first = changes.first().map(|(_, item)| shard_of(account, item));
         let mut parts: BTreeMap<Shard, Vec<FeedEntry>> = BTreeMap::new();
         for placed in changes {
             let shard = match self.feeds {
-                FeedLayout::Global => first.unwrap_or(placed.1.id.issuing_shard()),
-                FeedLayout::PerShard => placed.1.id.issuing_shard(),
+                FeedLayout::Global => first.unwrap_or(shard_of(account, &placed.1)),
+                FeedLayout::PerShard => shard_of(account, &placed.1),
             };
             parts.entry(shard).or_default().push(placed);
         }

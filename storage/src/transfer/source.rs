@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use zajil_model::id::{AccountId, MessageId, Shard, Tick};
+use zajil_model::id::{MessageId, Shard, Tick};
 
 use crate::kv::Kv;
 use crate::projection::Projection;
@@ -13,7 +13,7 @@ use crate::projection::feed::FeedEntry;
 use crate::projection::key::QueueKey;
 use crate::query::Cursor;
 use crate::row::Row;
-use crate::{QueuedChunk, StoreError};
+use crate::{FeedKey, QueuedChunk, StoreError};
 
 pub(crate) type RowVisitor<'a> = &'a mut dyn FnMut(Row) -> Result<(), StoreError>;
 
@@ -37,13 +37,13 @@ pub(crate) trait ExportPart: Send + Sync + fmt::Debug {
         max_bytes: usize,
     ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError>;
 
-    /// Returns the accounts with entries in the change feed.
-    fn accounts(&self) -> Vec<AccountId>;
+    /// Returns the streams of the change feed that have items.
+    fn feeds(&self) -> Vec<FeedKey>;
 
-    /// Returns changes of an account, starting at a cursor.
+    /// Returns items of a stream, starting at a cursor.
     fn changes(
         &self,
-        account: AccountId,
+        key: FeedKey,
         from: Cursor,
         limit: usize,
     ) -> Result<Vec<FeedEntry>, StoreError>;
@@ -69,17 +69,17 @@ impl<K: Kv, C: ChunkSource> ExportPart for Projection<K, C> {
         Self::chunks(self, queue, after, max_messages, max_bytes)
     }
 
-    fn accounts(&self) -> Vec<AccountId> {
-        Self::accounts(self)
+    fn feeds(&self) -> Vec<FeedKey> {
+        Self::feeds(self)
     }
 
     fn changes(
         &self,
-        account: AccountId,
+        key: FeedKey,
         from: Cursor,
         limit: usize,
     ) -> Result<Vec<FeedEntry>, StoreError> {
-        Ok(Self::changes(self, account, Some(from), limit)?.changes)
+        Ok(Self::feed(self, key, Some(from), limit)?.changes)
     }
 
     fn end(&self) -> u64 {

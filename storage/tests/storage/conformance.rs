@@ -5,6 +5,7 @@ mod claims;
 mod compare;
 mod damage;
 mod faults;
+mod feed;
 mod groups;
 mod history;
 mod interrupted_flush;

@@ -15,13 +15,14 @@ use zajil_model::hold::Hold;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::SessionState;
 use zajil_model::time::Timestamp;
-use zajil_storage::{StoreError, Table};
+use zajil_storage::Table;
 
 use crate::feed::events::{self, AccountEvent, InstanceEvent};
 use crate::instance::SessionStatus;
 use crate::instance::actor::handle::InstanceHandle;
 use crate::instance::context::InstanceContext;
 use crate::rows::TypedTable;
+use crate::runtime::EngineError;
 
 const REPORTED: TypedTable<InstanceId, (), ReportedStatus> =
     TypedTable::new(Table::Checkpoints, "reported status").named("reported");
@@ -119,7 +120,7 @@ async fn report(context: Arc<InstanceContext>, handle: Arc<InstanceHandle>) {
 async fn try_report(
     context: &InstanceContext,
     handle: &Arc<InstanceHandle>,
-) -> Result<(), StoreError> {
+) -> Result<(), EngineError> {
     if !context.node.ownership.owns(handle.shard()) {
         // The next owner reports the changes.
         return Ok(());
@@ -139,10 +140,11 @@ async fn try_report(
     let row = REPORTED.row(instance, ());
     let before = row.get(store).await?;
     let mut status = before.clone().unwrap_or_default();
-    for event in status.update(&current, clock.now()) {
-        let event = AccountEvent::Instance { instance, event };
-        events::write(store, clock, handle.account(), &event).await?;
-    }
+    let changes = status.update(&current, clock.now()).into_iter();
+    let changes = changes.map(|event| AccountEvent::Instance { instance, event });
+    let (node, changes): (_, Vec<_>) = (&context.node, changes.collect());
+    let log = (handle.shard(), node.open_epoch(handle.shard()).await?);
+    events::append_with(node, log, Vec::new(), handle.account(), &changes).await?;
     if before.as_ref() != Some(&status) {
         row.set(store, &status).await?;
     }

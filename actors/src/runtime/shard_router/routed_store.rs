@@ -1,4 +1,4 @@
-//! Queries that read messages, lists, totals and changes from the nodes that own them.
+//! Queries that read messages, lists and totals from the nodes that own them.
 //!
 //! The owner of a shard has its newest state in memory. If no owner responds in time, the stored
 //! state is read, which may be slightly older.
@@ -7,19 +7,15 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
-use zajil_model::time::Clock;
+use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{
-    ChangePage, Cursor, ListPage, ListRequest, MessageQueries, MessageRecord, StoreError, Totals,
-    TotalsFilter,
+    ListPage, ListRequest, MessageQueries, MessageRecord, StoreError, Totals, TotalsFilter,
 };
 
 use super::{Routed, ShardRouter};
-use feed::ReadChanges;
 use message::ReadMessage;
 use recipients::ReadRecipients;
 
-pub(crate) mod feed;
 pub(crate) mod lists;
 pub(crate) mod message;
 pub(crate) mod recipients;
@@ -29,19 +25,13 @@ pub(crate) mod totals;
 pub struct RoutedStore {
     inner: Arc<dyn MessageQueries>,
     shard_router: ShardRouter,
-    clock: Arc<dyn Clock>,
 }
 
 impl RoutedStore {
-    pub const fn new(
-        inner: Arc<dyn MessageQueries>,
-        shard_router: ShardRouter,
-        clock: Arc<dyn Clock>,
-    ) -> Self {
+    pub const fn new(inner: Arc<dyn MessageQueries>, shard_router: ShardRouter) -> Self {
         Self {
             inner,
             shard_router,
-            clock,
         }
     }
 }
@@ -69,20 +59,6 @@ impl MessageQueries for RoutedStore {
 
     async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError> {
         self.totals_of_all(filter).await
-    }
-
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError> {
-        let request = ReadChanges {
-            account,
-            from,
-            limit,
-        };
-        self.feed(&request).await
     }
 
     async fn recipients(

@@ -7,12 +7,12 @@ use tokio::time::sleep;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::webhook::Selection;
-use zajil_storage::{Append, Cursor, Entry, StatusChange};
+use zajil_storage::{Append, Cursor, Entry, FeedItem, StatusChange};
 use zajil_transport::Secrets;
 
 use super::*;
 use crate::engine::Engine;
-use crate::feed::events::{self, AccountEvent, EventCursor, SETTLES_AFTER};
+use crate::feed::events::{self, AccountEvent, EventCursor};
 use crate::webhooks::NewEndpoint;
 use crate::webhooks::progress::EndpointProgress;
 use crate::webhooks::test_engine::engine;
@@ -26,11 +26,10 @@ async fn receive(engine: &Engine, account: AccountId, count: u64) {
     for id in 1..=count {
         let message = MessageId::new(id).unwrap();
         let received = AccountEvent::Received { message };
-        let written = events::write(&*node.store, &*node.clock, account, &received);
+        let written = events::write(node, account, &received);
         written.await.unwrap();
         sleep(INTERVAL).await;
     }
-    sleep(SETTLES_AFTER).await;
 }
 
 /// Creates an endpoint. Its receiver accepts connections, but never answers.
@@ -132,7 +131,7 @@ async fn statuses_for_a_slow_receiver_are_counted() {
         epoch: store.open_shard(shard, None).await.unwrap().epoch,
         entries: vec![Entry::ImportedChanges {
             account: record.account,
-            changes: vec![(Cursor::default(), change)],
+            changes: vec![(Cursor::default(), FeedItem::Status(change))],
         }],
     };
     let done = |result: Result<(), StoreError>| result.unwrap();
@@ -140,7 +139,7 @@ async fn statuses_for_a_slow_receiver_are_counted() {
 
     let position = FeedCursor {
         statuses: None,
-        events: Some(EventCursor { at: now, serial: 0 }),
+        events: Some(EventCursor::at(now)),
     };
     let progress = EndpointProgress::new(&record, DeliveryProgress::new(position), None, None);
     let stored = CurrentProgress {

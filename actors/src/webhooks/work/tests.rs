@@ -51,7 +51,7 @@ fn first_attempt(now: Timestamp) -> Delivery<EndpointEvent> {
         instance: InstanceId::new(1).unwrap(),
         event: InstanceEvent::Connected,
     };
-    let event = FeedEvent::Account(EventCursor { at: now, serial: 1 }, connected);
+    let event = FeedEvent::Account(EventCursor::at(now), connected);
     let event = EndpointEvent {
         kind: event.kind().unwrap(),
         event,

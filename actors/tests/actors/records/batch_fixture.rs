@@ -7,10 +7,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use zajil_actors::batch::{
-    BatchInstances, BatchPorts, BatchText, Batches, Duplicates, NewBatch, NewRow, PartPhase,
-    PartState, RowErrors,
+    BatchEvents, BatchInstances, BatchPorts, BatchRecord, BatchText, Batches, Duplicates, NewBatch,
+    NewRow, PartPhase, PartState, RowErrors,
 };
 use zajil_actors::directory::Account;
+use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::metrics::AcceptedMetrics;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::batch::{BatchCommand, BatchState};
@@ -19,7 +20,7 @@ use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::message::{OnAmbiguous, Queue};
 use zajil_model::time::Clock;
-use zajil_storage::{Append, Entry};
+use zajil_storage::{Append, Entry, RowWrite, Store, StoreError, WriteResult};
 
 use crate::records::support::{Node, phone};
 
@@ -58,6 +59,24 @@ impl BatchInstances for Listeners {
     }
 }
 
+/// Writes the rows of a batch, and drops its events.
+#[derive(Debug)]
+struct WithoutFeed(Arc<dyn Store>);
+
+#[async_trait]
+impl BatchEvents for WithoutFeed {
+    async fn write_change(
+        &self,
+        _: &BatchRecord,
+        _: &AccountEvent,
+        rows: Vec<RowWrite>,
+    ) -> Result<WriteResult, StoreError> {
+        self.0.write(rows).await
+    }
+
+    fn write_progress(&self, _: &BatchRecord, _: &AccountEvent) {}
+}
+
 /// The batches of an account with three instances.
 pub(crate) struct BatchFixture {
     pub(crate) node: Node,
@@ -89,6 +108,7 @@ impl BatchFixture {
             clocks: Arc::clone(&node.clocks),
             ids: node.ids.clone(),
             directory: node.directory.clone(),
+            events: Arc::new(WithoutFeed(node.store.clone())),
             opt_outs: node.opt_outs.clone(),
             instances: port,
             shard_router: ShardRouter::new(ClusterAccess::alone()),

@@ -88,6 +88,7 @@ impl Node {
             ids.clone(),
             tracker.clone(),
             channels(),
+            None,
         );
         Self {
             opt_outs: OptOutList::new(store.clone()),

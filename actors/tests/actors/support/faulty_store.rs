@@ -360,6 +360,7 @@ impl FaultyStore {
             }
             Entry::Accept(_)
             | Entry::Rows(_)
+            | Entry::Events { .. }
             | Entry::ImportedStates(_)
             | Entry::ImportedChanges { .. } => false,
         });

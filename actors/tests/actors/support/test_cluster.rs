@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::engine::OwnerRequestServer;
@@ -15,7 +16,7 @@ use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_actors::runtime::shard_router::{ClusterAccess, OwnerRequest, StoredOwnership};
 use zajil_cluster::link::fake::FakeNetwork;
-use zajil_cluster::link::{CallHandler, IncomingCall, Reply};
+use zajil_cluster::link::{CallHandler, IncomingCall, Method, Reply};
 use zajil_cluster::membership::Peer;
 use zajil_cluster::membership::fake::{FakeGossip, peer};
 use zajil_cluster::{Cluster, Config, NoIncarnationStore, Ownership, RenewalMode};
@@ -44,6 +45,21 @@ pub(crate) struct TestCluster {
     gossip: Arc<FakeGossip>,
     pub(crate) nodes: BTreeMap<u64, Running>,
     requests: u128,
+    calls: Calls,
+}
+
+/// The called node and the method of each call between nodes.
+type Calls = Arc<Mutex<Vec<(u64, Method)>>>;
+
+#[derive(Debug)]
+struct NotingCalls(u64, Calls, Arc<dyn CallHandler>);
+
+#[async_trait]
+impl CallHandler for NotingCalls {
+    async fn serve(&self, from: NodeId, call: IncomingCall) -> Reply {
+        self.1.lock().push((self.0, call.method));
+        self.2.serve(from, call).await
+    }
 }
 
 /// Responds like a node of version 0.1, which does not know the requests of later releases.
@@ -81,6 +97,7 @@ impl TestCluster {
             nodes: BTreeMap::new(),
             clock,
             requests: 0,
+            calls: Calls::default(),
         };
         for node in 1..=count {
             cluster.start(node).await;
@@ -109,6 +126,7 @@ impl TestCluster {
         serve: Arc<dyn CallHandler>,
     ) {
         let id = NodeId(node);
+        let serve = Arc::new(NotingCalls(node, self.calls.clone(), serve));
         let link = self.network.join(id, serve);
         let ownership = Ownership::shared(id);
         let engine = Engine::start(EnginePorts {
@@ -154,6 +172,13 @@ impl TestCluster {
             },
         );
         self.gossip.spread();
+    }
+
+    /// Returns the nodes that got a request of this type, once for each, and forgets these calls.
+    pub(crate) fn take_calls<Q: OwnerRequest>(&self) -> Vec<u64> {
+        let mut calls = self.calls.lock();
+        let taken = calls.extract_if(.., |(_, method)| *method == Q::METHOD);
+        taken.map(|(node, _)| node).collect()
     }
 
     /// Crashes a node.

@@ -7,8 +7,10 @@ use async_trait::async_trait;
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Clock as _;
 use zajil_storage::cql::LogClock;
-use zajil_storage::cql::feed::{FeedQuery, FeedSource, merge_changes};
-use zajil_storage::{ChangePage, Cursor, StatusChange, StoreError};
+use zajil_storage::cql::feed::{FeedSource, advance_logs, merge_changes};
+use zajil_storage::{
+    ChangeFeed, ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, FeedStream, StoreError,
+};
 
 use super::NodeStore;
 use super::owned_shard::OwnedShard;
@@ -25,37 +27,54 @@ impl FeedSource for ShardFeed<'_> {
         &self.owned.log
     }
 
-    fn may_have_changes(&self, account: AccountId) -> bool {
-        self.owned.has_changes(account)
+    fn feed_end(&self, key: FeedKey) -> Cursor {
+        self.owned.feed_end(key)
     }
 
     async fn extend_log(&self) -> Result<(), StoreError> {
         self.store.raise_log(self.shard, &self.owned).await
     }
 
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<Vec<(Cursor, StatusChange)>, StoreError> {
+    async fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
         self.store.cold().await?;
-        self.owned.changes(account, from, limit)
+        self.owned.items(query)
+    }
+}
+
+#[async_trait]
+impl ChangeFeed for NodeStore {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+        let shards = self.feed_sources(query.shards.as_deref())?;
+        merge_changes(&shards, (&self.0.seen_tick, self.0.clock.now()), query).await
+    }
+
+    async fn advance_logs(&self, shards: Option<&[Shard]>, record: u64) -> Result<(), StoreError> {
+        advance_logs(&self.feed_sources(shards)?, &self.0.seen_tick, record).await
+    }
+
+    fn shards_with_feed(&self, account: AccountId) -> Vec<Shard> {
+        let has_items = |owned: &OwnedShard| {
+            let ends = FeedStream::ALL.map(|stream| owned.feed_end(stream.of(account)));
+            ends != [Cursor::default(); 2]
+        };
+        let shards = self.0.shards.lock();
+        let with_items = shards.iter().filter(|(_, owned)| has_items(owned));
+        with_items.map(|(shard, _)| *shard).collect()
     }
 }
 
 impl NodeStore {
-    pub(super) async fn changes_of(&self, query: FeedQuery) -> Result<ChangePage, StoreError> {
-        let shards: Vec<ShardFeed<'_>> = {
-            let shards = self.0.shards.lock();
-            let owned = |(shard, owned): (&Shard, &Arc<OwnedShard>)| ShardFeed {
+    fn feed_sources(&self, shards: Option<&[Shard]>) -> Result<Vec<ShardFeed<'_>>, StoreError> {
+        let served = self.0.shards.lock();
+        let all: Vec<Shard> = served.keys().copied().collect();
+        let source = |shard: &Shard| {
+            let owned = served.get(shard).ok_or(StoreError::NotOpen(*shard))?;
+            Ok(ShardFeed {
                 store: self,
                 shard: *shard,
                 owned: Arc::clone(owned),
-            };
-            shards.iter().map(owned).collect()
+            })
         };
-        let now = self.0.clock.now();
-        merge_changes(&shards, (&self.0.seen_tick, now), query).await
+        shards.unwrap_or(&all).iter().map(source).collect()
     }
 }

@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, Shard, Tick};
+use zajil_model::id::{BatchId, Epoch, InstanceId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_storage::cql::LogClock;
 use zajil_storage::{
-    Append, AppendCallback, Budgets, Cursor, Entry, MemoryStore, MessageLog as _,
-    MessageQueries as _, QueueBacklog, RowWrite, StatusChange, StoreError,
+    Append, AppendCallback, Budgets, ChangeFeed as _, Cursor, Entry, FeedItem, FeedKey, FeedQuery,
+    MemoryStore, MessageLog as _, QueueBacklog, RowWrite, StoreError,
 };
 
 use super::positions::Positions;
@@ -100,22 +100,22 @@ impl OwnedShard {
         apply(&self.projection, shard, self.epoch, entries);
     }
 
-    /// Whether the account has any changes.
-    pub(super) fn has_changes(&self, account: AccountId) -> bool {
-        let first = now(self.projection.changes(account, None, 1));
-        first.is_ok_and(|page| !page.changes.is_empty())
+    /// Returns a position in the log above all items of a stream.
+    pub(super) fn feed_end(&self, key: FeedKey) -> Cursor {
+        let page = now(self.projection.feed(&FeedQuery::positions(key)));
+        let end = page.expect("a projection in memory can be read").end;
+        if end == Cursor::default() {
+            return end;
+        }
+        self.positions.lock().position(end)
     }
 
-    /// Returns changes of an account, starting at a position in the log.
-    pub(super) fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<Vec<(Cursor, StatusChange)>, StoreError> {
+    /// Returns items of a stream, starting at a position in the log.
+    pub(super) fn items(&self, query: &FeedQuery) -> Result<Vec<(Cursor, FeedItem)>, StoreError> {
         let positions = self.positions.lock();
-        let from = from.map(|from| positions.record(from));
-        let page = now(self.projection.changes(account, from, limit))?;
+        let from = query.from.map(|from| positions.record(from));
+        let query = FeedQuery::new(query.key, from, query.limit);
+        let page = now(self.projection.feed(&query))?;
         let placed = page.changes.into_iter();
         Ok(placed
             .map(|(at, it)| (positions.position(at), it))

@@ -8,15 +8,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::time::sleep;
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
+use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_storage::cql::LogClock;
-use zajil_storage::cql::feed::FeedQuery;
 use zajil_storage::{
-    Append, AppendCallback, ChangePage, Condition, Cursor, ExpiryRange, Health, ListPage,
-    ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey,
-    RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    Append, AppendCallback, Condition, ExpiryRange, Health, ListPage, ListRequest, MessageLog,
+    MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
+    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 
 use super::NodeStore;
@@ -298,20 +297,6 @@ impl MessageQueries for NodeStore {
             all.by_instance.extend(part.by_instance);
         }
         Ok(all)
-    }
-
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError> {
-        let query = FeedQuery {
-            account,
-            from,
-            limit,
-        };
-        self.changes_of(query).await
     }
 
     async fn recipients(

@@ -3,7 +3,7 @@
 //! rise with time across all shards.
 
 use zajil_model::id::AccountId;
-use zajil_storage::{Cursor, MemoryStore, MessageQueries as _};
+use zajil_storage::{ChangeFeed as _, Cursor, MemoryStore};
 
 use super::owned_shard::now;
 

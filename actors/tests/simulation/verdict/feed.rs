@@ -14,10 +14,9 @@ use crate::world::World;
 
 const PAGE: usize = 1_000;
 
-/// Time limit until the feed contains all changes. Positions in a log are times, which can be ahead
-/// of the clock: by up to a minute after a crash, and by up to 320 s if an owner had a wrong clock.
-/// The feed returns such changes only when all other logs have reached the same time.
-const FEED_TIMEOUT: Duration = Duration::from_secs(1_200);
+/// Time limit until the feed contains all changes. It is shorter than the time by which logs are
+/// ahead of the clock after a crash or a wrong clock, because the feed must not wait for the clock.
+const FEED_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Time step while only the feed is read.
 const QUIET_TICK: Duration = Duration::from_millis(25);
@@ -88,7 +87,7 @@ fn read_on(
     loop {
         let after = reader.cursor;
         let result = world.ask(node, ENGINE_TIMEOUT, move |engine| async move {
-            engine.queries().changes(account, after, PAGE).await
+            engine.feed().statuses(account, after, PAGE).await
         });
         let page: ChangePage = result
             .ok_or_else(|| format!("node {} does not return changes", node.0))?

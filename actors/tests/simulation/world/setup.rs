@@ -69,6 +69,17 @@ impl World {
     }
 }
 
+pub(crate) fn new_instance(name: String, pace: PaceSpec) -> NewInstance {
+    NewInstance {
+        name,
+        transport: TransportKind::SIMULATOR,
+        settings: TransportSettings::default(),
+        secrets: Default::default(),
+        pace,
+        queue_while_disconnected: false,
+    }
+}
+
 async fn create_instances(
     engine: &Engine,
     paces: Vec<PaceSpec>,
@@ -81,14 +92,7 @@ async fn create_instances(
         let Some(pace) = paces.get(instances.len()) else {
             break;
         };
-        let new = NewInstance {
-            name: format!("shop-{number}"),
-            transport: TransportKind::SIMULATOR,
-            settings: TransportSettings::default(),
-            secrets: Default::default(),
-            pace: pace.clone(),
-            queue_while_disconnected: false,
-        };
+        let new = new_instance(format!("shop-{number}"), pace.clone());
         let made = directory.create_instance(account, new).await;
         let made = made.expect("instances are created");
         // Keep an instance only if its shard exists in this cluster and has no other instance. Ids

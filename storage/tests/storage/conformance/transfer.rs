@@ -163,7 +163,7 @@ pub(crate) async fn import(
 }
 
 /// Creates a store of this kind with the contents of a file.
-async fn imported(file: &Path, kind: Kind) -> World {
+pub(crate) async fn imported(file: &Path, kind: Kind) -> World {
     let checked = checked(file).unwrap();
     let dir = tempfile::tempdir().unwrap();
     let store: Arc<dyn Store> = match kind {

@@ -6,13 +6,14 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
+use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{
-    Append, AppendCallback, ChangePage, Cursor, Entry, ExpiryRange, Health, ListPage, ListRequest,
-    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
-    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+    Append, AppendCallback, ChangeFeed, ChangePage, Entry, ExpiryRange, FeedItem, FeedQuery,
+    Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog,
+    QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals,
+    TotalsFilter, WriteResult,
 };
 
 use super::FaultyStore;
@@ -267,15 +268,6 @@ impl MessageQueries for FaultyStore {
         self.inner.totals(filter).await
     }
 
-    async fn changes(
-        &self,
-        account: AccountId,
-        from: Option<Cursor>,
-        limit: usize,
-    ) -> Result<ChangePage, StoreError> {
-        self.inner.changes(account, from, limit).await
-    }
-
     async fn recipients(
         &self,
         instance: InstanceId,
@@ -288,6 +280,13 @@ impl MessageQueries for FaultyStore {
         ))
         .await;
         self.inner.recipients(instance, batch, after, limit).await
+    }
+}
+
+#[async_trait]
+impl ChangeFeed for FaultyStore {
+    async fn feed(&self, query: &FeedQuery) -> Result<ChangePage<FeedItem>, StoreError> {
+        self.inner.feed(query).await
     }
 }
 

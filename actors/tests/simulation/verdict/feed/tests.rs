@@ -17,15 +17,7 @@ fn change(place: u64, message: u64, status: Status) -> (Cursor, StatusChange) {
 }
 
 fn page(changes: &[(Cursor, StatusChange)]) -> ChangePage {
-    ChangePage {
-        changes: changes.to_vec(),
-        next: changes.last().map(|(place, _)| Cursor {
-            record: place.record,
-            within: place.within + 1,
-        }),
-        upto: Cursor::default(),
-        clock: None,
-    }
+    ChangePage::new(changes.to_vec(), None, Cursor::default(), Cursor::default())
 }
 
 #[test]

@@ -1,0 +1,136 @@
+//! Adds the shard of a new instance to the change feed of its account.
+//!
+//! The shard first joins the [list](super::shards) of the account. No reader with the former list
+//! has passed the position that the log of the account's shard has afterwards. The new shard then
+//! advances its log to that position. So no reader is ahead of the instance, whatever the clock of
+//! its node says.
+
+use async_trait::async_trait;
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::id::{AccountId, Shard};
+use zajil_storage::{Cursor, FeedQuery, FeedStream, StoreError};
+
+use super::Feed;
+use super::events::home_shard;
+use super::owned_shards::OwnedShards;
+use super::owners::{MAX_ATTEMPTS, RETRY_DELAY};
+use crate::directory::InstanceFeeds;
+use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy};
+
+#[async_trait]
+impl InstanceFeeds for Feed {
+    async fn add_shard(&self, account: AccountId, shard: Shard) -> Result<(), StoreError> {
+        if !self.exists(shard) {
+            return Ok(());
+        }
+        let home = home_shard(&self.0.node, account);
+        let Some(reach) = self
+            .ask_owner(home, AddFeedShard { account, shard })
+            .await?
+        else {
+            return Ok(());
+        };
+        for _ in 0..MAX_ATTEMPTS {
+            let request = AdvanceLog {
+                account,
+                shard,
+                record: reach.record,
+            };
+            match self.ask_owner(shard, request).await? {
+                // An append with an earlier position is not finished yet.
+                Some(upto) if upto < reach => tokio::time::sleep(RETRY_DELAY).await,
+                Some(_) | None => return Ok(()),
+            }
+        }
+        Err(StoreError::Overloaded)
+    }
+}
+
+/// Request to the owner of an account's shard to add a shard to its list.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AddFeedShard {
+    pub account: AccountId,
+    pub shard: Shard,
+}
+
+impl OwnerRequest for AddFeedShard {
+    const METHOD: Method = Method(152);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    const IS_OPTIONAL: bool = true;
+    /// A position that no reader with the former list has passed.
+    type Response = Result<Cursor, StoreError>;
+    type Owner = Feed;
+
+    async fn execute(self, feed: &Feed) -> Self::Response {
+        let (node, Self { account, shard }) = (&feed.0.node, self);
+        let home = home_shard(node, account);
+        let owned = OwnedShards::of(node, &[home])?;
+        feed.add_to_list(account, shard).await?;
+        let position = feed.log_position(account, home).await?;
+        owned.confirm(node)?;
+        // So the first reader does not depend on all shards. After an error, that reader searches.
+        feed.search_once(account).await.ok();
+        Ok(position)
+    }
+
+    fn is_redirect(response: &Self::Response) -> bool {
+        matches!(response, Err(StoreError::NotOpen(_)))
+    }
+}
+
+/// Request to the owner of a shard to give only higher positions to its next appends.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AdvanceLog {
+    pub account: AccountId,
+    pub shard: Shard,
+    pub record: u64,
+}
+
+impl OwnerRequest for AdvanceLog {
+    const METHOD: Method = Method(153);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    const IS_OPTIONAL: bool = true;
+    /// The position below which the log gets no more items.
+    type Response = Result<Cursor, StoreError>;
+    type Owner = Feed;
+
+    async fn execute(self, feed: &Feed) -> Self::Response {
+        let (node, shards) = (&feed.0.node, [self.shard]);
+        let owned = OwnedShards::of(node, &shards)?;
+        node.store.advance_logs(Some(&shards), self.record).await?;
+        let position = feed.log_position(self.account, self.shard).await?;
+        owned.confirm(node).map(|()| position)
+    }
+
+    fn is_redirect(response: &Self::Response) -> bool {
+        matches!(response, Err(StoreError::NotOpen(_)))
+    }
+}
+
+impl Feed {
+    /// Sends a request of the feed to the owner of a shard. Returns `None` if that node runs version
+    /// 0.2. Readers then ask all nodes, and the later search finds the shard.
+    async fn ask_owner<Q>(&self, shard: Shard, request: Q) -> Result<Option<Cursor>, StoreError>
+    where
+        Q: OwnerRequest<Owner = Self, Response = Result<Cursor, StoreError>> + Clone,
+    {
+        let router = &self.0.node.shard_router;
+        for _ in 0..MAX_ATTEMPTS {
+            match router.execute(shard, request.clone(), self).await {
+                // The shard has left this node during the request.
+                Ok(Err(StoreError::NotOpen(_))) => tokio::time::sleep(RETRY_DELAY).await,
+                Ok(response) => return response.map(Some),
+                Err(OwnerError::EarlierRelease) => return Ok(None),
+                Err(OwnerError::Unreachable | OwnerError::Unknown) => break,
+            }
+        }
+        Err(StoreError::NotOpen(shard))
+    }
+
+    /// Returns the position below which the log of an owned shard gets no more items.
+    async fn log_position(&self, account: AccountId, shard: Shard) -> Result<Cursor, StoreError> {
+        let query = FeedQuery::positions(FeedStream::Events.of(account)).in_shards(vec![shard]);
+        Ok(self.0.node.store.feed(&query).await?.upto)
+    }
+}

@@ -1,0 +1,223 @@
+//! One stream of an account, read from the owners of its shards at the same time, and merged.
+//!
+//! Each owner says up to which position its logs are complete. A page ends at the lowest of these
+//! positions. If that holds back an item, a second round advances all logs to this item.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use zajil_cluster::ShardLocation;
+use zajil_cluster::link::{Method, TrafficClass};
+use zajil_model::id::Shard;
+use zajil_model::lease::NodeId;
+use zajil_storage::{ChangePage, Cursor, FeedItem, FeedKey, FeedQuery, StoreError};
+
+use super::Feed;
+use super::events::home_shard;
+use super::owned_shards::OwnedShards;
+use super::quiet::Freshness;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+
+/// Maximum number of attempts to read all shards. All attempts together take as long as a planned
+/// handover.
+pub(super) const MAX_ATTEMPTS: usize = 8;
+
+/// Delay after an attempt that found a shard without an owner.
+pub(super) const RETRY_DELAY: Duration = Duration::from_millis(250);
+
+/// Reads a stream in shards that the called node must own.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReadFeed {
+    pub query: FeedQuery,
+    /// Position to which the logs are advanced first.
+    pub reach: Option<u64>,
+    /// Node that wants to be notified of the next item, if there is none now.
+    pub watcher: Option<NodeId>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct OwnerPage {
+    pub page: ChangePage<FeedItem>,
+    /// All shards of the account. Only the owner of its own shard knows them.
+    pub account_shards: Option<Vec<Shard>>,
+}
+
+impl OwnerRequest for ReadFeed {
+    const METHOD: Method = Method(151);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = Result<OwnerPage, StoreError>;
+    type Owner = Feed;
+
+    async fn execute(self, feed: &Feed) -> Self::Response {
+        let (node, query) = (&feed.0.node, &self.query);
+        let shards = query.shards.as_deref().unwrap_or_default();
+        let owned = OwnedShards::of(node, shards)?;
+        if let Some(record) = self.reach {
+            node.store.advance_logs(Some(shards), record).await?;
+        }
+        let page = node.store.feed(query).await?;
+        // Only after the page: a shard that is added later starts above its `upto`.
+        let account = query.key.account;
+        let account_shards = match owned.epoch_of(home_shard(node, account)) {
+            Some(epoch) => Some(feed.shards_of(account, epoch).await?),
+            None => None,
+        };
+        owned.confirm(node)?;
+        if let Some(watcher) = self.watcher
+            && page.end <= query.from.unwrap_or_default()
+        {
+            feed.watch(watcher, (query, page.end), account_shards.clone());
+        }
+        Ok(OwnerPage {
+            page,
+            account_shards: account_shards.map(|shards| shards.to_vec()),
+        })
+    }
+
+    fn traffic_class(&self) -> TrafficClass {
+        TrafficClass::Bulk
+    }
+}
+
+impl Feed {
+    /// Returns a page of a stream. It is incomplete while a shard of the account has no owner.
+    pub(super) async fn stream(
+        &self,
+        query: &FeedQuery,
+        freshness: Freshness,
+    ) -> Result<ChangePage<FeedItem>, StoreError> {
+        let node = &self.0.node;
+        if node.ownership.is_alone() {
+            return node.store.feed(query).await;
+        }
+        let is_watching = freshness == Freshness::Notified;
+        if is_watching && let Some(page) = self.quiet_page(query) {
+            return Ok(page);
+        }
+        let page = self.ask_until_owned(query, None, is_watching).await?;
+        let is_held_back = page.end > page.upto.max(query.from.unwrap_or_default());
+        if is_held_back && page.changes.len() < query.limit {
+            let reach = Some(page.end.record);
+            return self.ask_until_owned(query, reach, false).await;
+        }
+        Ok(page)
+    }
+
+    /// Returns the position behind all present items of a stream, and before all later ones.
+    pub(super) async fn stream_end(&self, key: FeedKey) -> Result<Cursor, StoreError> {
+        let query = FeedQuery::positions(key);
+        let mut page = self.stream(&query, Freshness::Current).await?;
+        if page.end > page.upto && !self.0.node.ownership.is_alone() {
+            let reach = Some(page.end.record);
+            page = self.ask_until_owned(&query, reach, false).await?;
+        }
+        let end = page.is_complete().then_some(page.upto);
+        end.ok_or(StoreError::NotOpen(key.account.shard()))
+    }
+
+    async fn ask_until_owned(
+        &self,
+        query: &FeedQuery,
+        reach: Option<u64>,
+        is_watching: bool,
+    ) -> Result<ChangePage<FeedItem>, StoreError> {
+        let (node, account) = (&self.0.node, query.key.account);
+        let watcher = is_watching.then(|| node.ownership.node());
+        for _ in 0..MAX_ATTEMPTS {
+            let shards = self.known_shards(account);
+            let watch = self.begin_watch(&shards);
+            let Some(parts) = self.ask_owners(query, &shards, reach, watcher).await? else {
+                tokio::time::sleep(RETRY_DELAY).await;
+                continue;
+            };
+            let current = parts.iter().find_map(|part| part.account_shards.as_deref());
+            if let Some(current) = current.filter(|current| **current != *shards) {
+                self.set_known_shards(account, current);
+                continue;
+            }
+            let page = merge_pages(parts.into_iter().map(|part| part.page), query);
+            if is_watching {
+                self.end_watch(watch, query, &page);
+            }
+            return Ok(page);
+        }
+        Ok(ChangePage::incomplete(query.from))
+    }
+
+    /// Returns the page of each owner, or `None` if a shard has no owner that responds.
+    async fn ask_owners(
+        &self,
+        query: &FeedQuery,
+        shards: &[Shard],
+        reach: Option<u64>,
+        watcher: Option<NodeId>,
+    ) -> Result<Option<Vec<OwnerPage>>, StoreError> {
+        let ownership = &self.0.node.ownership;
+        let mut owners: BTreeMap<NodeId, Vec<Shard>> = BTreeMap::new();
+        for shard in shards {
+            let owner = match ownership.locate(*shard) {
+                ShardLocation::Local(_) => ownership.node(),
+                ShardLocation::Remote(owner, _) => owner,
+                ShardLocation::Moving | ShardLocation::Unowned => return Ok(None),
+            };
+            owners.entry(owner).or_default().push(*shard);
+        }
+        let asked = owners.into_iter().map(|(owner, shards)| {
+            let query = query.in_shards(shards);
+            let request = ReadFeed {
+                query,
+                reach,
+                watcher,
+            };
+            ask_node(self, owner, request)
+        });
+        join_all(asked).await.into_iter().collect()
+    }
+}
+
+/// Executes a request on a node, which may be this one. Returns `None` if the node does not
+/// respond, or has lost a shard.
+pub(super) async fn ask_node<T, Q>(
+    feed: &Feed,
+    owner: NodeId,
+    request: Q,
+) -> Result<Option<T>, StoreError>
+where
+    Q: OwnerRequest<Owner = Feed, Response = Result<T, StoreError>>,
+{
+    let node = &feed.0.node;
+    let response = if owner == node.ownership.node() {
+        Ok(request.execute(feed).await)
+    } else {
+        let router = &node.shard_router;
+        router.call_node(owner, &request, READ_TIMEOUT).await
+    };
+    match response {
+        Ok(Ok(response)) => Ok(Some(response)),
+        Err(_) | Ok(Err(StoreError::NotOpen(_) | StoreError::Fenced { .. })) => {
+            node.ownership.report_unreachable();
+            Ok(None)
+        }
+        Ok(Err(error)) => Err(error),
+    }
+}
+
+/// Merges pages up to the position to which all of them are complete.
+pub(super) fn merge_pages<T>(
+    pages: impl IntoIterator<Item = ChangePage<T>>,
+    query: &FeedQuery,
+) -> ChangePage<T> {
+    let (mut upto, mut end) = (Cursor::BEHIND_ALL, Cursor::default());
+    let mut changes = BTreeMap::new();
+    for page in pages {
+        // A full page is complete only up to its last item.
+        let is_full = page.changes.len() >= query.limit;
+        upto = upto.min(page.next.filter(|_| is_full).unwrap_or(page.upto));
+        end = end.max(page.end);
+        changes.extend(page.changes);
+    }
+    let changes = changes.into_iter().take_while(|(cursor, _)| *cursor < upto);
+    ChangePage::new(changes.take(query.limit).collect(), query.from, upto, end)
+}

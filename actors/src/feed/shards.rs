@@ -1,0 +1,174 @@
+//! The shards whose logs have the change feed of an account: its own, and those of its instances.
+//!
+//! The owner of the account's shard keeps the list, and returns it with each page. So a reader
+//! notices a [new shard](super::new_shard) before it passes a position that this owner has not
+//! reached.
+//!
+//! A shard never leaves the list: the events of a deleted instance stay readable.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::id::{AccountId, Epoch, Shard};
+use zajil_storage::transfer::FEED_SHARDS;
+use zajil_storage::{StoreError, Table};
+
+use super::Feed;
+use super::events::home_shard;
+use super::owned_shards::OwnedShards;
+use crate::directory::instance_shards;
+use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::runtime::cache::Cache;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// Maximum number of cached lists. Most have a few shards, and none has more than 2 KiB.
+const CACHE_CAPACITY: usize = 20_000;
+
+/// Shards that were added for a new instance.
+const ADDED: TypedTable<AccountId, Shard, Vec<Shard>> =
+    TypedTable::new(Table::Meta, "shard of a feed").prefixed(FEED_SHARDS);
+
+/// Shards that a search has found. Without this row, the list lacks those that the account used
+/// under version 0.2, or before an import.
+const FOUND: TypedTable<AccountId, (), Vec<Shard>> =
+    TypedTable::new(Table::Meta, "shards of a feed").prefixed(FEED_SHARDS);
+
+#[derive(Debug)]
+pub(super) struct AccountShards {
+    /// Lists of the accounts whose shard this node owns, with the epoch in which each was read.
+    kept: Cache<AccountId, (Epoch, Arc<[Shard]>)>,
+    /// Lists as readers on this node last got them.
+    known: Cache<AccountId, Arc<[Shard]>>,
+}
+
+impl AccountShards {
+    pub(super) fn new() -> Self {
+        Self {
+            kept: Cache::new(CACHE_CAPACITY),
+            known: Cache::new(CACHE_CAPACITY),
+        }
+    }
+
+    /// Whether this node still keeps this list for the account.
+    pub(super) fn is_kept(&self, account: AccountId, shards: &[Shard]) -> bool {
+        let kept = self.kept.get(&account);
+        kept.is_some_and(|(_, kept)| *kept == *shards)
+    }
+}
+
+impl Feed {
+    pub(super) fn known_shards(&self, account: AccountId) -> Arc<[Shard]> {
+        let known = self.0.shards.known.get(&account);
+        known.unwrap_or_else(|| Arc::from([home_shard(&self.0.node, account)]))
+    }
+
+    pub(super) fn set_known_shards(&self, account: AccountId, shards: &[Shard]) {
+        self.0.shards.known.insert_written(account, shards.into());
+    }
+
+    /// Returns the list of an account whose shard this node owns in `epoch`.
+    pub(super) async fn shards_of(
+        &self,
+        account: AccountId,
+        epoch: Epoch,
+    ) -> Result<Arc<[Shard]>, StoreError> {
+        let (node, kept) = (&self.0.node, &self.0.shards.kept);
+        if let Some((_, shards)) = kept.get(&account).filter(|(read, _)| *read == epoch) {
+            return Ok(shards);
+        }
+        let (version, store) = (kept.version(), node.store.as_ref());
+        let mut shards = BTreeSet::from([home_shard(node, account)]);
+        let (mut scan, mut is_searched) = (ADDED.scan(account), false);
+        while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
+            for row in rows {
+                is_searched |= row.sort().is_none();
+                shards.extend(row.value()?);
+            }
+        }
+        if !is_searched {
+            shards.extend(self.search_shards(account).await?);
+        }
+        let shards: Arc<[Shard]> = shards.into_iter().collect();
+        kept.insert_read(version, account, (epoch, Arc::clone(&shards)));
+        Ok(shards)
+    }
+
+    pub(super) async fn add_to_list(
+        &self,
+        account: AccountId,
+        shard: Shard,
+    ) -> Result<(), StoreError> {
+        let store = self.0.node.store.as_ref();
+        ADDED.row(account, shard).set(store, &vec![shard]).await?;
+        self.0.shards.kept.forget(&account);
+        Ok(())
+    }
+
+    /// Searches for the shards of an account, unless that is done or not possible yet.
+    pub(super) async fn search_once(&self, account: AccountId) -> Result<(), StoreError> {
+        let store = self.0.node.store.as_ref();
+        if self.is_in_logs() && FOUND.row(account, ()).get(store).await?.is_none() {
+            self.search_shards(account).await?;
+        }
+        Ok(())
+    }
+
+    /// Finds and stores the shards of the present instances, and those with items of deleted ones.
+    /// This happens once for each account, and needs an owner of every shard.
+    async fn search_shards(&self, account: AccountId) -> Result<Vec<Shard>, StoreError> {
+        let store = self.0.node.store.as_ref();
+        let mut shards = instance_shards(store, account).await?;
+        let (with_items, is_complete) = self.ask_all_nodes(&FindFeedShards { account }).await?;
+        if !is_complete {
+            return Err(StoreError::NotOpen(account.shard()));
+        }
+        shards.extend(with_items.into_iter().flatten());
+        let shards = shards.into_iter().filter(|shard| self.exists(*shard));
+        let shards: Vec<Shard> = shards.collect();
+        FOUND.row(account, ()).set(store, &shards).await?;
+        Ok(shards)
+    }
+
+    /// Simulated clusters have only the first few shards.
+    pub(super) fn exists(&self, shard: Shard) -> bool {
+        shard.number() < self.0.node.ownership.shards()
+    }
+}
+
+/// Asks a node which of its shards have items of an account.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FindFeedShards {
+    pub account: AccountId,
+}
+
+impl OwnerRequest for FindFeedShards {
+    const METHOD: Method = Method(154);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    /// The shards with items, and all shards that were searched.
+    type Response = Result<(Vec<Shard>, Vec<u16>), StoreError>;
+    type Owner = Feed;
+
+    async fn execute(self, feed: &Feed) -> Self::Response {
+        let node = &feed.0.node;
+        let owned = OwnedShards::all(node);
+        let with_items = node.store.shards_with_feed(self.account);
+        let searched = owned.still_owned(node).map(Shard::number).collect();
+        Ok((with_items, searched))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let added = ADDED.row(id(1), Shard::new(2).unwrap()).key;
+        assert_key(&added, Table::Meta, &[b"feed_shards", ONE], &[&[0, 2]]);
+        let found = FOUND.row(id(1), ()).key;
+        assert_key(&found, Table::Meta, &[b"feed_shards", ONE], &[]);
+    }
+}

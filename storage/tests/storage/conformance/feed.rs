@@ -1,0 +1,171 @@
+//! Events in the change feed of every kind of store, and what a read costs a database.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use zajil_model::id::{SHARD_BITS, Tick};
+use zajil_storage::{
+    Blob, ChangeFeed as _, Cursor, Entry, FEED_RETENTION, FeedItem, FeedQuery, FeedStream,
+    LoggedEvent, MessageLog as _, Store, StoreError,
+};
+
+use crate::conformance::shared::{Two, append, with_database};
+use crate::conformance::transfer::{Origin, file, imported};
+use crate::conformance::world::{
+    Ending, Kind, SMALL, START, World, account, database, instance, runtime,
+};
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+fn durable_kinds() -> Vec<Kind> {
+    let cql = database().map(|_| Kind::Cql(SMALL));
+    [Kind::Embedded(SMALL)].into_iter().chain(cql).collect()
+}
+
+/// Later events have earlier times, as if the clock were set back.
+fn events(numbers: Range<u64>) -> Vec<LoggedEvent> {
+    let event = |number| LoggedEvent {
+        at: START - Duration::from_secs(number),
+        body: Blob(format!("reply {number}").into()),
+    };
+    numbers.map(event).collect()
+}
+
+fn entries(numbers: Range<u64>) -> Vec<Entry> {
+    let (account, events) = (account(), events(numbers));
+    vec![Entry::Events { account, events }]
+}
+
+fn query(from: Option<Cursor>, limit: usize) -> FeedQuery {
+    FeedQuery::new(FeedStream::Events.of(account()), from, limit)
+}
+
+/// Returns the events from a cursor on, and the cursor behind them.
+async fn read(store: &dyn Store, mut from: Option<Cursor>) -> (Vec<LoggedEvent>, Option<Cursor>) {
+    let mut found = Vec::new();
+    loop {
+        let page = store.feed(&query(from, 300)).await.unwrap();
+        if page.changes.is_empty() {
+            return (found, from);
+        }
+        from = page.next;
+        found.extend(page.changes.into_iter().map(|(_, item)| match item {
+            FeedItem::Event(event) => event,
+            FeedItem::Status(change) => panic!("{change:?} is no event"),
+        }));
+    }
+}
+
+/// Returns a position that is ahead of the clock of the store.
+fn days_ahead() -> u64 {
+    Tick::at(START + DAY * 2).0 << SHARD_BITS
+}
+
+#[test]
+fn events_keep_their_order_and_cursors_after_a_crash() {
+    for kind in durable_kinds() {
+        runtime().block_on(async {
+            let mut world = World::new(kind);
+            world.append(1, entries(0..1_200)).await.unwrap();
+            let (first, cursor) = read(&*world.store, None).await;
+            world.append(2, entries(1_200..1_210)).await.unwrap();
+
+            world.reopen(Ending::Dropped).await;
+
+            assert_eq!(first, events(0..1_200), "{kind:?}");
+            assert_eq!(read(&*world.store, cursor).await.0, events(1_200..1_210));
+            assert_eq!(read(&*world.store, None).await.0, events(0..1_210));
+            let statuses = world.store.changes(account(), None, 1).await.unwrap();
+            assert_eq!(statuses.changes, []);
+        });
+    }
+}
+
+#[test]
+fn events_leave_the_feed_after_seven_days() {
+    runtime().block_on(async {
+        let mut world = World::new(Kind::Embedded(SMALL));
+        world.append(1, entries(0..3)).await.unwrap();
+        world.apply_retention(DAY * 45).await;
+        world.reopen(Ending::Closed).await;
+        world.append(1, entries(3..5)).await.unwrap();
+
+        world.later(FEED_RETENTION);
+        world.apply_retention(DAY * 45).await;
+
+        assert_eq!(read(&*world.store, None).await.0, events(3..5));
+    });
+}
+
+#[test]
+fn cursor_ahead_of_the_clock_stays_valid_after_an_import() {
+    for from in durable_kinds() {
+        for to in durable_kinds() {
+            runtime().block_on(async {
+                let ((_folder, file), mut origin) = (file(), Origin::new(from));
+                let world = &origin.both.world;
+                world.store.advance_logs(None, days_ahead()).await.unwrap();
+                world.append(1, entries(0..3)).await.unwrap();
+                let (_, cursor) = read(&*world.store, None).await;
+                world.append(2, entries(3..5)).await.unwrap();
+                origin.fill_rows().await;
+
+                origin.export(&file).await;
+                let moved = imported(&file, to).await;
+                moved.append(3, entries(5..6)).await.unwrap();
+
+                let rest = read(&*moved.store, cursor).await.0;
+                assert_eq!(rest, events(3..6), "{from:?} to {to:?}");
+                assert_eq!(read(&*moved.store, None).await.0, events(0..6));
+            });
+        }
+    }
+}
+
+#[test]
+fn next_owner_appends_above_the_advanced_position() {
+    with_database(async || {
+        let (two, shard) = (Two::new(), instance(1).shard());
+        let advanced = two
+            .first
+            .store
+            .advance_logs(Some(&[shard]), days_ahead())
+            .await;
+        advanced.unwrap();
+        let in_shard = query(None, 10).in_shards(vec![shard]);
+        assert_eq!(
+            two.second.feed(&in_shard).await,
+            Err(StoreError::NotOpen(shard))
+        );
+
+        let epoch = two.second.open_shard(shard, None).await.unwrap().epoch;
+        assert_eq!(two.second.shards_with_feed(account()), []);
+        append(&*two.second, epoch, entries(0..1)).await.unwrap();
+
+        let page = two.second.feed(&in_shard).await.unwrap();
+        assert!(page.changes[0].0.record > days_ahead());
+        assert_eq!(two.second.shards_with_feed(account()), [shard]);
+    });
+}
+
+#[test]
+fn reader_at_the_end_sends_no_request_to_the_database() {
+    with_database(async || {
+        let two = Two::new();
+        two.first.append(1, entries(0..3)).await.unwrap();
+        let (_, cursor) = read(&*two.first.store, None).await;
+        two.first.store.close().await.unwrap();
+        for of in 1..3 {
+            let opened = two.second.open_shard(instance(of).shard(), None).await;
+            opened.unwrap();
+        }
+        read(&*two.second, cursor).await;
+        let before = two.second.requests();
+
+        for _ in 0..10 {
+            assert_eq!(read(&*two.second, cursor).await.0, []);
+        }
+
+        assert_eq!(two.second.requests(), before);
+    });
+}

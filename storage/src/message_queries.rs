@@ -26,7 +26,8 @@ pub trait MessageQueries: Send + Sync + fmt::Debug {
         Ok(messages)
     }
 
-    /// Returns a page of messages, newest first.
+    /// Returns a page of messages, newest first. A filter by recipient or `client_ref` uses an
+    /// index, and reads only the messages that have them.
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError>;
 
     /// Counts messages by status, exactly.

@@ -43,6 +43,7 @@ mod queue_head;
 mod read;
 mod retention;
 mod schedule;
+mod search;
 pub(crate) mod state;
 #[cfg(test)]
 pub(crate) mod testing;
@@ -101,6 +102,7 @@ pub(crate) struct Projection<K, C> {
     /// Locked while a flush is written, so that only one runs. Contains the newest entries of the
     /// id index, so that a flush does not have to read them.
     flushes: Mutex<NewestEntries>,
+    search_roots: search::Roots,
     /// Log position from which a restart would replay.
     flushed: AtomicU64,
 }
@@ -127,6 +129,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             state: RwLock::new(state),
             is_consistent: Mutex::new(true),
             flushes: Mutex::default(),
+            search_roots: search::Roots::default(),
             flushed,
         })
     }

@@ -43,6 +43,7 @@ pub struct ListFilter {
     pub from: Option<Timestamp>,
     /// Latest creation time (exclusive).
     pub to: Option<Timestamp>,
+    /// Matches every notation of the number: see [`Address::opt_out_spellings`].
     pub recipient: Option<Address>,
     pub client_ref: Option<String>,
 }

@@ -23,8 +23,8 @@ use crate::validate::{self, FieldError, ObjectReader, field};
 /// Default number of days that a search by `recipient` or `client_ref` covers.
 const SEARCH_DAYS: i32 = 7;
 
-/// Maximum number of days that a search by `recipient` or `client_ref` covers, because it reads all
-/// messages of these days.
+/// Maximum number of days that a search by `recipient` or `client_ref` covers. After an upgrade, it
+/// reads all messages of these days until they are in the index.
 const MAX_SEARCH_DAYS: i32 = 31;
 
 /// Maximum number of matches that are counted.
@@ -214,8 +214,8 @@ async fn count(api: &ApiState, filter: ListFilter) -> Result<u64, ApiError> {
     Ok(api.engine.queries().list(request).await?.messages.len() as u64)
 }
 
-/// Searches by recipient or `client_ref`. The search reads all messages of the selected days, so
-/// the number of days is limited.
+/// Searches by recipient or `client_ref`. The store keeps no totals for them, so this counts the
+/// matches.
 async fn search(
     api: &ApiState,
     filter: MessageFilter,

@@ -1,4 +1,5 @@
-//! Background tasks of the CQL store: periodic flushes, and the completion of interrupted writes.
+//! Background tasks of the CQL store: periodic flushes, the completion of interrupted writes, and
+//! the backfill of the search index.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -11,7 +12,7 @@ use tokio::time::{Duration, Instant, timeout};
 use zajil_model::id::Shard;
 
 use super::db::CqlDatabase;
-use super::shard::OpenShard;
+use super::shard::{OpenShard, ShardProjection};
 use super::{CqlInner, intents, writer};
 use crate::metrics;
 
@@ -30,6 +31,9 @@ const HANGS_AFTER: Duration = Duration::from_secs(5);
 /// Interval between searches for interrupted writes.
 const INTENTS_INTERVAL: Duration = Duration::from_secs(60);
 
+/// Pause of the backfill while no shard has work or room for it. A flush makes room.
+const BACKFILL_PAUSE: Duration = Duration::from_secs(1);
+
 /// Starts the background tasks, which end with the store.
 pub(super) fn start(handle: &Handle, shared: &Arc<CqlInner>) {
     handle.spawn(flush_periodically(
@@ -37,6 +41,43 @@ pub(super) fn start(handle: &Handle, shared: &Arc<CqlInner>) {
         shared.config.flush_every,
     ));
     handle.spawn(finish_intents_periodically(Arc::downgrade(shared)));
+    handle.spawn(backfill(Arc::downgrade(shared)));
+}
+
+/// Adds the messages that an earlier version has stored to the search indexes of the shards. Makes
+/// one request to the database at a time, so that other work hardly notices.
+async fn backfill(weak: Weak<CqlInner>) {
+    while let Some(shards) = weak.upgrade().map(|shared| shards_to_backfill(&shared)) {
+        let mut has_progressed = false;
+        for shard in shards {
+            let Some(shared) = weak.upgrade() else { return };
+            match shared
+                .read_owned(shard, ShardProjection::backfill_step)
+                .await
+            {
+                Ok(()) => has_progressed = true,
+                // The shard has moved.
+                Err(_) if shared.serving(shard).is_err() => {}
+                Err(error) => {
+                    tracing::warn!(%shard, %error, "cannot add older messages to the search index; retrying");
+                    tokio::time::sleep(BACKFILL_PAUSE).await;
+                }
+            }
+        }
+        if !has_progressed {
+            tokio::time::sleep(BACKFILL_PAUSE).await;
+        }
+    }
+}
+
+fn shards_to_backfill(shared: &CqlInner) -> Vec<Shard> {
+    let shards = shared.shards.read();
+    let open = shards.values().map(|serving| &serving.open);
+    open.filter(|open| {
+        open.context.lifetime.ensure_open().is_ok() && open.projection.can_backfill()
+    })
+    .map(|open| open.context.shard)
+    .collect()
 }
 
 async fn flush_periodically(shared: Weak<CqlInner>, every: Duration) {
@@ -137,5 +178,35 @@ pub(super) async fn finish_intents(db: &CqlDatabase) {
     metrics::cql_interrupted_writes(finished.is_err());
     if let Err(error) = finished {
         tracing::warn!(%error, "cannot finish interrupted writes; retrying in a minute");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::testing::TestKeyspace;
+    use super::super::writer::{AppendCall, AppendReply, WriterMsg};
+    use super::*;
+    use crate::projection::testing::{START, chunk};
+    use crate::{Entry, codec};
+
+    #[test]
+    fn owner_indexes_older_messages() {
+        TestKeyspace::with(async |keyspace| {
+            let (shared, chunk) = (keyspace.shared().await, chunk(START, 0));
+            let shard = chunk.instance.shard();
+            Arc::clone(&shared).open_shard(shard, None).await.unwrap();
+            let serving = shared.serving(shard).unwrap();
+            let (reply, applied) = tokio::sync::oneshot::channel();
+            let record = codec::encode(vec![Entry::Accept(Arc::clone(&chunk))]).unwrap();
+            let (reply, begun) = (AppendReply::Own(reply), shared.db.clock.mono());
+            let call = AppendCall::new(record, reply, begun, &shared.waiting);
+            assert!(serving.writer.try_send(WriterMsg::AppendCall(call)).is_ok());
+            applied.await.unwrap().unwrap();
+
+            let wake = move || start(&shared.open_context.handle, &shared);
+            let found = move || serving.open.projection.await_backfill(&chunk, &wake);
+
+            assert_eq!(keyspace.run_blocking(found).await, 256);
+        });
     }
 }

@@ -38,6 +38,10 @@ const MAX_REST: Duration = Duration::from_millis(20);
 /// thread flushes before it applies more records, so that memory is bounded when the disk is slow.
 const FLUSH_BEHIND: usize = 3;
 
+/// Maximum number of steps that add older messages to the search index before each flush: 32,000
+/// to 130,000 messages. With their pauses, the steps delay the flush by less than three seconds.
+const BACKFILL_STEPS: usize = 128;
+
 /// Held by the projector thread and by the flush thread. Stops the periodic flushes when one of
 /// them ends. After a panic, it also marks the store as failed: the unfinished work of the thread
 /// is in the log, and only a restart can complete it.
@@ -136,11 +140,25 @@ pub(super) fn flush_periodically(shared: &StoreInner) {
     let mut pause = FLUSH_INTERVAL;
     while shared.flusher.wait(pause) {
         let begun = shared.clock.mono();
+        if let Err(error) = backfill(shared) {
+            tracing::warn!(%error, "cannot add older messages to the search index; retrying");
+        }
         if shared.projection.is_behind() {
             log_failure(flush_in_steps(shared));
         }
         pause = FLUSH_INTERVAL.saturating_sub(shared.clock.mono().since(begun));
     }
+}
+
+/// Adds some of the messages that an earlier version has stored to the search index.
+fn backfill(shared: &StoreInner) -> Result<(), StoreError> {
+    for _ in (0..BACKFILL_STEPS).take_while(|_| shared.projection.can_backfill()) {
+        let begun = shared.clock.mono();
+        shared.projection.backfill_step()?;
+        let worked = shared.clock.mono().since(begun);
+        shared.flusher.rest((worked * REST_FACTOR).min(MAX_REST));
+    }
+    Ok(())
 }
 
 fn log_failure(flushed: Result<bool, StoreError>) {
@@ -195,6 +213,39 @@ fn flush_with(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::projection::testing::{START, chunk};
+    use crate::{EmbeddedConfig, EmbeddedStore, Entry, codec};
+
+    #[derive(Debug)]
+    struct Still;
+
+    impl zajil_model::time::Clock for Still {
+        fn now(&self) -> zajil_model::time::Timestamp {
+            START
+        }
+
+        fn mono(&self) -> zajil_model::time::Mono {
+            zajil_model::time::Mono::from_nanos(0)
+        }
+    }
+
+    #[test]
+    fn flush_thread_indexes_older_messages() {
+        let dir = tempfile::tempdir().unwrap();
+        let config = EmbeddedConfig {
+            segment_bytes: 1 << 20,
+            ..EmbeddedConfig::new(dir.path(), Arc::new(Still), Arc::new(|_| {}))
+        };
+        let (store, chunk) = (EmbeddedStore::open(config).unwrap(), chunk(START, 0));
+        let (reply, applied) = tokio::sync::oneshot::channel();
+        let record = codec::encode(vec![Entry::Accept(Arc::clone(&chunk))]).unwrap();
+        store.submit(store.call(record, ReplyTo::Own(Some(reply))));
+        applied.blocking_recv().unwrap().unwrap();
+
+        let wake = || store.shared.flusher.wake();
+
+        assert_eq!(store.shared.projection.await_backfill(&chunk, wake), 256);
+    }
 
     #[test]
     fn long_replay_requests_one_flush() {

@@ -57,7 +57,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         block.insert(slot.clone(), expires_at);
         let grown = slot.bytes();
         self.state.hot_bytes += grown;
-        self.state.dirty_bytes += grown;
+        self.state.dirty_bytes += grown + self.state.search.add(&chunk);
         self.state.index(&slot, target);
         self.state.fresh_chunks.push(IdIndexEntry {
             first,

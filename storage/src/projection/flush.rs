@@ -20,6 +20,7 @@ use super::load::ProjectionPosition;
 use super::memory::{PendingFeeds, ProjectionState};
 use super::overlay::KeyChanges;
 use super::queue_head::{DayCounts, QueueHead};
+use super::search::{Roots, SearchChanges};
 use super::{PARTIAL_APPEND, Projection, id_index};
 use crate::StoreError;
 use crate::kv::{Kv, KvSpace, KvWrite};
@@ -39,6 +40,7 @@ struct FlushBatch {
     heads: Vec<(QueueKey, QueueHead)>,
     cells: Vec<((QueueKey, Day), DayCounts)>,
     chunks: Vec<IdIndexEntry>,
+    search: SearchChanges,
     feed: Arc<PendingFeeds>,
     changes: Arc<KeyChanges>,
     drops: Vec<u32>,
@@ -97,6 +99,10 @@ impl FlushBatch {
             heads,
             cells,
             chunks,
+            search: SearchChanges {
+                entries: state.search.freeze(),
+                backfill: state.backfill,
+            },
             feed: Arc::clone(&state.frozen_feed),
             changes: state.overlay.freeze(),
             drops: std::mem::take(&mut state.drops),
@@ -109,6 +115,7 @@ impl FlushBatch {
         &mut self,
         kv: &K,
         newest: &mut NewestEntries,
+        roots: &Roots,
         rest: &dyn Fn(),
     ) -> Result<Vec<KvWrite>, StoreError> {
         let main = |key, value| KvWrite {
@@ -149,6 +156,7 @@ impl FlushBatch {
                 rest();
             }
         }
+        writes.extend(self.search.writes(kv, roots, self.projected, rest)?);
         for (queue, head) in &self.heads {
             writes.push(main(key::head(*queue), Some(head.encode())));
             // Store a second copy of each head with unsettled messages, so that a start can load
@@ -219,11 +227,11 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         drop((state, nothing_half_applied));
         match rest {
             Some(rest) => {
-                let writes = flush.writes(&self.kv, newest, rest)?;
+                let writes = flush.writes(&self.kv, newest, &self.search_roots, rest)?;
                 self.kv.commit_in_steps(writes, rest)?;
             }
             None => {
-                let writes = flush.writes(&self.kv, newest, &|| {})?;
+                let writes = flush.writes(&self.kv, newest, &self.search_roots, &|| {})?;
                 self.kv.commit(writes)?;
             }
         }
@@ -236,6 +244,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         if self.kv.reads_see_last_commit() {
             let mut state = self.state.write();
             state.overlay.thaw();
+            state.search.thaw();
             state.frozen_feed = Arc::default();
             state.flushing = false;
             state.evict(&self.budgets);

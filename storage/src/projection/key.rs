@@ -1,6 +1,7 @@
 //! Encoding of the keys under which the projection is stored in its key-value store.
 //!
 //! The first byte of a key is its kind. Numbers are big-endian, so that keys are sorted by number.
+//! The search index has keys of its own, which begin with `X`.
 
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
@@ -148,6 +149,11 @@ pub(crate) fn block_index(key: BlockKey) -> Vec<u8> {
     let mut out = queued(b'B', key.queue);
     out.extend(key.first.get().to_be_bytes());
     out
+}
+
+/// Keys of the rows with the chunks of all blocks.
+pub(crate) fn blocks() -> KeyRange {
+    KeyRange::prefix(b"B")
 }
 
 /// Keys of the blocks that begin at `last` or before.

@@ -3,7 +3,7 @@
 use std::collections::BinaryHeap;
 use std::time::Duration;
 
-use zajil_model::id::{InstanceId, MessageId, Tick};
+use zajil_model::id::{InstanceId, MessageId, SHARD_BITS, Tick};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
 
@@ -12,6 +12,7 @@ use super::chunk_cache::ChunkSource;
 use super::key::{self, BlockKey, QueueKey};
 use super::pending_cancel::{PendingCancel, effective};
 use super::queue_head::QueueHead;
+use super::search::Term;
 use super::{Projection, load};
 use crate::StoreError;
 use crate::kv::Kv;
@@ -55,16 +56,53 @@ impl Ord for QueueWalk {
     }
 }
 
-struct ListBuilder<'a> {
-    request: &'a ListRequest,
+pub(super) struct ListBuilder<'a> {
+    pub(super) request: &'a ListRequest,
     skipped: u64,
     messages: Vec<MessageRecord>,
-    full: bool,
+    pub(super) full: bool,
+}
+
+impl ListBuilder<'_> {
+    /// No message below this id matches the filter.
+    pub(super) fn oldest_id(&self) -> MessageId {
+        let from = self.request.filter.from;
+        let id = from.and_then(|from| MessageId::new(Tick::at(from - ID_SLACK).0 << SHARD_BITS));
+        id.unwrap_or_else(key::lowest)
+    }
 }
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     pub(crate) fn list(&self, request: &ListRequest) -> Result<ListPage, StoreError> {
         let before = request.before.unwrap_or_else(key::highest);
+        let mut page = ListBuilder {
+            request,
+            skipped: 0,
+            messages: Vec::new(),
+            full: false,
+        };
+        let rest = match Term::of(&request.filter).next() {
+            Some(term) => self.search(term, before, &mut page)?,
+            None => Some(before),
+        };
+        if let Some(before) = rest {
+            self.walk_queues(before, &mut page)?;
+        }
+        page.messages.truncate(request.limit);
+        let next = page
+            .messages
+            .last()
+            .filter(|_| page.full)
+            .map(MessageRecord::id);
+        Ok(ListPage {
+            messages: page.messages,
+            next,
+        })
+    }
+
+    /// Reads the queues from below `before` until the page is full.
+    fn walk_queues(&self, before: MessageId, page: &mut ListBuilder<'_>) -> Result<(), StoreError> {
+        let request = page.request;
         let mut walks = BinaryHeap::new();
         for (queue, head) in self.listed_queues(&request.filter)? {
             if before <= head.first || !self.may_hold(queue, &request.filter)? {
@@ -87,31 +125,16 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                 });
             }
         }
-        let mut page = ListBuilder {
-            request,
-            skipped: 0,
-            messages: Vec::new(),
-            full: false,
-        };
         while let Some(mut walk) = walks.pop() {
             let bound = walks.peek().map(|other| other.at);
-            if self.walk(&mut walk, bound, &mut page)? {
+            if self.walk(&mut walk, bound, page)? {
                 walks.push(walk);
             }
             if page.full {
                 break;
             }
         }
-        page.messages.truncate(request.limit);
-        let next = page
-            .messages
-            .last()
-            .filter(|_| page.full)
-            .map(MessageRecord::id);
-        Ok(ListPage {
-            messages: page.messages,
-            next,
-        })
+        Ok(())
     }
 
     /// Adds messages of a queue to the page until another queue has a newer one. Returns whether
@@ -122,7 +145,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         bound: Option<MessageId>,
         page: &mut ListBuilder<'_>,
     ) -> Result<bool, StoreError> {
-        let from = page.request.filter.from;
+        let oldest = page.oldest_id();
         let start = match walk.block {
             Some(block) => Some(block),
             None => self.seek(walk.queue, walk.at)?,
@@ -142,7 +165,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             .rev()
             .filter(|slot| slot.first <= walk.at)
         {
-            if from.is_some_and(|from| slot.last().tick() < Tick::at(from - ID_SLACK)) {
+            if slot.last() < oldest {
                 return Ok(false);
             }
             let top = walk.at.min(slot.last());
@@ -155,7 +178,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                     walk.at = id;
                     return Ok(true);
                 }
-                self.add_if_matching(walk, slot, index, page)?;
+                self.add_if_matching(&walk.cancels, walk.queue.queue, slot, index, page)?;
                 if page.full {
                     return Ok(false);
                 }
@@ -174,26 +197,27 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Adds a message to the page if it matches the filter, or counts it as skipped.
-    fn add_if_matching(
+    pub(super) fn add_if_matching(
         &self,
-        walk: &QueueWalk,
+        cancels: &[PendingCancel],
+        queue: Queue,
         slot: &Slot,
         index: u32,
         page: &mut ListBuilder<'_>,
     ) -> Result<(), StoreError> {
         let filter = &page.request.filter;
-        if !slot_matches(filter, slot, walk.queue.queue) {
+        if !slot_matches(filter, slot, queue) {
             return Ok(());
         }
         let has_status = |status: Status| filter.status.is_none_or(|only| only == status);
-        if !has_status(effective(&walk.cancels, walk.queue.queue, slot, index).status) {
+        if !has_status(effective(cancels, queue, slot, index).status) {
             return Ok(());
         }
-        let reads_body = filter.recipient.is_some() || filter.client_ref.is_some();
+        let reads_body = Term::of(filter).next().is_some();
         let is_skipped = page.skipped < page.request.skip;
         if reads_body || !is_skipped {
-            let record = self.record(&walk.cancels, walk.queue.queue, slot, index)?;
-            if !body_matches(filter, &record) {
+            let record = self.record(cancels, queue, slot, index)?;
+            if !Term::of(filter).all(|term| term.matches(record.message())) {
                 return Ok(());
             }
             if !is_skipped {
@@ -270,16 +294,4 @@ fn slot_matches(filter: &ListFilter, slot: &Slot, queue: Queue) -> bool {
         && filter
             .batch
             .is_none_or(|batch| queue == Queue::Part(batch) || slot.bulk == Some(batch))
-}
-
-fn body_matches(filter: &ListFilter, record: &MessageRecord) -> bool {
-    let message = record.message();
-    filter
-        .recipient
-        .as_ref()
-        .is_none_or(|recipient| message.recipient == *recipient)
-        && filter
-            .client_ref
-            .as_deref()
-            .is_none_or(|name| message.client_ref.as_deref() == Some(name))
 }

@@ -15,6 +15,7 @@ use super::key::{self, BlockKey, QueueKey};
 use super::memory::{FeedRange, ProjectionState, ScheduleStart};
 use super::pending_cancel::PendingCancel;
 use super::queue_head::{DayCounts, QueueHead};
+use super::search::Backfill;
 use crate::codec::varint::{self, Reader};
 use crate::kv::{Direction, KeyRange, Kv, KvSpace};
 use crate::{Cursor, FeedStream, StoreError};
@@ -214,6 +215,7 @@ pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
     // next flush.
     let is_left = |period: &u32| *period < state.retired && !state.periods.contains_key(period);
     state.drops = kv.periods().into_iter().filter(is_left).collect();
+    state.backfill = Backfill::load(kv, &state)?;
     let dues = collect(kv, &key::all_due_from(), |key, value| {
         let instance = key::read_due_from(key).ok_or_else(|| corrupt("schedule"))?;
         Ok((instance, read_number(value)?))

@@ -22,6 +22,7 @@ use super::overlay::Overlay;
 use super::pending_cancel::PendingCancel;
 use super::pending_feed::PendingFeed;
 use super::queue_head::{DayCounts, QueueHead};
+use super::search::{Backfill, PendingEntries};
 use crate::{Cursor, FeedKey};
 
 /// Blocks may exceed their budget by an eighth before eviction starts.
@@ -92,6 +93,10 @@ pub(crate) struct ProjectionState {
     /// Chunks that are missing in the stored id index.
     pub(crate) fresh_chunks: Vec<IdIndexEntry>,
     pub(crate) feed_ranges: BTreeMap<FeedKey, FeedRange>,
+    /// Entries that are missing in the stored search index.
+    pub(crate) search: PendingEntries,
+    /// `None` if the search index covers all messages.
+    pub(crate) backfill: Option<Backfill>,
     pub(crate) due_from: FxHashMap<InstanceId, ScheduleStart>,
     /// Number of entries ever added to a schedule. If it changes during a scan, entries were added
     /// meanwhile.

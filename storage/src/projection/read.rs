@@ -25,7 +25,7 @@ pub(super) const SCAN_STEP: usize = 256;
 
 type Pair = (Vec<u8>, Vec<u8>);
 
-type BlockWithCancels = (Arc<Block>, Vec<PendingCancel>);
+pub(super) type BlockWithCancels = (Arc<Block>, Vec<PendingCancel>);
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     /// Reads a key of the main key space, including unflushed changes.
@@ -202,7 +202,10 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the block that contains an id, and the pending mass cancels of its instance.
-    fn block_with_cancels(&self, id: MessageId) -> Result<Option<BlockWithCancels>, StoreError> {
+    pub(super) fn block_with_cancels(
+        &self,
+        id: MessageId,
+    ) -> Result<Option<BlockWithCancels>, StoreError> {
         let Some(key) = self.locate(id)? else {
             return Ok(None);
         };

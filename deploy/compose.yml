@@ -40,6 +40,12 @@ x-settings: &settings
   ZAJIL__STORAGE__KIND: cql
   ZAJIL__STORAGE__CONTACT_POINTS: scylla-1:9042,scylla-2:9042,scylla-3:9042
   ZAJIL__STORAGE__KEYSPACE: zajil
+  # The connections to the database stay on this machine. Between machines, encrypt them: see
+  # docs/DEPLOY.md. Containers change their addresses, so let all certificates share a name.
+  # ZAJIL__STORAGE__TLS_CA: /keys/database/ca.pem
+  # ZAJIL__STORAGE__TLS_CERTIFICATE: /keys/database/client.pem
+  # ZAJIL__STORAGE__TLS_KEY: /keys/database/client-key.pem
+  # ZAJIL__STORAGE__TLS_SERVER_NAME: scylla
   ZAJIL__CLUSTER__ID: zajil-compose
   ZAJIL__CLUSTER__SEEDS: 10.89.7.11:7946,10.89.7.12:7946,10.89.7.13:7946
 

@@ -46,6 +46,7 @@ pub fn database(config: &Config, shared: &ClusterStoreConfig, clock: &Arc<dyn Cl
         replication: shared.replication,
         datacenter: shared.datacenter.clone(),
         credentials: credentials.map(|(user, password)| Credentials { user, password }),
+        tls: shared.tls.clone(),
         retention: config.retention,
         ..CqlConfig::new(points, keyspace, Arc::clone(clock))
     }

@@ -45,6 +45,7 @@ mod table_options;
 mod tasks;
 #[cfg(test)]
 mod testing;
+mod tls;
 mod writer;
 
 pub use config::{
@@ -52,6 +53,7 @@ pub use config::{
 };
 pub use log_clock::LogClock;
 pub use source::KeyspaceContents;
+pub use tls::{ClientCertificate, TlsConfig, TlsError};
 
 use db::CqlDatabase;
 use lifetime::ShardLifetime;

@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use zajil_cluster::link::ClusterId;
+use zajil_storage::cql::{ClientCertificate, TlsConfig};
 
 use super::{Layers, address, count, schema};
 
@@ -18,6 +19,8 @@ pub struct ClusterStoreConfig {
     pub datacenter: Option<String>,
     /// User name and password for the database.
     pub login: Option<(String, String)>,
+    /// `None` connects to the database without encryption.
+    pub tls: Option<TlsConfig>,
     /// Name of the cluster.
     pub cluster: String,
     /// Number of this node.
@@ -50,6 +53,7 @@ impl ClusterStoreConfig {
                 .expect("the value was checked"),
             datacenter: layers.optional("storage.datacenter"),
             login: user.map(|user| (user, password)),
+            tls: tls(layers),
             cluster: layers.text("cluster.id").to_owned(),
             node: count(layers, "cluster.node") as u64,
             gossip: address(layers, "cluster.gossip"),
@@ -84,6 +88,30 @@ pub(super) fn check(layers: &mut Layers) {
         let requirement = "the number of this node, which no other one has".to_owned();
         layers.reject("cluster.node", requirement);
     }
+    // Otherwise, a forgotten setting would leave the connection without the intended protection.
+    for (set, required) in [
+        ("storage.tls_certificate", "storage.tls_key"),
+        ("storage.tls_key", "storage.tls_certificate"),
+        ("storage.tls_certificate", "storage.tls_ca"),
+        ("storage.tls_server_name", "storage.tls_ca"),
+    ] {
+        if !layers.text(set).is_empty() && layers.text(required).is_empty() {
+            layers.reject(
+                required,
+                format!("the path of a file, because {set} is set"),
+            );
+        }
+    }
+}
+
+fn tls(layers: &Layers) -> Option<TlsConfig> {
+    let path = |key| layers.optional(key).map(PathBuf::from);
+    let client = path("storage.tls_certificate").zip(path("storage.tls_key"));
+    Some(TlsConfig {
+        authority: path("storage.tls_ca")?,
+        client: client.map(|(certificate, key)| ClientCertificate { certificate, key }),
+        server_name: layers.optional("storage.tls_server_name"),
+    })
 }
 
 #[cfg(test)]
@@ -113,6 +141,23 @@ mod tests {
         let message = errors.to_string();
         assert!(message.contains("storage.contact_points"), "{message}");
         assert!(message.contains("cluster.node"), "{message}");
+    }
+
+    #[test]
+    fn incomplete_tls_settings_are_refused() {
+        for (set, required) in [
+            ("storage.tls_certificate", "storage.tls_key"),
+            ("storage.tls_key", "storage.tls_certificate"),
+            ("storage.tls_certificate", "storage.tls_ca"),
+            ("storage.tls_server_name", "storage.tls_ca"),
+        ] {
+            let mut layers = with(&[("storage.kind", "cql"), (set, "any")]);
+
+            let errors = Config::from_layers(&mut layers).unwrap_err().to_string();
+
+            let names = |line: &str| line.trim().starts_with(required) && line.contains(set);
+            assert!(errors.lines().any(names), "{errors}");
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use zajil_model::time::Clock;
 
+use super::tls::{TlsConfig, TlsError};
 use crate::StoreError;
 use crate::projection::Budgets;
 
@@ -21,6 +22,8 @@ pub struct CqlConfig {
     /// Name of the local datacenter. Can be omitted if there is only one.
     pub datacenter: Option<String>,
     pub credentials: Option<Credentials>,
+    /// `None` connects without encryption.
+    pub tls: Option<TlsConfig>,
     pub timeouts: Timeouts,
     /// Time for which messages are kept. [`Store::apply_retention`](crate::Store::apply_retention)
     /// deletes older log records. Records that it has not deleted expire automatically three weeks
@@ -106,6 +109,7 @@ impl CqlConfig {
             replication: 3,
             datacenter: None,
             credentials: None,
+            tls: None,
             timeouts: Timeouts::default(),
             retention: Duration::from_secs(90 * 86_400),
             flush_every: FLUSH_INTERVAL,
@@ -135,6 +139,8 @@ pub enum CqlOpenError {
     NoKeyspace(String),
     #[error("no contact point of the database is configured")]
     NoContactPoint,
+    #[error(transparent)]
+    Tls(#[from] TlsError),
     #[error("the database cannot be reached: {}", list(.0))]
     Unreachable(Vec<Unreachable>),
     /// The configured datacenter does not exist, or none is configured and there are several.

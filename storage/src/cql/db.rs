@@ -21,8 +21,8 @@ use zajil_model::time::{Clock, Mono};
 
 use super::config::{CqlConfig, CqlOpenError, Unreachable};
 use super::request_error::RequestError;
-use super::schema;
 use super::statements::{Prepared, Profiles, RequestKind, Statements};
+use super::{schema, tls};
 use crate::{StoreError, StoredFormat, metrics};
 
 /// Number of connections to each processor core of a database server. ScyllaDB calls such a core a
@@ -83,6 +83,7 @@ impl CqlDatabase {
         schema::check_name(&config.keyspace)?;
         let session = session(config).await?;
         let datacenter = datacenter(&session, config)?;
+        warn_of_unused_servers(&session, &datacenter);
         let copies = schema::prepare(&session, config, &datacenter).await?;
         let profiles = Profiles::new(&datacenter, copies, config.timeouts);
         let statements = Statements::prepare(&session, &profiles, &config.keyspace).await;
@@ -341,12 +342,14 @@ async fn session(config: &CqlConfig) -> Result<Session, CqlOpenError> {
     if config.contact_points.is_empty() {
         return Err(CqlOpenError::NoContactPoint);
     }
+    let tls_context = config.tls.as_ref().map(tls::TlsConfig::load).transpose()?;
     let mut unreachable = Vec::new();
     // Try each contact point separately, so that the error contains a reason for each. One server
     // is enough, because the driver discovers the others.
     for contact_point in &config.contact_points {
         let mut builder = SessionBuilder::new()
             .known_node(contact_point)
+            .tls_context(tls_context.clone())
             .pool_size(PoolSize::PerShard(CONNECTIONS))
             .compression(Some(Compression::Lz4))
             .connection_timeout(config.timeouts.connect)
@@ -357,13 +360,32 @@ async fn session(config: &CqlConfig) -> Result<Session, CqlOpenError> {
         }
         match builder.build().await {
             Ok(session) => return Ok(session),
-            Err(error) => unreachable.push(Unreachable {
-                contact_point: contact_point.clone(),
-                reason: error.to_string(),
-            }),
+            Err(error) => {
+                let mut reason = error.to_string();
+                if let Some(remedy) = tls::remedy(config.tls.as_ref(), &reason) {
+                    reason = format!("{reason}; {remedy}");
+                }
+                unreachable.push(Unreachable {
+                    contact_point: contact_point.clone(),
+                    reason,
+                });
+            }
         }
     }
     Err(CqlOpenError::Unreachable(unreachable))
+}
+
+/// Names the servers without a connection. The driver leaves them out silently, also if their
+/// certificate is wrong.
+fn warn_of_unused_servers(session: &Session, datacenter: &str) {
+    for node in session.get_cluster_state().get_nodes_info() {
+        if node.datacenter.as_deref() == Some(datacenter) && !node.is_connected() {
+            tracing::warn!(
+                server = %node.address,
+                "cannot connect to a database server: it is down, or a certificate is refused"
+            );
+        }
+    }
 }
 
 fn datacenter(session: &Session, config: &CqlConfig) -> Result<String, CqlOpenError> {

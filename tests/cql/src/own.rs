@@ -1,6 +1,7 @@
 //! CQL server for a single test, which may kill or freeze its nodes.
 
 use std::net::Ipv4Addr;
+use std::path::Path;
 
 use anyhow::{Context, Result};
 use tempfile::TempDir;
@@ -147,6 +148,15 @@ impl CqlServer {
             MACHINE_PORT,
         ];
         Self::start_with(test, plan, &options).await
+    }
+
+    /// Like [`Self::start`], for one node that requires TLS and client certificates. `certificates`
+    /// contains `ca.pem`, and the key and certificate of the node in `server.pem`.
+    ///
+    /// # Panics
+    /// See [`Self::start`].
+    pub async fn start_with_tls(test: &str, plan: Plan, certificates: &Path) -> Option<Self> {
+        Self::start_with(test, plan, &["--tls", &certificates.to_string_lossy()]).await
     }
 
     async fn start_with(test: &str, plan: Plan, options: &[&str]) -> Option<Self> {

@@ -9,6 +9,7 @@ mod claims;
 mod cloud;
 mod dashboards;
 mod database;
+mod database_tls;
 mod drain;
 mod export_import;
 mod freeze;

@@ -179,6 +179,32 @@ pub const SETTINGS: &[Setting] = &[
         "Password of `storage.user`. Only for `cql`.",
     ),
     setting(
+        "storage.tls_ca",
+        ValueKind::Path,
+        "",
+        "PEM file with the authorities that sign the certificates of the database servers. If it \
+         is set, all connections to the database use TLS. Only for `cql`.",
+    ),
+    setting(
+        "storage.tls_certificate",
+        ValueKind::Path,
+        "",
+        "PEM file with the client certificate of this node, if the database requires one.",
+    ),
+    setting(
+        "storage.tls_key",
+        ValueKind::Path,
+        "",
+        "PEM file with the unencrypted private key of `storage.tls_certificate`.",
+    ),
+    setting(
+        "storage.tls_server_name",
+        ValueKind::Text,
+        "",
+        "Host name that the certificate of every database server must contain. By default, each \
+         must contain the IP address of its server.",
+    ),
+    setting(
         "cluster.id",
         ValueKind::Text,
         "zajil",

@@ -11,6 +11,7 @@ pub mod admission;
 pub mod barrier;
 pub mod batch;
 pub mod channel_template;
+pub mod clock_watch;
 pub mod first_contacts;
 pub mod hold;
 pub mod id;

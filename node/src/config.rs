@@ -68,6 +68,8 @@ pub struct Config {
     pub operator_token: Option<String>,
     /// Age at which messages and outcomes are deleted.
     pub retention: Duration,
+    /// Time after a jump of the clock in which nothing is deleted.
+    pub retention_pause: Duration,
     /// Minimum free disk space in bytes. With less, the node refuses new messages. `None` for the
     /// default of the store.
     pub min_free: Option<u64>,
@@ -119,6 +121,7 @@ impl Config {
             operations_listen: address(layers, "operations.listen"),
             operator_token: layers.optional("operations.token"),
             retention: time(layers, "storage.retention"),
+            retention_pause: time(layers, "storage.retention_pause"),
             min_free: units::parse_size(text("storage.min_free")),
             shared: ClusterStoreConfig::from_layers(layers),
             secret_keys: layers.optional("secrets.keys").map(PathBuf::from),

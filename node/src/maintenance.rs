@@ -13,6 +13,10 @@ use zajil_storage::Store;
 use crate::config::Config;
 use crate::telemetry;
 
+mod retention_clock;
+
+use retention_clock::RetentionClock;
+
 /// Interval between updates of the metrics of the process. Shorter than usual scrape intervals.
 const PROCESS_METRICS_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -22,6 +26,10 @@ const RETENTION_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// Interval between deletions of old channel events, which are stored and deleted by day.
 const DELETE_EVENTS_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
+
+/// Interval between checks for a jump of the clock, so that the warning comes soon. Retention also
+/// checks before each run.
+const CHECK_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Interval between checks whether all nodes can read the newest stored format.
 const CHECK_FORMAT_INTERVAL: Duration = Duration::from_secs(2);
@@ -44,11 +52,20 @@ pub fn start(
     let upgrading = upgrade_stored_format(engine.clone());
     tasks.spawn(stopping.clone().run_until_cancelled_owned(upgrading));
 
-    let (engine, time) = (engine.clone(), Arc::clone(clock));
-    let (store, clock, retention) = (Arc::clone(store), Arc::clone(clock), config.retention);
+    let clock = Arc::new(RetentionClock::start(config, clock));
+    let watched = Arc::clone(&clock);
+    let watching = run_every(CHECK_CLOCK_INTERVAL, move || {
+        watched.observe();
+        std::future::ready(())
+    });
+    tasks.spawn(stopping.clone().run_until_cancelled_owned(watching));
+
+    let (engine, time) = (engine.clone(), Arc::clone(&clock));
+    let (store, retention) = (Arc::clone(store), config.retention);
     let retiring = run_every(RETENTION_INTERVAL, move || {
         let (store, now) = (Arc::clone(&store), clock.now());
         async move {
+            let Some(now) = now else { return };
             match store.apply_retention(now, retention).await {
                 Ok(0) => {}
                 Ok(periods) => tracing::info!(periods, "deleted periods past their retention"),
@@ -61,6 +78,7 @@ pub fn start(
     let deleting = run_every(DELETE_EVENTS_INTERVAL, move || {
         let (engine, now) = (engine.clone(), time.now());
         async move {
+            let Some(now) = now else { return };
             if let Err(error) = engine.delete_old_events(now, retention).await {
                 tracing::warn!(%error, "cannot delete old inbound messages and events");
             }

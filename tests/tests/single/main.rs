@@ -7,6 +7,7 @@ mod batch_upload;
 mod change_feed;
 mod checker;
 mod claims;
+mod clock_jump;
 mod cloud_bad_input;
 mod cloud_callbacks;
 mod cloud_kills;

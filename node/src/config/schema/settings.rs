@@ -128,6 +128,13 @@ pub const SETTINGS: &[Setting] = &[
          of one week.",
     ),
     setting(
+        "storage.retention_pause",
+        ValueKind::Duration(seconds(0), days(30)),
+        "3d",
+        "Time in which a node deletes no old data after a jump of its clock, a stop of more than a \
+         day, or its first start. Correct a wrong clock within this time.",
+    ),
+    setting(
         "storage.min_free",
         ValueKind::Size(16 << 20, 1 << 40),
         "",

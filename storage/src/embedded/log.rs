@@ -105,8 +105,8 @@ pub struct NewRecord<'a> {
 ///   open cuts it off.
 /// - Damage in the middle is never mistaken for the end of the log: if another group follows a
 ///   damaged one, the log does not open.
-/// - Old data in a reused segment file is never valid: every checksum begins with a salt that
-///   changes with each use of the file.
+/// - Versions before 0.3 reused segment files. Old data in such a file is never valid: every
+///   checksum begins with a salt that changes with each use of the file.
 /// - A full disk is detected while a segment is prepared, never in the middle of a group. Then new
 ///   messages are refused, and outcomes go to a reserved segment.
 /// - After a failed write or sync, nothing more is written, and the process has to end.
@@ -150,7 +150,7 @@ impl FileLog {
         let mut opener = LogOpener {
             config,
             write_mode,
-            spares: log_files.spares,
+            retired: log_files.retired,
         };
         if log_files.segments.is_empty() {
             return opener.begin(start);
@@ -220,16 +220,16 @@ impl FileLog {
         if lsn < self.oldest() || lsn >= self.end() {
             return Err(LogError::Missing(lsn));
         }
-        // If the segment was retired during the read, it may be deleted or overwritten. That is not
-        // damage.
+        // If the segment was retired during the read, it may be deleted. That is not damage.
         self.reader.read(lsn, len).map_err(|error| match error {
             _ if lsn < self.oldest() => LogError::Missing(lsn),
             error => error,
         })
     }
 
-    /// Releases the segments below `below` for reuse, except the one with the last group, and
-    /// returns their number. The log can no longer be opened from a position below `below`.
+    /// Releases the segments below `below`, except the one with the last group, and returns their
+    /// number. Their files are deleted in the background. The log can no longer be opened from a
+    /// position below `below`.
     ///
     /// # Errors
     /// [`LogError::Io`]. Segments that were not released stay in the log.
@@ -241,9 +241,9 @@ impl FileLog {
         let mut files = Vec::new();
         while *oldest < end {
             let path = self.config.dir.join(segment::segment_name(*oldest));
-            let spare = self.config.dir.join(segment::spare_name(*oldest));
-            std::fs::rename(&path, &spare).map_err(LogError::io("retire", &path))?;
-            files.push(spare);
+            let retired = self.config.dir.join(segment::retired_name(*oldest));
+            std::fs::rename(&path, &retired).map_err(LogError::io("retire", &path))?;
+            files.push(retired);
             *oldest += 1;
         }
         let count = *oldest - first;
@@ -251,9 +251,18 @@ impl FileLog {
         drop(oldest);
         if count > 0 {
             segment::sync_names(&self.config.dir)?;
-            self.pool.add_spares(files);
+            self.pool.delete(files);
         }
         Ok(count)
+    }
+
+    /// Lets the next group begin a new segment, so that the current one can be retired some day.
+    /// Does nothing while the disk is full.
+    pub fn end_segment(&self) {
+        let mut writer = self.writer.lock();
+        if writer.offset > FIRST && !self.pool.full() {
+            writer.offset = self.config.segment_bytes;
+        }
     }
 
     /// Marks the log as permanently failed, like a failed write.
@@ -330,7 +339,7 @@ impl Drop for FileLog {
 struct LogOpener {
     config: LogConfig,
     write_mode: WriteMode,
-    spares: Vec<PathBuf>,
+    retired: Vec<PathBuf>,
 }
 
 impl LogOpener {
@@ -361,12 +370,17 @@ impl LogOpener {
             segment_bytes: self.config.segment_bytes,
             store,
             write_mode: self.write_mode,
-            spares: self.config.spares,
             io: self.config.io.clone(),
             failpoints: self.config.failpoints.clone(),
         };
         let failure = Arc::new(FailureLatch::new(self.config.on_fatal.clone()));
-        SegmentPool::new(plan, failure, ready, std::mem::take(&mut self.spares), next)
+        SegmentPool::new(
+            plan,
+            failure,
+            ready,
+            std::mem::take(&mut self.retired),
+            next,
+        )
     }
 
     fn start(

@@ -361,10 +361,14 @@ impl Store for EmbeddedStore {
             while shared.projection.trim_feed(now)? && projector::flush_if_room(&shared)? {}
             projector::flush_if_room(&shared)?;
             let floor = Lsn(shared.projection.log_floor());
-            shared
-                .log()?
-                .retire(floor)
-                .map_err(|error| StoreError::from(&error))
+            let log = shared.log()?;
+            log.retire(floor)
+                .map_err(|error| StoreError::from(&error))?;
+            // A quiet node may need years to fill the segment that contains the deleted messages.
+            if dropped > 0 && log.segments() == 1 {
+                log.end_segment();
+            }
+            Ok(())
         });
         flushed.await.unwrap_or(Err(StoreError::Closed))?;
         Ok(dropped)

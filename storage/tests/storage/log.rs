@@ -5,7 +5,7 @@ mod damage;
 mod failure;
 mod killing;
 mod model;
-mod recycling;
+mod retiring;
 mod roundtrip;
 mod space;
 mod support;

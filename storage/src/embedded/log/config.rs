@@ -10,9 +10,6 @@ use zajil_model::time::Clock;
 
 use super::{Disk, LogError, LogIo, Lsn, SEGMENT_BYTES};
 
-/// Default number of retired segments that are kept for reuse: 1 GiB.
-const SPARES: usize = 16;
-
 /// Called once, when the log has failed permanently. The process must end then. Runs in the middle
 /// of a call to the log, so it must not call the log itself.
 pub type OnFatal = Arc<dyn Fn(&LogError) + Send + Sync>;
@@ -37,8 +34,6 @@ pub struct LogConfig {
     pub segment_bytes: u64,
     /// Lowest position of the first record in a new log.
     pub min_lsn: Lsn,
-    /// Maximum number of retired segments that are kept for reuse. Others are deleted.
-    pub spares: usize,
     /// Whether to bypass the page cache, if the file system supports it.
     pub direct: bool,
     pub clock: Arc<dyn Clock>,
@@ -57,7 +52,6 @@ impl LogConfig {
             dir: dir.into(),
             segment_bytes: SEGMENT_BYTES,
             min_lsn: Lsn::ZERO,
-            spares: SPARES,
             direct: true,
             clock,
             io: Arc::new(Disk),
@@ -73,7 +67,6 @@ impl fmt::Debug for LogConfig {
         f.debug_struct("LogConfig")
             .field("dir", &self.dir)
             .field("segment_bytes", &self.segment_bytes)
-            .field("spares", &self.spares)
             .field("direct", &self.direct)
             .finish_non_exhaustive()
     }

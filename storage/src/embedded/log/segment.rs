@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `000000000001.seg` | a segment: full, current, or prepared and still empty |
 //! | `preparing.seg` | a file that is being filled with zeros; its length shows the progress |
-//! | `spare-000000000001.seg` | a retired segment that can be reused |
+//! | `spare-000000000001.seg` | a retired segment that waits to be deleted |
 //! | `probe.tmp` | exists while the log tests which write mode the file system supports |
 
 use std::fmt;
@@ -215,7 +215,7 @@ pub(super) fn segment_name(number: u64) -> String {
     format!("{number:012}.seg")
 }
 
-pub(super) fn spare_name(number: u64) -> String {
+pub(super) fn retired_name(number: u64) -> String {
     format!("spare-{number:012}.seg")
 }
 
@@ -231,7 +231,7 @@ pub(super) fn sync_names(dir: &Path) -> Result<(), LogError> {
 pub(super) struct LogFiles {
     /// Segment numbers, ascending and without gaps.
     pub(super) segments: Vec<u64>,
-    pub(super) spares: Vec<PathBuf>,
+    pub(super) retired: Vec<PathBuf>,
 }
 
 impl LogFiles {
@@ -254,7 +254,7 @@ impl LogFiles {
                 continue;
             };
             if stem.starts_with("spare-") {
-                log_files.spares.push(path);
+                log_files.retired.push(path);
             } else if let Ok(number) = stem.parse() {
                 log_files.segments.push(number);
             }

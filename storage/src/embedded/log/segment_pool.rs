@@ -1,4 +1,7 @@
 //! Preallocates log segments, so that a write neither waits for disk space nor runs out of it.
+//!
+//! The same thread deletes retired segments. They are not reused, because their files would keep
+//! messages past their retention.
 
 use std::collections::VecDeque;
 use std::fs::{self, OpenOptions};
@@ -43,9 +46,9 @@ const CATCH_UP_PAUSE: Duration = Duration::from_millis(1);
 /// Interval between attempts to prepare a segment while the disk is full.
 const DISK_FULL_RETRY: Duration = Duration::from_secs(1);
 
-/// Surplus files are deleted in steps. This is the number of bytes by which a step shortens a file.
+/// Retired files are deleted in steps. This is the number of bytes by which a step shortens a file.
 const TRUNCATE_BYTES: u64 = 1 << 20;
-/// Pause between two steps of the deletion of a surplus file.
+/// Pause between two steps of the deletion of a retired file.
 const TRUNCATE_PAUSE: Duration = Duration::from_millis(10);
 
 #[derive(Debug)]
@@ -54,8 +57,6 @@ pub(super) struct SegmentPlan {
     pub(super) segment_bytes: u64,
     pub(super) store: u64,
     pub(super) write_mode: WriteMode,
-    /// Maximum number of retired segments that are kept for reuse. Others are deleted.
-    pub(super) spares: usize,
     pub(super) io: Arc<dyn LogIo>,
     pub(super) failpoints: Failpoints,
 }
@@ -73,7 +74,8 @@ pub(super) struct SegmentPool {
 #[derive(Debug)]
 struct PoolState {
     ready: VecDeque<Segment>,
-    spares: VecDeque<PathBuf>,
+    /// Files to delete.
+    retired: VecDeque<PathBuf>,
     /// Number of the next segment to prepare.
     next: u64,
     /// Whether the last attempt found the disk full.
@@ -94,13 +96,12 @@ impl SegmentPool {
         plan: SegmentPlan,
         failure: Arc<FailureLatch>,
         ready: VecDeque<Segment>,
-        spares: Vec<PathBuf>,
+        retired: Vec<PathBuf>,
         next: u64,
     ) -> Self {
-        let spares = VecDeque::from(spares);
         let state = PoolState {
             ready,
-            spares,
+            retired: retired.into(),
             next,
             no_space: false,
             awaited: false,
@@ -154,9 +155,9 @@ impl SegmentPool {
         self.state.lock().full()
     }
 
-    /// Adds the files of retired segments for reuse.
-    pub(super) fn add_spares(&self, files: Vec<PathBuf>) {
-        self.state.lock().spares.extend(files);
+    /// Queues the files of retired segments for deletion.
+    pub(super) fn delete(&self, files: Vec<PathBuf>) {
+        self.state.lock().retired.extend(files);
         self.changed.notify_all();
     }
 
@@ -194,8 +195,8 @@ impl SegmentPool {
             if state.ready.len() < READY_SEGMENTS {
                 return Some(PoolJob::Prepare(state.next));
             }
-            if state.spares.len() > self.plan.spares {
-                return state.spares.pop_front().map(PoolJob::Shorten);
+            if let Some(file) = state.retired.pop_front() {
+                return Some(PoolJob::Shorten(file));
             }
             self.changed.wait(&mut state);
         }
@@ -214,6 +215,10 @@ impl SegmentPool {
             }
             Ok(None) => {}
             Err(error) if error.is_no_space() => {
+                if let Some(file) = state.retired.pop_front() {
+                    drop(state);
+                    return fs::remove_file(&file).map_err(LogError::io("remove", &file));
+                }
                 if !std::mem::replace(&mut state.no_space, true) {
                     tracing::warn!(%error, "no space for the next segment of the log");
                 }
@@ -227,23 +232,11 @@ impl SegmentPool {
         Ok(())
     }
 
-    /// Creates segment `number`. If there is a retired segment, reuses its file: only a new header
-    /// is written, and the new salt in it makes the old content invalid. Returns `None` if the pool
-    /// was stopped meanwhile; the next attempt continues with the filled part.
+    /// Creates segment `number`. Returns `None` if the pool was stopped meanwhile; the next attempt
+    /// continues with the filled part.
     pub(super) fn prepare(&self, number: u64) -> Result<Option<Segment>, LogError> {
-        let spare = self.state.lock().spares.pop_front();
-        let source = spare
-            .clone()
-            .unwrap_or_else(|| self.plan.dir.join(PREPARING));
-        let prepared = self.prepare_from(&source, number);
-        if let (Some(spare), Err(_) | Ok(None)) = (spare, &prepared) {
-            self.state.lock().spares.push_back(spare);
-        }
-        prepared
-    }
-
-    fn prepare_from(&self, source: &Path, number: u64) -> Result<Option<Segment>, LogError> {
         let plan = &self.plan;
+        let source = &plan.dir.join(PREPARING);
         let file = plan
             .write_mode
             .open(source)
@@ -332,8 +325,8 @@ impl SegmentPool {
         !state.stopped
     }
 
-    /// Deletes a surplus file in steps, because deleting a whole one stalls commits for 100 ms on
-    /// some disks. Stops early if the file is needed for a new segment.
+    /// Deletes a retired file in steps, because deleting a whole one stalls commits for 100 ms on
+    /// some disks. Stops early if a new segment has to be prepared.
     fn shorten(&self, path: &Path) -> Result<(), LogError> {
         let refused = |operation| LogError::io(operation, path);
         let file = OpenOptions::new()
@@ -344,7 +337,7 @@ impl SegmentPool {
         while length > 0 {
             let mut state = self.state.lock();
             if state.stopped || state.ready.len() < READY_SEGMENTS {
-                state.spares.push_front(path.to_owned());
+                state.retired.push_front(path.to_owned());
                 return Ok(());
             }
             self.changed.wait_for(&mut state, TRUNCATE_PAUSE);

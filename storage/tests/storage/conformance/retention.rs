@@ -12,7 +12,9 @@ use zajil_storage::{Cursor, Entry, FEED_RETENTION, RowKey, RowWrite, Table, Tota
 
 use crate::conformance::model::Naive;
 use crate::conformance::store_guarantees::on_every_kind;
-use crate::conformance::world::{Ending, Kind, World, account, instance, long_message, message};
+use crate::conformance::world::{
+    Ending, Kind, SMALL, World, account, instance, long_message, message, runtime,
+};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -85,6 +87,26 @@ fn oldest_segment(world: &World) -> u64 {
     let names = names.map(|entry| entry.unwrap().file_name().into_string().unwrap());
     let numbers = names.filter_map(|name| name.strip_suffix(".seg")?.parse().ok());
     numbers.min().unwrap()
+}
+
+#[test]
+fn quiet_node_deletes_a_segment_that_is_not_full() {
+    runtime().block_on(async {
+        let mut world = World::new(Kind::Embedded(SMALL));
+        let mut oldest = Vec::new();
+        for _ in 0..6 {
+            let chunk = world.chunk(1, Queue::Normal, vec![message(1)]);
+            world.accept(1, &chunk).await;
+            let acked = vec![(chunk.first, MessageEvent::Acked)];
+            world.record_events(1, acked).await;
+            world.apply_retention(WEEK).await;
+            oldest.push(oldest_segment(&world));
+            world.later(WEEK);
+        }
+
+        // The first segment ends in week 2, whose message is deleted in week 4.
+        assert_eq!(oldest, [1, 1, 1, 1, 2, 2]);
+    });
 }
 
 #[test]

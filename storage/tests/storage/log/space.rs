@@ -70,16 +70,27 @@ fn retired_segments_free_a_full_disk() {
     let dir = dir();
     let disk = Arc::new(SmallDisk(AtomicU64::new(4 * SEGMENT)));
     let (log, ..) = open(LogConfig {
-        io: disk,
+        io: disk.clone(),
         ..config(dir.path())
     });
     let payload = [7; 10_000];
     while log.write_group(&[accept(&payload)]).is_ok() {}
     assert_eq!(log.state(), LogState::Full);
     log.retire(log.end()).unwrap();
-    eventually("a retired segment is ready", || {
-        log.state() == LogState::Ready
-    });
+    eventually(
+        "the files are deleted, although no segment is ready",
+        || {
+            let mut files = std::fs::read_dir(log.dir()).unwrap();
+            !files.any(|file| {
+                file.unwrap()
+                    .file_name()
+                    .to_string_lossy()
+                    .starts_with("spare-")
+            })
+        },
+    );
+    disk.0.store(SEGMENT, Ordering::SeqCst);
+    eventually("a segment is ready", || log.state() == LogState::Ready);
     log.write_group(&[accept(&payload)]).unwrap();
 }
 

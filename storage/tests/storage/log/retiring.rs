@@ -1,4 +1,4 @@
-//! Reuse of retired log segments: a replay never returns their old records.
+//! Retired log segments: their records leave the disk, and no replay returns them.
 
 use std::fs;
 use std::path::Path;
@@ -28,52 +28,72 @@ fn fill(log: &FileLog) -> Vec<Replayed> {
     written
 }
 
-#[test]
-fn reused_segments_show_no_old_records() {
-    let dir = dir();
-    let (log, ..) = open(config(dir.path()));
+/// Returns the records of a closed log that continues in segment 7. As in versions before 0.3, the
+/// rest of that file contains the groups of a retired segment.
+fn with_reused_segment(dir: &Path) -> Vec<Replayed> {
+    let (log, ..) = open(buffered(dir));
     let mut kept = fill(&log);
-    let below = Lsn(log.end().0 - SEGMENT);
-    assert_eq!(log.retire(below).unwrap(), 4);
-    assert_eq!(log.retire(below).unwrap(), 0);
-    kept.retain(|(lsn, ..)| *lsn >= log.oldest());
-    assert_eq!(log.segments(), 2);
-    assert!(matches!(
-        log.read(Lsn(SEGMENT + 4_096 + 44), 300),
-        Err(LogError::Missing(_))
-    ));
-
-    // Segments 7 and 8 were prepared before segments were retired. From segment 9 on, the log
-    // reuses old files.
-    while log.end().0 < 10 * SEGMENT {
+    while log.end().0 < 7 * SEGMENT {
         kept.extend(write(&log, &[&[0xee; 900]]));
     }
     let end = (log.end().0 % SEGMENT) as usize;
     drop(log);
-    let bytes = fs::read(segment_file(dir.path(), 10)).unwrap();
-    assert!(
-        bytes[end..].windows(300).any(|run| run == [0xcd; 300]),
-        "old bytes are still there"
-    );
-    let (log, recovery, replayed) = open(config(dir.path()));
-    assert_eq!(replayed, kept);
-    assert_eq!(recovery.torn_bytes, 0);
-    for (lsn, _, payload) in &kept {
-        assert_eq!(log.read(*lsn, payload.len()).unwrap(), payload);
+    let [old, mut reused] = [1, 7].map(|number| fs::read(segment_file(dir, number)).unwrap());
+    reused[end..].copy_from_slice(&old[end..]);
+    fs::write(segment_file(dir, 7), reused).unwrap();
+    kept
+}
+
+#[test]
+fn retired_segments_leave_no_records_in_any_file() {
+    let dir = dir();
+    let (log, ..) = open(config(dir.path()));
+    fill(&log);
+    log.end_segment();
+    let kept = write(&log, &[&[0xee; 900]]);
+
+    assert_eq!(log.retire(log.end()).unwrap(), 6);
+    assert_eq!(log.retire(log.end()).unwrap(), 0);
+
+    eventually("the files are deleted", || spares(dir.path()) == 0);
+    assert!(matches!(
+        log.read(Lsn(SEGMENT + 4_096 + 44), 300),
+        Err(LogError::Missing(_))
+    ));
+    drop(log);
+    for file in fs::read_dir(dir.path().join("log")).unwrap() {
+        let bytes = fs::read(file.unwrap().path()).unwrap();
+        assert!(!bytes.windows(300).any(|run| run == [0xcd; 300]));
     }
+    assert_eq!(open(config(dir.path())).2, kept);
+}
+
+#[test]
+fn spare_segments_of_earlier_versions_are_deleted() {
+    let dir = dir();
+    drop(open(config(dir.path())));
+    let spare = dir.path().join("log/spare-000000000001.seg");
+    fs::write(&spare, [0xcd; 300]).unwrap();
+
+    let _log = open(config(dir.path()));
+
+    eventually("it is deleted", || !spare.exists());
+}
+
+#[test]
+fn reused_segments_show_no_old_records() {
+    let dir = dir();
+    let kept = with_reused_segment(dir.path());
+
+    let (_, recovery, replayed) = open(config(dir.path()));
+
+    assert_eq!((replayed, recovery.torn_bytes), (kept, 0));
 }
 
 #[test]
 fn torn_group_in_a_reused_segment_is_cut_off() {
     let dir = dir();
-    let (log, ..) = open(buffered(dir.path()));
-    let mut kept = fill(&log);
-    log.retire(log.end()).unwrap();
-    kept.retain(|(lsn, ..)| *lsn >= log.oldest());
-    while log.end().0 < 9 * SEGMENT {
-        kept.extend(write(&log, &[&[0xee; 900]]));
-    }
-    drop(log);
+    let mut kept = with_reused_segment(dir.path());
     for torn_at in [0, 7, 8, 44, 512, 513, 1_024] {
         let disk = Arc::new(FaultyDisk::default());
         let config = LogConfig {
@@ -92,23 +112,6 @@ fn torn_group_in_a_reused_segment_is_cut_off() {
         kept.extend(write(&log, &[&[0x11; 10]]));
     }
     assert_eq!(open(buffered(dir.path())).2, kept);
-}
-
-#[test]
-fn surplus_segments_are_deleted() {
-    let dir = dir();
-    let config = || LogConfig {
-        spares: 1,
-        ..config(dir.path())
-    };
-    let (log, ..) = open(config());
-    fill(&log);
-    eventually("segments 7 and 8 are ready", || {
-        segment_file(dir.path(), 8).exists()
-    });
-    log.retire(log.end()).unwrap();
-    eventually("one spare is left", || spares(dir.path()) == 1);
-    assert_eq!(log.segments(), 1);
 }
 
 #[test]

@@ -2,12 +2,14 @@
 
 use std::convert::Infallible;
 use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, HOST};
+use http::request::Parts;
 use http::{Method, Request, Response, StatusCode};
-use http_body_util::{BodyExt, Empty, Full};
+use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper::server::conn::http1;
@@ -85,7 +87,16 @@ pub(crate) struct Server {
 }
 
 impl Server {
+    /// Starts a server whose responses are empty.
     pub(crate) async fn start() -> Result<Self> {
+        Self::answering(|_, _| Bytes::new()).await
+    }
+
+    /// Starts a server that calls `answer` for the body of each response.
+    pub(crate) async fn answering(
+        answer: impl Fn(&Parts, &[u8]) -> Bytes + Send + Sync + 'static,
+    ) -> Result<Self> {
+        let answer = Arc::new(answer);
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
         let address = listener.local_addr()?;
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
@@ -93,7 +104,7 @@ impl Server {
         tasks.clone().spawn(async move {
             let accepting = async {
                 while let Ok((stream, _)) = listener.accept().await {
-                    tasks.spawn(serve(stream));
+                    tasks.spawn(serve(stream, Arc::clone(&answer)));
                 }
             };
             tokio::select! {
@@ -111,11 +122,15 @@ impl Drop for Server {
     }
 }
 
-async fn serve(stream: TcpStream) {
-    let answer = async |request: Request<Incoming>| {
-        // An error means that the client closed the connection. The response is then lost anyway.
-        request.into_body().collect().await.ok();
-        Ok::<_, Infallible>(Response::new(Empty::<Bytes>::new()))
+async fn serve(stream: TcpStream, answer: Arc<impl Fn(&Parts, &[u8]) -> Bytes>) {
+    let answer = |request: Request<Incoming>| {
+        let answer = Arc::clone(&answer);
+        async move {
+            let (head, body) = request.into_parts();
+            // After an error, the client has closed the connection, and the response is lost.
+            let body = body.collect().await.unwrap_or_default().to_bytes();
+            Ok::<_, Infallible>(Response::new(Full::new(answer(&head, &body))))
+        }
     };
     let served = http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(answer));
     if let Err(error) = served.await {

@@ -13,7 +13,7 @@ use zajil_graph_simulator::credentials::{
     ACCESS_TOKEN, APP_ID, APP_SECRET, VERIFY_TOKEN, WABA_ID, phone_number_id,
 };
 use zajil_graph_simulator::{
-    GraphConfig, GraphScript, GraphServer, LedgerLine, Limits, read_ledger,
+    Fault, GraphConfig, GraphScript, GraphServer, LedgerLine, Limits, Rule, Wait, read_ledger,
 };
 use zajil_model::instance::TransportSettings;
 use zajil_node::clock::SystemClock;
@@ -22,11 +22,16 @@ use zajil_transport::Secrets;
 use crate::bare::Client;
 use crate::worker::{ChildProcess, ChildTask, next_command};
 
+/// Time in which Meta usually responds to a message, in milliseconds.
+const RESPONSE_MS: u32 = 150;
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct GraphPlan {
     ledger: PathBuf,
     /// Number of phone numbers.
     numbers: u32,
+    /// Whether responses take as long as those of Meta, and each status is a post of its own.
+    is_like_meta: bool,
 }
 
 /// A running simulator. Dropping this value stops the process.
@@ -45,6 +50,11 @@ pub(crate) struct Counts {
     pub(crate) refused: u64,
     /// Files that nodes uploaded.
     pub(crate) uploads: u64,
+    /// Posts to the receiver, with those that failed.
+    pub(crate) callbacks: u64,
+    pub(crate) failed_callbacks: u64,
+    /// Statuses and other events that the receiver has confirmed.
+    pub(crate) events: u64,
 }
 
 impl GraphPlan {
@@ -57,13 +67,22 @@ impl GraphPlan {
             window: false,
             ..Limits::default()
         };
+        let slow = Rule {
+            fault: Fault::AnswerSlow(Wait::between(RESPONSE_MS, RESPONSE_MS)),
+            probability: Some(1.0),
+            every: None,
+            recipients: Vec::new(),
+            first_attempts: None,
+        };
         GraphConfig {
             ledger: self.ledger,
             numbers: self.numbers,
             // Set no address for callbacks: any default address may belong to another program.
             webhook: None,
+            separate_posts: self.is_like_meta,
             script: GraphScript {
                 limits,
+                faults: Vec::from_iter(self.is_like_meta.then_some(slow)),
                 ..GraphScript::default()
             },
             ..GraphConfig::default()
@@ -86,9 +105,19 @@ impl Graph {
     /// Starts a simulator with this many phone numbers, without rate limits and 24-hour windows. It
     /// sends no status callbacks until [`Self::post_statuses_to`] sets their address.
     pub(crate) async fn start(folder: &Path, numbers: usize) -> Result<Self> {
+        Self::start_with(folder, numbers, false).await
+    }
+
+    /// Like [`Self::start`], but responses take 150 ms, and each status is a post of its own.
+    pub(crate) async fn start_like_meta(folder: &Path, numbers: usize) -> Result<Self> {
+        Self::start_with(folder, numbers, true).await
+    }
+
+    async fn start_with(folder: &Path, numbers: usize, is_like_meta: bool) -> Result<Self> {
         let plan = GraphPlan {
             ledger: folder.join("ledger.ndjson"),
             numbers: u32::try_from(numbers)?,
+            is_like_meta,
         };
         let ledger = plan.ledger.clone();
         let mut process = ChildProcess::start(&ChildTask::Graph(plan)).await?;
@@ -131,6 +160,9 @@ impl Graph {
             accepted: read("accepted")?,
             refused: read("refused")?,
             uploads: read("uploads")?,
+            callbacks: read("webhook_posts")?,
+            failed_callbacks: read("webhook_posts_failed")?,
+            events: read("updates_delivered")?,
         })
     }
 
@@ -178,6 +210,7 @@ mod tests {
         let plan = GraphPlan {
             ledger: folder.path().join("ledger.ndjson"),
             numbers: 1,
+            is_like_meta: false,
         };
         let server = GraphServer::bind(plan.config(), Arc::new(SystemClock::new())).await;
         let server = server.unwrap();

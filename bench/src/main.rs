@@ -17,6 +17,7 @@ use zajil_node::cli::Cli;
 use zajil_node::signals::Signals;
 
 mod bare;
+mod cloud_node;
 mod cluster;
 mod concurrent;
 mod disk;

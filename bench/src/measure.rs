@@ -112,6 +112,17 @@ pub(crate) fn peak_memory_of(pid: u32) -> Result<u64> {
     bytes_in(&format!("/proc/{pid}/status"), "VmHWM:")
 }
 
+/// Bytes that another process has written to disks since its start.
+pub(crate) fn bytes_written_by(pid: u32) -> Result<u64> {
+    let file = format!("/proc/{pid}/io");
+    let text = fs::read_to_string(&file).with_context(|| format!("cannot read {file}"))?;
+    let value = text
+        .lines()
+        .find_map(|line| line.strip_prefix("write_bytes: "));
+    let bytes = value.and_then(|value| value.parse().ok());
+    bytes.with_context(|| format!("{file} has no number for write_bytes"))
+}
+
 fn bytes_in(file: &str, field: &str) -> Result<u64> {
     let text = fs::read_to_string(file).with_context(|| format!("cannot read {file}"))?;
     let value = text.lines().find_map(|line| line.strip_prefix(field));

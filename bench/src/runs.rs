@@ -10,6 +10,7 @@ use crate::result::BenchResult;
 
 mod accept;
 mod backlog;
+mod campaign;
 mod cloud_send;
 mod cloud_statuses;
 mod cql;
@@ -141,6 +142,16 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "placement",
         what: "distribution of shards over 3 to 100 nodes, and moves when a node joins",
         run: |run| Box::pin(placement::run(run)),
+    },
+    Benchmark {
+        name: "campaign",
+        what: "templates at 1,000 a second, from the upload until read, beside a bare sender",
+        run: |run| Box::pin(campaign::one_number(run)),
+    },
+    Benchmark {
+        name: "campaign_many",
+        what: "the same over 40 numbers at 80 a second each: refused callbacks",
+        run: |run| Box::pin(campaign::many_numbers(run)),
     },
     Benchmark {
         name: "cloud_send",

@@ -8,20 +8,16 @@
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use http::Method;
 use rand::rngs::SmallRng;
 use rand::{RngCore, SeedableRng};
 use serde_json::{Value, json};
 use zajil_tests::http::RequestOptions;
-use zajil_tests::load::phone_number;
-use zajil_tests::node::NodeOptions;
-use zajil_tests::program::Program;
 use zajil_tests::wait::{await_with_progress, seconds};
-use zajil_tests::{Customer, Node, cloud_api};
 
-use crate::cluster::ZAJIL_SUBCOMMAND;
-use crate::graph::{self, Graph};
+use crate::cloud_node::CloudNode;
+use crate::graph::Graph;
 use crate::measure::{Measurement, cpu_of, cpu_of_children, each, now, peak_memory_of};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
@@ -42,19 +38,14 @@ const PNG: &[u8] = b"\x89PNG\r\n\x1a\n";
 /// image for each phone number, the copies would take 50 MB and exceed the maximum.
 const MAX_MEMORY_GROWTH: f64 = 1.2;
 
-/// Time limit for the response to a list of recipients.
-const LIST_TIMEOUT: Duration = seconds(300);
-
 /// Time without a sent message after which the run fails.
 const STALL_TIMEOUT: Duration = seconds(60);
 
 /// A node with an instance for each phone number of a simulator.
 #[derive(Debug)]
 struct BatchNode {
-    node: Node,
+    node: CloudNode,
     graph: Graph,
-    customer: Customer,
-    instances: Vec<u64>,
 }
 
 /// Results of a batch.
@@ -105,33 +96,8 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
 impl BatchNode {
     async fn start(folder: &Path) -> Result<Self> {
         let graph = Graph::start(folder, NUMBERS).await?;
-        let options = NodeOptions::new()
-            .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
-            .with("node.first_run", "never")
-            .with("cloud.base_url", format!("http://{}", graph.address));
-        let node = Node::start(&folder.join("data"), options).await?;
-        let operator = node.operator();
-        let account = operator.create_account(BENCH).await;
-        let mut instances = Vec::with_capacity(NUMBERS);
-        for n in 0..NUMBERS {
-            let mut instance =
-                cloud_api::instance_request(&format!("number-{n}"), &graph::number(n));
-            instance["pacing"] = json!({ "rate": { "count": RATE, "per": "second" } });
-            let created = operator
-                .dashboard(account.id, Method::POST, "/instances", Some(instance))
-                .await
-                .expect_status(201);
-            let id = created.data()["id"].as_u64();
-            instances.push(id.context("an instance has an id")?);
-        }
-        let address = node.addresses().api().context("the node runs")?;
-        graph.post_statuses_to(address).await?;
-        Ok(Self {
-            customer: operator.customer(&account.key),
-            node,
-            graph,
-            instances,
-        })
+        let node = CloudNode::start(folder, &graph, NUMBERS, RATE).await?;
+        Ok(Self { node, graph })
     }
 
     /// Uploads the image to the node, and returns its id.
@@ -142,14 +108,18 @@ impl BatchNode {
         SmallRng::seed_from_u64(crate::SEED).fill_bytes(&mut image);
         image[..PNG.len()].copy_from_slice(PNG);
         let file = RequestOptions::bytes("application/octet-stream", image);
-        let stored = self.customer.call(Method::POST, "/media", file).await?;
+        let stored = self
+            .node
+            .customer
+            .call(Method::POST, "/media", file)
+            .await?;
         Ok(stored.expect_status(201).data()["id"].take())
     }
 
     /// Sends a batch. Measures the node from the creation of the batch until the last message is
     /// sent.
     async fn send(&self, image: Option<&Value>, messages: u32) -> Result<SentBatch> {
-        let process = self.node.process().context("the node runs")?.pid();
+        let process = self.node.process()?;
         let (began, cpu) = (now(), cpu_of(process)?);
         self.send_all(image, messages).await?;
         let cpu = cpu_of(process)?.saturating_sub(cpu);
@@ -164,20 +134,11 @@ impl BatchNode {
     /// Sends a batch, and waits until the simulator has accepted all messages.
     async fn send_all(&self, image: Option<&Value>, messages: u32) -> Result<()> {
         let goal = self.graph.counts().await?.accepted + u64::from(messages);
-        let mut batch = json!({
-            "name": BENCH, "instances": self.instances, "content": "Dear {{name}}",
-        });
+        let mut batch = json!({ "name": BENCH, "content": "Dear {{name}}" });
         if let Some(id) = image {
             batch["media"] = json!({ "media_id": id });
         }
-        let created = self.customer.post("/batches", &batch).await;
-        let path = format!("/batches/{}", created.expect_status(201).data()["id"]);
-        self.add_recipients(&path, messages).await?;
-        for step in ["start", "seal"] {
-            let path = format!("{path}/{step}");
-            let done = self.customer.post(&path, &json!({})).await;
-            done.expect_status(200);
-        }
+        self.node.start_batch(batch, messages).await?;
         let sent = await_with_progress("all messages are sent", STALL_TIMEOUT, async || {
             let counts = self.graph.counts().await;
             match counts {
@@ -186,18 +147,6 @@ impl BatchNode {
             }
         });
         sent.await?;
-        Ok(())
-    }
-
-    async fn add_recipients(&self, batch: &str, count: u32) -> Result<()> {
-        let rows: String = (0..count)
-            .map(|n| format!("{},Guest {n}\n", phone_number(n)))
-            .collect();
-        let list =
-            RequestOptions::bytes("text/csv", format!("phone,name\n{rows}")).timeout(LIST_TIMEOUT);
-        let path = format!("{batch}/recipients");
-        let added = self.customer.call(Method::POST, &path, list).await?;
-        added.expect_status(200);
         Ok(())
     }
 }

@@ -64,9 +64,9 @@ pub(crate) struct Callbacks {
 }
 
 impl Callbacks {
-    pub(crate) fn new(clock: Arc<dyn Clock>, receivers: Receivers) -> Self {
+    pub(crate) fn new(clock: Arc<dyn Clock>, receivers: Receivers, separate_posts: bool) -> Self {
         Self {
-            queue: Mutex::default(),
+            queue: Mutex::new(Queue::new(separate_posts)),
             pushed: Notify::new(),
             clock,
             client: CallbackClient::new(),
@@ -88,7 +88,11 @@ impl Callbacks {
 
     /// Sends due updates until `stop`.
     pub(crate) async fn run(self: Arc<Self>, tasks: TaskTracker, stop: CancellationToken) {
-        let posts = Arc::new(Semaphore::new(client::MAX_POSTS));
+        let posts = match self.queue.lock().separate_posts {
+            true => client::MAX_SEPARATE_POSTS,
+            false => client::MAX_POSTS,
+        };
+        let posts = Arc::new(Semaphore::new(posts));
         loop {
             let next = async {
                 let permit = posts.clone().acquire_owned().await;

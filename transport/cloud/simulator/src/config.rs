@@ -18,6 +18,9 @@ pub struct GraphConfig {
     /// Base URL of the callback receiver, such as `http://127.0.0.1:8080`. Events are posted to
     /// `{webhook}/webhooks/cloud/{app_id}`.
     pub webhook: Option<String>,
+    /// Whether each event is a POST of its own, with many of them at once. That is the most work
+    /// for a receiver. Otherwise, events of the same moment share a POST.
+    pub separate_posts: bool,
     /// Number of phone numbers of the account, at most 100,000.
     pub numbers: u32,
     /// Seed of the random decisions.
@@ -35,6 +38,7 @@ impl Default for GraphConfig {
             listen: SocketAddr::from((Ipv4Addr::LOCALHOST, 0)),
             ledger: PathBuf::from("ledger.ndjson"),
             webhook: None,
+            separate_posts: false,
             numbers: 10,
             seed: 1,
             subscribed: true,

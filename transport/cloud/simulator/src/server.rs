@@ -94,7 +94,11 @@ impl GraphServer {
         // Capacity 1: the first failure ends the server.
         let (ledger_failed, ledger_failure) = mpsc::channel(1);
         let simulator = Simulator::new(Parts {
-            callbacks: Arc::new(Callbacks::new(clock.clone(), receivers)),
+            callbacks: Arc::new(Callbacks::new(
+                clock.clone(),
+                receivers,
+                config.separate_posts,
+            )),
             clock,
             seed: config.seed,
             numbers: config.numbers,

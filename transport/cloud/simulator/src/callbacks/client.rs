@@ -19,8 +19,12 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of a response. Receivers return the challenge or nothing.
 const MAX_RESPONSE: usize = 64 * 1_024;
 
-/// Maximum number of concurrent POSTs, and of idle connections to the receiver.
+/// Maximum number of concurrent POSTs.
 pub(super) const MAX_POSTS: usize = 8;
+
+/// The same if each event is a POST of its own: enough for 10,000 events a second to a receiver
+/// that needs 100 ms. Also the maximum number of idle connections to the receiver.
+pub(super) const MAX_SEPARATE_POSTS: usize = 1_000;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum CallbackError {
@@ -48,7 +52,7 @@ impl CallbackClient {
     pub(crate) fn new() -> Self {
         let client = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
-            .pool_max_idle_per_host(MAX_POSTS)
+            .pool_max_idle_per_host(MAX_SEPARATE_POSTS)
             .build_http();
         let key = hmac::Key::new(hmac::HMAC_SHA256, APP_SECRET.as_bytes());
         Self { client, key }

@@ -28,9 +28,18 @@ pub(super) struct Queue {
     updates: BTreeMap<u64, VecDeque<Update>>,
     repeats: BTreeMap<u64, VecDeque<Batch>>,
     waiting: usize,
+    /// Whether each update is a POST of its own.
+    pub(super) separate_posts: bool,
 }
 
 impl Queue {
+    pub(super) fn new(separate_posts: bool) -> Self {
+        Self {
+            separate_posts,
+            ..Self::default()
+        }
+    }
+
     /// Adds an update. Returns how many old ones were dropped to make room.
     pub(super) fn push(&mut self, at: Mono, update: Update) -> usize {
         let tick = at.as_nanos().div_ceil(TICK_NANOS);
@@ -57,6 +66,9 @@ impl Queue {
             while let Some(update) = first(&mut self.updates, tick) {
                 if let Err(update) = batch.add(update) {
                     self.updates.entry(0).or_default().push_front(update);
+                    break;
+                }
+                if self.separate_posts {
                     break;
                 }
             }
@@ -130,6 +142,15 @@ mod tests {
 
         assert_eq!(sizes(&mut queue), [1_000, 1_000, 500]);
         assert_eq!((queue.waiting(), queue.next_due()), (0, None));
+    }
+
+    #[test]
+    fn separate_posts_have_one_update_each() {
+        let mut queue = Queue::new(true);
+        queue.push(NOW, update());
+        queue.push(NOW, update());
+
+        assert_eq!(sizes(&mut queue), [1, 1]);
     }
 
     #[test]

@@ -1,0 +1,96 @@
+//! The program `zajil` as its own process, with an instance for each number of a simulated Graph
+//! API. It is driven through HTTP only, as by a customer.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use http::Method;
+use serde_json::{Value, json};
+use zajil_tests::http::RequestOptions;
+use zajil_tests::load::phone_number;
+use zajil_tests::node::NodeOptions;
+use zajil_tests::program::Program;
+use zajil_tests::wait::seconds;
+use zajil_tests::{Customer, Node, cloud_api};
+
+use crate::cluster::ZAJIL_SUBCOMMAND;
+use crate::graph::{self, Graph};
+
+/// Time limit for the response to a list of recipients.
+const LIST_TIMEOUT: Duration = seconds(300);
+
+#[derive(Debug)]
+pub(crate) struct CloudNode {
+    node: Node,
+    pub(crate) customer: Customer,
+    instances: Vec<u64>,
+}
+
+impl CloudNode {
+    /// Starts a node whose numbers each send `rate` messages a second, and gets their callbacks.
+    pub(crate) async fn start(
+        folder: &Path,
+        graph: &Graph,
+        numbers: usize,
+        rate: u32,
+    ) -> Result<Self> {
+        let options = NodeOptions::new()
+            .run_as(Program::CurrentExecutable(ZAJIL_SUBCOMMAND))
+            .with("node.first_run", "never")
+            .with("cloud.base_url", format!("http://{}", graph.address));
+        let node = Node::start(&folder.join("data"), options).await?;
+        let operator = node.operator();
+        let account = operator.create_account("bench").await;
+        let mut instances = Vec::with_capacity(numbers);
+        for n in 0..numbers {
+            let mut instance =
+                cloud_api::instance_request(&format!("number-{n}"), &graph::number(n));
+            instance["pacing"] = json!({ "rate": { "count": rate, "per": "second" } });
+            let created = operator
+                .dashboard(account.id, Method::POST, "/instances", Some(instance))
+                .await
+                .expect_status(201);
+            let id = created.data()["id"].as_u64();
+            instances.push(id.context("an instance has an id")?);
+        }
+        let address = node.addresses().api().context("the node runs")?;
+        graph.post_statuses_to(address).await?;
+        Ok(Self {
+            customer: operator.customer(&account.key),
+            node,
+            instances,
+        })
+    }
+
+    pub(crate) fn process(&self) -> Result<u32> {
+        Ok(self.node.process().context("the node runs")?.pid())
+    }
+
+    /// Number of syncs of the log since the start.
+    pub(crate) async fn syncs(&self) -> Result<f64> {
+        let groups = self.node.metric("zajil_store_groups_total").await;
+        groups.context("the node does not count its syncs")
+    }
+
+    /// Creates a batch over all numbers, uploads a list with the column `name`, and starts it.
+    pub(crate) async fn start_batch(&self, mut batch: Value, messages: u32) -> Result<()> {
+        batch["instances"] = json!(self.instances);
+        let created = self.customer.post("/batches", &batch).await;
+        let path = format!("/batches/{}", created.expect_status(201).data()["id"]);
+        let rows: String = (0..messages)
+            .map(|n| format!("{},Guest {n}\n", phone_number(n)))
+            .collect();
+        let list =
+            RequestOptions::bytes("text/csv", format!("phone,name\n{rows}")).timeout(LIST_TIMEOUT);
+        let recipients = format!("{path}/recipients");
+        let added = self.customer.call(Method::POST, &recipients, list).await?;
+        added.expect_status(200);
+        for step in ["start", "seal"] {
+            let path = format!("{path}/{step}");
+            let done = self.customer.post(&path, &json!({})).await;
+            done.expect_status(200);
+        }
+        Ok(())
+    }
+}

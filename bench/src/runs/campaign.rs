@@ -1,0 +1,166 @@
+//! Benchmarks `campaign` and `campaign_many`: a template to each row of a list through the Cloud
+//! API, from the upload until every message is `read`, beside the least that any sender must do.
+
+use std::path::Path;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use serde::Serialize;
+use serde_json::json;
+use zajil_model::lifecycle::Status;
+use zajil_tests::wait::{await_with_progress, seconds};
+
+use crate::cloud_node::CloudNode;
+use crate::graph::{Counts, Graph};
+use crate::measure::{Measurement, bytes_written_by, cpu_of, cpu_of_children, each, median, now};
+use crate::result::{BenchResult, Goal};
+use crate::runs::{BenchOptions, print_result};
+
+mod floor;
+
+/// Statuses of each message: `sent`, `delivered` and `read`.
+const STATUSES: u64 = 3;
+
+const TEMPLATE: &str = "autumn_offer";
+
+/// Time without a delivered status after which the run fails.
+const STALL_TIMEOUT: Duration = seconds(60);
+
+/// Time without writes after which a new node has prepared the files of its log.
+const QUIET: Duration = seconds(1);
+
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Campaign {
+    numbers: usize,
+    /// Messages per second of each number.
+    rate: u32,
+    messages: u32,
+}
+
+/// Results of a sender in one round.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Sent {
+    seconds: f64,
+    cpu_us_per_message: f64,
+    /// Share of the callbacks that got another response than 200.
+    refused_callbacks: f64,
+}
+
+/// What a node wrote for each message in one round.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Written {
+    /// Syncs of the log.
+    syncs: f64,
+    bytes: f64,
+}
+
+pub(super) async fn one_number(run: BenchOptions) -> Result<()> {
+    measure("campaign", &run, 1, run.count(1_000, 100)).await
+}
+
+pub(super) async fn many_numbers(run: BenchOptions) -> Result<()> {
+    measure("campaign_many", &run, 40, run.count(80, 3)).await
+}
+
+/// Node and floor take turns, so that a change of the machine's speed affects both.
+async fn measure(bench: &'static str, run: &BenchOptions, numbers: usize, rate: u32) -> Result<()> {
+    let campaign = Campaign {
+        numbers,
+        rate,
+        messages: (numbers as f64 * f64::from(rate) * run.seconds(30.0, 2.0)) as u32,
+    };
+    let (measurement, children) = (Measurement::begin()?, cpu_of_children()?);
+    let (mut node, mut written, mut floor) = (Vec::new(), Vec::new(), Vec::new());
+    for _ in 0..run.count(3, 1) {
+        floor.push(floor::send(campaign, run.folder()?.path()).await?);
+        let (sent, disk) = send(campaign, run.folder()?.path()).await?;
+        node.push(sent);
+        written.push(disk);
+    }
+    let children = cpu_of_children()?.saturating_sub(children);
+    let details = json!({
+        "campaign": campaign, "node": node, "written": written, "floor": floor,
+        "foreign_cpu": measurement.other_cpu_share(children)?,
+    });
+    let figure = |name, value, unit| BenchResult::new(bench, name, value, unit, details.clone());
+    let cpu = |rounds| median_of(rounds, |sent: &Sent| sent.cpu_us_per_message);
+    let time = |rounds| median_of(rounds, |sent: &Sent| sent.seconds);
+    let refused = median_of(&node, |sent| sent.refused_callbacks);
+    let syncs = median_of(&written, |disk| disk.syncs);
+    let bytes = median_of(&written, |disk| disk.bytes);
+    for result in [
+        figure("cpu", cpu(&node), "us/message")
+            .with_baseline("bare sender", cpu(&floor))
+            .with_goal(Goal::AtMost(1.5)),
+        figure("duration", time(&node), "s").with_baseline("bare sender", time(&floor)),
+        figure("syncs", syncs, "1/message").with_goal(Goal::AtMost(0.1)),
+        figure("written", bytes, "bytes/message").with_goal(Goal::AtMost(2_500.0)),
+        figure("refused_callbacks", refused, "share").with_goal(Goal::AtMost(0.01)),
+    ] {
+        print_result(&result);
+    }
+    Ok(())
+}
+
+/// Sends the campaign through a new node with default settings.
+async fn send(campaign: Campaign, folder: &Path) -> Result<(Sent, Written)> {
+    let graph = Graph::start_like_meta(folder, campaign.numbers).await?;
+    let node = CloudNode::start(folder, &graph, campaign.numbers, campaign.rate).await?;
+    let process = node.process()?;
+    let (bytes, syncs) = (await_quiet(process).await?, node.syncs().await?);
+    let (began, cpu) = (now(), cpu_of(process)?);
+    let template = json!({ "name": TEMPLATE, "parameters": { "1": "{{name}}", "2": "20 %" } });
+    let batch = json!({ "name": "campaign", "channel_template": template });
+    node.start_batch(batch, campaign.messages).await?;
+    let counts = campaign.await_statuses(&graph).await?;
+    let sent = campaign.sent(now() - began, cpu_of(process)? - cpu, counts);
+    let messages = f64::from(campaign.messages);
+    let written = Written {
+        syncs: (node.syncs().await? - syncs) / messages,
+        bytes: (bytes_written_by(process)? - bytes) as f64 / messages,
+    };
+    let read = node.customer.count(Status::Read).await;
+    ensure!(
+        read == u64::from(campaign.messages),
+        "only {read} messages are read"
+    );
+    Ok((sent, written))
+}
+
+/// Waits until a process has stopped writing. Returns how many bytes it has written.
+async fn await_quiet(process: u32) -> Result<u64> {
+    loop {
+        let bytes = bytes_written_by(process)?;
+        tokio::time::sleep(QUIET).await;
+        if bytes_written_by(process)? == bytes {
+            return Ok(bytes);
+        }
+    }
+}
+
+impl Campaign {
+    /// Waits until the sender has confirmed every status. Asks the simulator, so that the waiting
+    /// costs the sender nothing.
+    async fn await_statuses(self, graph: &Graph) -> Result<Counts> {
+        let all = STATUSES * u64::from(self.messages);
+        await_with_progress("all statuses arrive", STALL_TIMEOUT, async || {
+            match graph.counts().await {
+                Ok(counts) if counts.events < all => Err(counts.events),
+                counts => Ok(counts),
+            }
+        })
+        .await
+    }
+
+    fn sent(self, took: Duration, cpu: Duration, counts: Counts) -> Sent {
+        Sent {
+            seconds: took.as_secs_f64(),
+            cpu_us_per_message: each(cpu, u64::from(self.messages)),
+            refused_callbacks: counts.failed_callbacks as f64 / counts.callbacks as f64,
+        }
+    }
+}
+
+fn median_of<T>(rounds: &[T], value: impl Fn(&T) -> f64) -> f64 {
+    median(&rounds.iter().map(value).collect::<Vec<_>>())
+}

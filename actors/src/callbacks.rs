@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, TransportKind};
-use zajil_model::time::Mono;
+use zajil_model::time::{Day, Mono};
 use zajil_storage::StoreError;
 use zajil_transport::{Callback, Notice, TransportEvent};
 
@@ -25,17 +25,27 @@ use crate::directory::routes::{Route, SignerId, signer_id};
 use crate::instance::Instances;
 use crate::media::MediaLibrary;
 use crate::opt_outs::OptOuts;
+use crate::rows::KnownPeriods;
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
+use intake::Intakes;
 use report::ReportEvents;
 
+mod group;
+mod intake;
+mod reply;
 pub(crate) mod report;
+
+pub use report::STORE_TIMEOUT;
 
 /// Maximum age of the cached instances of an app. An event for an unknown number triggers another
 /// read, so a new instance gets its events from the start.
 const ROUTES_TTL: Duration = Duration::from_secs(5);
 
 const CACHED_APPS: usize = 1_000;
+
+/// Number of days of instances for which a node remembers whether they have ids in format 2.
+const CACHED_DAYS: usize = 100_000;
 
 /// Minimum time between two warnings about the secret of an app. Channels repeat refused posts.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
@@ -45,7 +55,7 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 const MAX_SIGNERS: usize = 64;
 
 /// Maximum number of events that wait to be stored after a transport has reported them outside of a
-/// callback. Each takes a write.
+/// callback: ten seconds of a number that sends 1,000 a second.
 pub(crate) const MAX_REPORTS: usize = 10_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -173,6 +183,9 @@ pub struct Callbacks {
     opt_outs: OptOuts,
     media: MediaLibrary,
     apps: Arc<Apps>,
+    intakes: Arc<Intakes>,
+    periods: Arc<KnownPeriods>,
+    earlier_days: Arc<Cache<(InstanceId, Day), bool>>,
 }
 
 impl Callbacks {
@@ -190,6 +203,9 @@ impl Callbacks {
             opt_outs,
             media,
             apps: Arc::default(),
+            intakes: Arc::default(),
+            periods: Arc::default(),
+            earlier_days: Arc::new(Cache::new(CACHED_DAYS)),
         }
     }
 
@@ -360,9 +376,7 @@ impl Callbacks {
             return true;
         };
         let request = ReportEvents { instance, events };
-        let shard_router = &self.node.shard_router;
-        let reported = shard_router.execute(route.instance.shard(), request, self);
-        matches!(reported.await, Ok(Ok(())))
+        self.send_to_owner(request).await.is_ok()
     }
 }
 

@@ -90,6 +90,10 @@ impl Engine {
         }
         let engine = Self(Arc::new(Features::start(ports, sending).await?));
         engine.expire_caches();
+        if engine.ownership().is_alone() {
+            engine.load_opt_outs().await;
+            engine.opt_outs().resume_all();
+        }
         Ok(engine)
     }
 
@@ -164,6 +168,16 @@ impl Engine {
     /// `None` on a single node, and until this node has joined its cluster.
     pub fn cluster(&self) -> Option<&Cluster> {
         self.0.node.cluster.get()
+    }
+
+    /// Reads the opt-outs of all accounts, so that no first message waits for them.
+    fn load_opt_outs(&self) -> impl Future<Output = ()> + use<> {
+        let directory = self.directory().clone();
+        self.opt_outs().list().load_ahead(async move {
+            // After an error, each account is read when it is needed.
+            let accounts = directory.accounts().await.unwrap_or_default();
+            accounts.iter().map(|account| account.id).collect()
+        })
     }
 
     /// Regularly removes cached instances and checks whether sending is still on hold, because

@@ -31,6 +31,7 @@ mod figures;
 mod gauges;
 mod opt_out_barrier;
 mod registry;
+mod reports;
 pub(crate) mod restore_hold;
 mod settle;
 mod shard_moves;

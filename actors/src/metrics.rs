@@ -23,6 +23,8 @@ const HANDED_OVER: &str = "zajil_pacing_tokens_granted_total";
 const AMBIGUOUS: &str = "zajil_ambiguous_total";
 const UNKNOWN_IDS: &str = "zajil_unknown_ids_total";
 const INBOUND: &str = "zajil_inbound_messages_total";
+const REFUSED_REPLIES: &str = "zajil_inbound_refused_total";
+const SLOWED: &str = "zajil_sending_slowed_milliseconds_total";
 const UNROUTED: &str = "zajil_webhook_events_unrouted_total";
 const REFUSED_CALLBACKS: &str = "zajil_webhook_posts_refused_total";
 const RESTARTS: &str = "zajil_actor_restarts_total";
@@ -39,6 +41,8 @@ pub struct Metrics {
     submitted: Counter,
     ambiguous: Counter,
     inbound: Counter,
+    refused_replies: Counter,
+    slowed: Counter,
     failures: FailureCounters,
     transitions: [Counter; 3],
     pub claims: ClaimMeters,
@@ -105,6 +109,16 @@ fn describe() {
         "messages that people sent to instances"
     );
     describe_counter!(
+        REFUSED_REPLIES,
+        Unit::Count,
+        "inbound messages that were refused because too many waited; the channel repeats them"
+    );
+    describe_counter!(
+        SLOWED,
+        Unit::Milliseconds,
+        "time for which sending paused because callbacks backed up"
+    );
+    describe_counter!(
         UNROUTED,
         Unit::Count,
         "webhook events for numbers without an instance"
@@ -158,6 +172,8 @@ impl Metrics {
             submitted: counter!(HANDED_OVER),
             ambiguous: counter!(AMBIGUOUS),
             inbound: counter!(INBOUND),
+            refused_replies: counter!(REFUSED_REPLIES),
+            slowed: counter!(SLOWED),
             failures: FailureCounters {
                 unknown_ids: counter!(UNKNOWN_IDS),
                 unrouted: counter!(UNROUTED),
@@ -209,8 +225,16 @@ impl Metrics {
         self.failures.unknown_ids.increment(1);
     }
 
-    pub fn inbound(&self) {
-        self.inbound.increment(1);
+    pub fn inbound(&self, messages: usize) {
+        self.inbound.increment(messages as u64);
+    }
+
+    pub fn replies_refused(&self, replies: usize) {
+        self.refused_replies.increment(replies as u64);
+    }
+
+    pub fn sending_slowed(&self, pause: std::time::Duration) {
+        self.slowed.increment(pause.as_millis() as u64);
     }
 
     pub fn unrouted_events(&self, events: usize) {

@@ -1,27 +1,40 @@
-//! Opt-outs: stored first, then applied on every node that may send.
+//! Opt-outs: requests to stop and resume messages, which are stored first and then told to every
+//! node.
+//!
+//! Requests are only ever added, and their order does not matter
+//! ([`Consent`](zajil_model::suppression::Consent)). So any node may store one, without a lock or a
+//! condition. Those of the account are stored here. Those of people go into the log of their
+//! instance's shard, with the message that contains them (`by_recipient`).
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
-use zajil_storage::StoreError;
+use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
+use zajil_storage::{StoreError, StoredFormat};
 
-use crate::directory::{Directory, DirectoryError, to_engine_error};
 use crate::runtime::context::NodeContext;
 use crate::runtime::{Barrier, EngineError};
+use announcer::{Announcement, Announcer};
 
+mod announcer;
 pub(crate) mod apply;
 mod by_recipient;
+pub(crate) mod earlier;
+mod links;
 mod list;
-mod people;
-pub mod record;
+mod pending;
+mod record;
+mod requests;
+mod set;
+mod unconfirmed;
 
-pub use list::{Lifted, LiftedBy, OptOutList, SuppressionSet};
+pub use list::{OptOutList, OptOutPage};
 pub use record::Suppression;
-
-const NOT_CHANGED: &str = "the opt-out was not changed";
+pub use set::SuppressionSet;
 
 /// The running instances of this node.
 #[async_trait]
@@ -31,26 +44,32 @@ pub(crate) trait Senders: Send + Sync + fmt::Debug {
     async fn confirm(&self, account: AccountId) -> Vec<String>;
 }
 
+/// Result of lifting an opt-out.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Lifted {
+    /// The recipient had not opted out.
+    NotFound,
+    /// The recipient is not opted out any more.
+    Yes,
+    /// The account has no entry any more, but the recipient has one, which only they can lift.
+    ByRecipientOnly,
+}
+
 #[derive(Clone, Debug)]
 pub struct OptOuts {
     node: Arc<NodeContext>,
-    directory: Directory,
     list: OptOutList,
     senders: Arc<dyn Senders>,
+    announcer: Arc<Announcer>,
 }
 
 impl OptOuts {
-    pub(crate) fn new(
-        node: Arc<NodeContext>,
-        directory: Directory,
-        list: OptOutList,
-        senders: Arc<dyn Senders>,
-    ) -> Self {
+    pub(crate) fn new(node: Arc<NodeContext>, list: OptOutList, senders: Arc<dyn Senders>) -> Self {
         Self {
             node,
-            directory,
             list,
             senders,
+            announcer: Arc::default(),
         }
     }
 
@@ -68,41 +87,50 @@ impl OptOuts {
         account: AccountId,
         entry: Suppression,
     ) -> Result<Barrier, EngineError> {
-        let given = vec![entry.recipient.clone()];
-        let addresses = self.known_addresses(account, given).await?;
-        let for_address = move |recipient| Suppression {
-            recipient,
-            ..entry.clone()
+        let (consent, stored) = self.list.read(account, &entry.recipient).await?;
+        let covers = |stored: &OptOutRequest| {
+            let is_wide = matches!(stored.wish, Wish::Stop(scope) if scope >= entry.scope);
+            is_wide && !stored.is_by_person() && consent.rests_on(stored)
         };
-        let entries = addresses.into_iter().map(for_address).collect();
-        self.suppress_all(account, entries).await
+        // Clients that repeat their whole list add no rows. But they still get a barrier, because
+        // the first request may not have finished it.
+        let request = stored.into_iter().find(covers).unwrap_or(OptOutRequest {
+            at: consent.account.next_time(entry.created_at),
+            ..entry.request()
+        });
+        self.enter(account, vec![request]).await
     }
 
-    async fn suppress_all(
+    /// Opts many recipients out, with one barrier. Also returns how many of them the account had not
+    /// entered yet.
+    ///
+    /// # Errors
+    /// The opt-outs could not be stored, or a node runs version 0.2.
+    pub async fn suppress_many(
         &self,
         account: AccountId,
-        entries: Vec<Suppression>,
-    ) -> Result<Barrier, EngineError> {
-        let opt_outs = self.clone();
-        let suppress = async move {
-            let mut missing = Vec::new();
-            for entry in entries {
-                let recipient = entry.recipient.clone();
-                let stored = opt_outs.list.suppress(account, entry).await;
-                stored.map_err(|error| to_engine_error(error, NOT_CHANGED))?;
-                let barrier = opt_outs.apply_suppression(account, recipient).await?;
-                for name in barrier.missing {
-                    if !missing.contains(&name) {
-                        missing.push(name);
-                    }
-                }
-            }
-            Ok::<_, EngineError>(Barrier { missing })
+        entries: &[Suppression],
+    ) -> Result<(usize, Barrier), EngineError> {
+        if self.node.format() < StoredFormat::V3 {
+            let reason = "an import of opt-outs needs this version on all nodes";
+            return Err(EngineError::Unavailable(reason));
+        }
+        let (set, mut seen) = (self.list.suppressions(account).await?, BTreeSet::new());
+        let request = |entry: &Suppression| {
+            let entered = set.consent(&entry.recipient).account;
+            let is_new = entered.scope() < Some(entry.scope)
+                && seen.insert((entry.recipient.opt_out_key(), entry.scope));
+            is_new.then(|| OptOutRequest {
+                at: entered.next_time(entry.created_at),
+                ..entry.request()
+            })
         };
-        self.node.run_to_end(suppress).await?
+        let requests: Vec<_> = entries.iter().filter_map(request).collect();
+        Ok((requests.len(), self.enter(account, requests).await?))
     }
 
-    /// Lifts an opt-out under all known addresses of the recipient, if `by` may do that.
+    /// Lifts the account's entry of a recipient under all of their known addresses. `source` is that
+    /// of a [`Suppression`].
     ///
     /// # Errors
     /// The change could not be stored.
@@ -110,54 +138,85 @@ impl OptOuts {
         &self,
         account: AccountId,
         recipient: &Address,
-        by: LiftedBy,
-    ) -> Result<Lifted, DirectoryError> {
-        let given = vec![recipient.clone()];
-        let addresses = self.known_addresses(account, given).await?;
-        self.unsuppress_all(account, addresses, by).await
-    }
-
-    async fn unsuppress_all(
-        &self,
-        account: AccountId,
-        addresses: Vec<Address>,
-        by: LiftedBy,
-    ) -> Result<Lifted, DirectoryError> {
-        let opt_outs = self.clone();
-        let unsuppress = async move {
-            let (list, mut result) = (&opt_outs.list, Lifted::NotFound);
-            for recipient in addresses {
-                let lifted = list.unsuppress(account, &recipient, by).await?;
-                // Notify the nodes even if the result is `ByRecipientOnly`. The phone number may
-                // have several notations, and the opt-out under another one may have been lifted.
-                if lifted != Lifted::NotFound {
-                    // Ignore errors. A node that misses the change only holds messages back until
-                    // it reads the list again.
-                    drop(opt_outs.apply_suppression(account, recipient).await);
-                }
-                result = result.max(lifted);
-            }
-            Ok::<_, DirectoryError>(result)
-        };
-        let unsuppressed = self.node.run_to_end(unsuppress).await;
-        unsuppressed.unwrap_or_else(|error| {
-            let operation = "lift an opt-out";
-            let reason = error.to_string();
-            Err(StoreError::Io { operation, reason }.into())
+        source: &str,
+    ) -> Result<Lifted, EngineError> {
+        let (consent, stored) = self.list.read(account, recipient).await?;
+        let is_entered = consent.account.scope().is_some();
+        if is_entered {
+            let lift = OptOutRequest {
+                recipient: recipient.clone(),
+                wish: Wish::Start(OptOutScope::All),
+                at: consent.account.next_time(self.node.clock.now()),
+                source: source.to_owned(),
+                reason: None,
+                is_copy: false,
+            };
+            // A node that has not confirmed only holds messages back until it is told.
+            self.enter(account, vec![lift]).await?;
+        } else if !stored.is_empty() {
+            // The node that lifted the entry may have ended before it told the others.
+            self.announce(Announcement::new(account, stored));
+        }
+        Ok(match (consent.person.scope(), is_entered) {
+            (Some(_), _) => Lifted::ByRecipientOnly,
+            (None, true) => Lifted::Yes,
+            (None, false) => Lifted::NotFound,
         })
     }
 
-    /// If only one address of a person is given, adds the other one if it is known. Channels may
-    /// hide phone numbers and report only the user id.
-    async fn known_addresses(
+    /// Returns an address and those that are linked to it, each in one notation.
+    ///
+    /// # Errors
+    /// An error of the store.
+    pub async fn addresses_of(
         &self,
         account: AccountId,
-        mut given: Vec<Address>,
+        address: &Address,
     ) -> Result<Vec<Address>, StoreError> {
-        if let [address] = given.as_slice() {
-            let other = self.list.other_address(account, address).await?;
-            given.extend(other);
+        let mut addresses = vec![address.clone()];
+        for link in links::read(self.list.store(), account, address).await?.0 {
+            let is_known = |known: &Address| known.opt_out_key() == link.to.opt_out_key();
+            if link.moved_at.is_none() && !addresses.iter().any(is_known) {
+                addresses.push(link.to);
+            }
         }
-        Ok(given)
+        Ok(addresses)
+    }
+
+    /// Stores requests and what follows from them for linked addresses, and waits until all nodes
+    /// have applied them. Continues if the caller disconnects.
+    async fn enter(
+        &self,
+        account: AccountId,
+        mut new: Vec<OptOutRequest>,
+    ) -> Result<Barrier, EngineError> {
+        let opt_outs = self.clone();
+        let enter = async move {
+            let (mut all, mut missing) = (Vec::new(), BTreeSet::new());
+            while !new.is_empty() {
+                opt_outs.store(account, &new).await?;
+                let barrier = opt_outs.confirm_everywhere(account, &new).await;
+                if !barrier.as_ref().is_ok_and(Barrier::is_confirmed) {
+                    opt_outs.announce(Announcement::new(account, new.clone()));
+                }
+                missing.extend(barrier?.missing);
+                all.append(&mut new);
+                // Read the links after the barrier. Whoever stores a link later finds the requests.
+                new = links::follow(opt_outs.list.store(), account, &all, &[]).await?;
+            }
+            let missing = missing.into_iter().collect();
+            Ok::<_, EngineError>(Barrier { missing })
+        };
+        self.node.run_to_end(enter).await?
+    }
+
+    /// Stores requests outside of a log, and applies them on this node.
+    async fn store(
+        &self,
+        account: AccountId,
+        requests: &[OptOutRequest],
+    ) -> Result<(), EngineError> {
+        self.list.store_requests(account, requests).await?;
+        self.mirror(account, requests).await
     }
 }

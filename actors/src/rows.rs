@@ -20,7 +20,10 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use zajil_storage::{RowKey, RowStore, StoreError, Table};
 
+mod concurrent;
+mod expiring;
 mod format;
+mod group;
 mod plain;
 mod row;
 mod scan;
@@ -30,9 +33,12 @@ pub(crate) mod testing;
 mod tests;
 mod update;
 
+pub(crate) use concurrent::read_all;
+pub(crate) use expiring::ExpiringTable;
 use format::Format;
 pub(crate) use format::{decode, encode};
-pub(crate) use plain::{FromBytes, Terminated, ToBytes};
+pub(crate) use group::{KnownPeriods, RowGroup};
+pub(crate) use plain::{FromBytes, PersonKey, Terminated, ToBytes, bucket_of};
 pub(crate) use row::{TypedRow, Version};
 pub(crate) use scan::{SCAN_ROWS, Scan, ScannedRow};
 pub(crate) use update::{Change, MAX_UPDATE_ATTEMPTS, UpdateError};

@@ -2,14 +2,12 @@
 //!
 //! Any node accepts them. They need no API key, because the channel signs them.
 
-use std::time::Duration;
-
 use axum::extract::{Path, Query, Request, State};
 use axum::response::{IntoResponse, Response};
 use http::StatusCode;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use tokio::time::timeout;
-use zajil_actors::callbacks::CallbackError;
+use zajil_actors::callbacks::{CallbackError, STORE_TIMEOUT};
 use zajil_model::instance::TransportKind;
 
 use crate::body;
@@ -20,9 +18,9 @@ use crate::state::ApiState;
 /// Maximum size of a callback in bytes. Meta sends up to 3 MB.
 const MAX_BODY: usize = 4 << 20;
 
-/// Time limit for storing the events of a callback. Channels expect a response within a second, and
-/// otherwise send the callback again.
-const STORE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Maximum size of the callbacks that are stored at the same time, in KiB. A callback with one status
+/// has less than one, so this is a second of 16,000 of them, or four of the largest.
+pub(crate) const MAX_STORING_KIB: usize = 16 << 10;
 
 /// Answers the challenge with which a channel verifies that this URL belongs to the owner of the
 /// app.
@@ -53,9 +51,12 @@ pub(crate) async fn receive_callback(
     request: Request,
 ) -> HandlerResult {
     let kind = parse_kind(&channel)?;
-    let _slot = api.callbacks.try_acquire().map_err(|_| too_busy())?;
     let (parts, stream) = request.into_parts();
     let body = body::read_all(&parts.headers, stream, MAX_BODY, &api.bodies).await?;
+    // Only a body that has arrived takes room: anybody can begin one and never finish it.
+    let kib = u32::try_from(body.len() / 1_024 + 1).unwrap_or(u32::MAX);
+    let room = api.callbacks.try_acquire_many(kib);
+    let _room = room.map_err(|_| too_busy())?;
     let header = |name| {
         let value = parts.headers.get(name)?.to_str().ok()?;
         Some(value.to_owned())
@@ -75,7 +76,7 @@ fn parse_kind(channel: &str) -> Result<TransportKind, ApiError> {
 }
 
 fn too_busy() -> ApiError {
-    ApiError::unavailable("too many webhooks are being stored")
+    ApiError::unavailable("too many callbacks are being stored")
 }
 
 impl From<CallbackError> for ApiError {

@@ -15,6 +15,7 @@ mod message_key;
 pub(crate) mod message_statuses;
 pub(crate) mod message_views;
 pub(crate) mod messages;
+pub(crate) mod people;
 pub(crate) mod send_common;
 pub(crate) mod sends;
 pub(crate) mod stats;

@@ -87,6 +87,7 @@ enum InstanceIdOrName {
         (name = "Batches", description = "Send a message to all recipients of a list."),
         (name = "Contacts", description = "People whom you can name by an id of yours."),
         (name = "Suppressions", description = "Recipients who opted out."),
+        (name = "People", description = "Everything about one person."),
         (name = "Templates", description = "Texts with variables, and templates of WhatsApp."),
         (name = "Instances", description = "Your WhatsApp numbers."),
         (name = "Webhooks", description = "URLs of yours that get events."),

@@ -19,6 +19,8 @@ const MAX_PER_PAGE: i64 = 200;
 /// and so skips none.
 const MAX_SKIP: u64 = 100_000;
 
+const NO_CURSOR: &str = "must be a next_cursor of an earlier page.";
+
 /// Number of pages that are shown on each side of the current one.
 const ON_EACH_SIDE: u64 = 3;
 
@@ -39,15 +41,39 @@ pub(crate) enum PageCursor {
 
 impl PageQuery {
     pub(crate) fn read(form: &mut ObjectReader<'_, '_>) -> Self {
+        Self::read_with(form, page_cursor)
+    }
+
+    /// Reads the query of a list whose cursors also have the key of the last entry, and returns that
+    /// key. Their number then only tells the position. A cursor of version 0.2 has no key.
+    pub(crate) fn read_keyed<K>(
+        form: &mut ObjectReader<'_, '_>,
+        parse_key: impl Fn(&str) -> Option<K>,
+    ) -> (Self, Option<K>) {
+        let key = std::cell::Cell::new(None);
+        let query = Self::read_with(form, |value| {
+            let text = field::any_text(value)?;
+            let Some((position, last)) = text.split_once('-') else {
+                return parse_cursor(&text);
+            };
+            key.set(Some(parse_key(last).ok_or(NO_CURSOR)?));
+            parse_cursor(position)
+        });
+        (query, key.into_inner())
+    }
+
+    fn read_with(
+        form: &mut ObjectReader<'_, '_>,
+        cursor: impl Fn(JsonValue<'_>) -> Result<PageCursor, FieldError>,
+    ) -> Self {
         let number = form
             .optional("page", field::whole(1, i64::MAX))
             .unwrap_or(1);
-        let per_page = form.optional("per_page", field::whole(1, MAX_PER_PAGE));
-        let per_page = per_page.unwrap_or(DEFAULT_PER_PAGE);
-        let cursor = form.optional("cursor", page_cursor);
+        let per_page = per_page(form);
+        let cursor = form.optional("cursor", cursor);
         let query = Self {
             number: number.unsigned_abs(),
-            per_page: usize::try_from(per_page).unwrap_or(1),
+            per_page,
             cursor,
         };
         if query.cursor.is_none() && query.skip() > MAX_SKIP {
@@ -87,7 +113,7 @@ impl PageQuery {
 }
 
 impl PageCursor {
-    fn text(self) -> String {
+    pub(crate) fn text(self) -> String {
         match self {
             Self::Below(id) => format!("b{:x}", id.get()),
             Self::After(count) => format!("a{count:x}"),
@@ -95,8 +121,16 @@ impl PageCursor {
     }
 }
 
+pub(crate) fn per_page(form: &mut ObjectReader<'_, '_>) -> usize {
+    let per_page = form.optional("per_page", field::whole(1, MAX_PER_PAGE));
+    usize::try_from(per_page.unwrap_or(DEFAULT_PER_PAGE)).unwrap_or(1)
+}
+
 fn page_cursor(value: JsonValue<'_>) -> Result<PageCursor, FieldError> {
-    let text = field::any_text(value)?;
+    parse_cursor(&field::any_text(value)?)
+}
+
+fn parse_cursor(text: &str) -> Result<PageCursor, FieldError> {
     let number = text
         .get(1..)
         .and_then(|hex| u64::from_str_radix(hex, 16).ok());
@@ -105,7 +139,7 @@ fn page_cursor(value: JsonValue<'_>) -> Result<PageCursor, FieldError> {
         (Some(b'a'), Some(number)) => Some(PageCursor::After(number)),
         _ => None,
     };
-    cursor.ok_or_else(|| "must be a next_cursor of an earlier page.".into())
+    cursor.ok_or_else(|| NO_CURSOR.into())
 }
 
 pub(crate) fn message_cursor(value: JsonValue<'_>) -> Result<MessageId, FieldError> {
@@ -180,7 +214,7 @@ impl<T: Serialize> Paged<T> {
         let count = page.items.len() as u64;
         // A cursor of messages contains only an id, so the number of entries before this page is
         // unknown.
-        let first = (count > 0 && query.below().is_none()).then(|| query.skip() + 1);
+        let first = (count > 0 && query.below().is_none()).then(|| query.skip().saturating_add(1));
         let page_url = |page: u64| url.url_with_page(page);
         let has_next = page.next.is_some() || current < last;
         Self {
@@ -194,7 +228,7 @@ impl<T: Serialize> Paged<T> {
             path: url.base(),
             per_page,
             prev_page_url: (current > 1).then(|| page_url(current - 1)),
-            to: first.map(|first| first + count - 1),
+            to: first.map(|first| first.saturating_add(count - 1)),
             total: page.total,
             total_capped: page.capped.then_some(true),
             next_cursor: page.next.map(PageCursor::text),
@@ -266,6 +300,29 @@ pub(crate) fn answer<T: Serialize>(
     page: PageItems<T>,
 ) -> HandlerResult {
     crate::envelope::data(Paged::new(url, query, page)).answer()
+}
+
+/// Responds with a page of a list of [`PageQuery::read_keyed`]. `next` is the key after which the
+/// next page begins, if there is one.
+pub(crate) fn answer_keyed<T: Serialize>(
+    url: &RequestUrl,
+    query: PageQuery,
+    (items, total): (Vec<T>, u64),
+    next: Option<String>,
+) -> HandlerResult {
+    let position = PageCursor::After(query.skip().saturating_add(items.len() as u64));
+    let page = PageItems {
+        items,
+        total,
+        capped: false,
+        next: next.as_ref().map(|_| position),
+    };
+    let next_cursor = next.map(|key| format!("{}-{key}", position.text()));
+    crate::envelope::data(Paged {
+        next_cursor,
+        ..Paged::new(url, query, page)
+    })
+    .answer()
 }
 
 /// Responds with a page as the store returned it. `show` returns `None` for an entry that the

@@ -8,9 +8,12 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 use crate::auth::AuthScheme;
 use crate::dashboard::{api_keys, audit, instances as own_instances, login, pacing};
 use crate::integration::batches::{create, preview};
+use crate::integration::contacts::import as contact_import;
 use crate::integration::instances::commands as instance_commands;
 use crate::integration::media::{self, content, upload as media_upload};
+use crate::integration::people;
 use crate::integration::sends::{media as send_media, rich, template};
+use crate::integration::suppressions::import as suppression_import;
 use crate::integration::upload::{self, downloads, refusals};
 use crate::integration::webhooks::{
     create as new_webhook, deliveries, resend, secret, test_event, update as webhook_update,
@@ -148,6 +151,7 @@ fn shared_routes() -> Vec<Route> {
     ];
     let contacts = vec![
         route!(contacts::list_contacts, contacts::create_contact),
+        route!(contact_import::import_contacts).class(NoTimeout),
         route!(contacts::get_contact, contacts::replace_contact),
         route!(contacts::update_contact, contacts::delete_contact),
     ];
@@ -156,6 +160,7 @@ fn shared_routes() -> Vec<Route> {
             suppressions::list_suppressions,
             suppressions::create_suppression
         ),
+        route!(suppression_import::import_suppressions).class(NoTimeout),
         route!(suppressions::delete_suppression),
     ];
     let templates = vec![
@@ -173,6 +178,7 @@ fn shared_routes() -> Vec<Route> {
         ("/instances", instances),
         ("/contacts", contacts),
         ("/suppressions", suppressions),
+        ("/people", vec![route!(people::get_person)]),
         ("/templates", templates),
         (
             "/channel-templates",
@@ -262,7 +268,13 @@ mod tests {
     ];
 
     /// Paths of both APIs without a time limit.
-    const UNLIMITED: [&str; 3] = ["/batches/preview", "/batches/{id}/recipients", "/media"];
+    const UNLIMITED: [&str; 5] = [
+        "/contacts/import",
+        "/batches/preview",
+        "/batches/{id}/recipients",
+        "/media",
+        "/suppressions/import",
+    ];
 
     /// Operator commands without a time limit.
     const UNLIMITED_COMMANDS: [&str; 3] = ["/backup", "/drain", "/restore/release"];

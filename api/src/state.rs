@@ -36,11 +36,6 @@ pub struct ApiStateInner {
     whole_files: Arc<Semaphore>,
 }
 
-/// Maximum number of callbacks that are stored at the same time. Each may hold a body of 4 MiB. The
-/// limit is rarely reached: if 3,000 callbacks arrive per second and each takes 50 ms, only 150 are
-/// in progress.
-const MAX_CONCURRENT_CALLBACKS: usize = 512;
-
 /// Maximum number of workbooks and previews that are read at the same time. Each uses a processor
 /// for seconds, and up to 200 MiB for the texts of a workbook.
 const MAX_WHOLE_FILES: usize = 2;
@@ -57,7 +52,7 @@ impl ApiState {
             bodies: BodyBudget::new(config.max_body_bytes),
             auth_failures: AuthFailureLimiter::new(),
             refusals: RefusalDelayer::default(),
-            callbacks: Semaphore::new(MAX_CONCURRENT_CALLBACKS),
+            callbacks: Semaphore::new(crate::callbacks::MAX_STORING_KIB),
             whole_files: Arc::new(Semaphore::new(MAX_WHOLE_FILES)),
             config,
         }))

@@ -82,6 +82,23 @@ impl Address {
         std::iter::once(self.clone()).chain(others)
     }
 
+    /// Returns the notations of this address that a channel may report. See [`Phone::notations`].
+    pub fn notations(&self) -> Vec<Self> {
+        match self {
+            Self::Phone(phone) => phone.notations().map(Self::Phone).collect(),
+            Self::User(_) => vec![self.clone()],
+        }
+    }
+
+    /// Returns the same key for all notations of an address. See [`Phone::opt_out_key`].
+    #[must_use]
+    pub fn opt_out_key(&self) -> Self {
+        match self {
+            Self::Phone(phone) => Self::Phone(phone.opt_out_key()),
+            Self::User(_) => self.clone(),
+        }
+    }
+
     /// Returns a key for finding duplicates: all addresses that certainly belong to one person have
     /// the same key. See [`Phone::duplicate_key`].
     #[must_use]

@@ -67,6 +67,11 @@ impl InboundMessage {
 }
 
 impl Sender {
+    /// Returns the address that identifies the person best: a phone number may pass to someone else.
+    pub fn main_address(&self) -> Option<Address> {
+        self.addresses().last()
+    }
+
     /// Returns every address of the person, the phone number first.
     pub fn addresses(&self) -> impl Iterator<Item = Address> + '_ {
         let phone = self.phone.map(Address::Phone);

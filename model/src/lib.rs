@@ -18,6 +18,7 @@ pub mod id;
 pub mod id_reservation;
 pub mod inbound;
 pub mod instance;
+pub mod intake;
 mod invisible;
 pub mod lease;
 pub mod lifecycle;

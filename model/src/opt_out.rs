@@ -3,8 +3,9 @@
 //! A reply counts only if it consists of nothing but one such word or phrase. So "please do not
 //! stop" has no effect. Case, missing accents and surrounding punctuation are ignored.
 
+use crate::inbound::InboundMessage;
 use crate::invisible::is_invisible;
-use crate::suppression::OptOutScope;
+use crate::suppression::{OptOutScope, Wish};
 
 /// Maximum length of a reply that is checked. The longest phrase is a third as long.
 const MAX_REPLY: usize = 64;
@@ -156,22 +157,24 @@ pub fn check_words(words: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Request {
-    /// The person wants no more messages in this scope.
-    Stop(OptOutScope),
-    /// The person wants to get all messages again.
-    Start,
+/// Interprets a message as a stop word, a stop button or a start word. `words` are stop words that
+/// the account added.
+pub fn read_message(message: &InboundMessage, words: &[String]) -> Option<Wish> {
+    match (message.template_button(), &message.selected, &message.text) {
+        (Some(label), ..) => read_button(label, words),
+        (None, None, Some(text)) => read_text(text, words),
+        _ => None,
+    }
 }
 
 /// Interprets the text of a message. `words` are stop words that the account added. Returns `None`
 /// for ordinary messages.
-pub fn read_text(text: &str, words: &[String]) -> Option<Request> {
+fn read_text(text: &str, words: &[String]) -> Option<Wish> {
     let reply = normalized(text)?;
     if STOP.contains(&reply.as_str()) || is_added(&reply, words) {
-        Some(Request::Stop(OptOutScope::All))
+        Some(Wish::Stop(OptOutScope::All))
     } else if START.contains(&reply.as_str()) {
-        Some(Request::Start)
+        Some(Wish::Start(OptOutScope::All))
     } else {
         None
     }
@@ -179,10 +182,10 @@ pub fn read_text(text: &str, words: &[String]) -> Option<Request> {
 
 /// Interprets the label of a template button that a person pressed. Such a button stops only
 /// marketing messages.
-pub fn read_button(label: &str, words: &[String]) -> Option<Request> {
+fn read_button(label: &str, words: &[String]) -> Option<Wish> {
     let reply = normalized(label)?;
     let stops = STOP_BUTTONS.contains(&reply.as_str()) || is_added(&reply, words);
-    stops.then_some(Request::Stop(OptOutScope::Marketing))
+    stops.then_some(Wish::Stop(OptOutScope::Marketing))
 }
 
 fn is_added(reply: &str, words: &[String]) -> bool {
@@ -214,7 +217,7 @@ const fn is_vowel_sign(c: char) -> bool {
 mod tests {
     use super::*;
 
-    const ALL: Option<Request> = Some(Request::Stop(OptOutScope::All));
+    const ALL: Option<Wish> = Some(Wish::Stop(OptOutScope::All));
 
     #[test]
     fn stop_words_of_every_language_stop_all_messages() {
@@ -258,7 +261,11 @@ mod tests {
     #[test]
     fn start_words_end_an_opt_out() {
         for reply in ["START", "ابدأ", "começar", "शुरू करें"] {
-            assert_eq!(read_text(reply, &[]), Some(Request::Start), "{reply}");
+            assert_eq!(
+                read_text(reply, &[]),
+                Some(Wish::Start(OptOutScope::All)),
+                "{reply}"
+            );
         }
     }
 
@@ -276,7 +283,7 @@ mod tests {
 
     #[test]
     fn stop_button_stops_marketing_only() {
-        let marketing = Some(Request::Stop(OptOutScope::Marketing));
+        let marketing = Some(Wish::Stop(OptOutScope::Marketing));
         for label in ["Stop promotions", "STOP", "إيقاف العروض"] {
             assert_eq!(read_button(label, &[]), marketing, "{label}");
         }

@@ -4,11 +4,13 @@
 use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
+mod callback_brake;
 mod daily_cap;
 mod lost_answers;
 mod prepare;
 mod token_bucket;
 
+pub use callback_brake::CallbackBrake;
 pub use daily_cap::{CapUsage, CapWait, DailyCap, MIN_RESERVATION, RESERVATIONS_PER_DAY};
 pub use lost_answers::{LostAnswers, MAX_OUTAGE_WAIT, OUTAGE_AFTER_LOST_ANSWERS};
 pub use prepare::{

@@ -3,11 +3,19 @@
 //! A transport accepts only [`Cleared`] messages, and only [`Suppressions::clear`] creates them. So
 //! no code path can skip the check by mistake.
 
-use rustc_hash::FxHashMap;
+use std::collections::BTreeMap;
+use std::ops::Bound;
+
 use serde::{Deserialize, Serialize};
 
 use crate::address::Address;
 use crate::message::Purpose;
+
+mod consent;
+mod request;
+
+pub use consent::{Consent, Wishes};
+pub use request::{AddressLink, CHANNEL, OptOutRequest, REPLY, Wish};
 
 /// Proof that the recipient of `T` has not opted out.
 #[derive(Clone, Debug)]
@@ -54,41 +62,54 @@ impl OptOutScope {
     }
 }
 
-/// The recipients who opted out of messages of one account.
+/// The opt-outs of one account. Also keeps the opt-ins, which a late opt-out must not undo.
 #[derive(Clone, Debug, Default)]
-pub struct Suppressions(FxHashMap<Address, OptOutScope>);
+pub struct Suppressions {
+    /// By [`Address::opt_out_key`], so that an entry applies to all notations of a number.
+    consents: BTreeMap<Address, Consent>,
+    opted_out: usize,
+}
 
 impl Suppressions {
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Sets the opt-out of a recipient. Returns the previous one.
-    pub fn insert(&mut self, recipient: Address, scope: OptOutScope) -> Option<OptOutScope> {
-        self.0.insert(recipient, scope)
+    pub fn consent(&self, recipient: &Address) -> Consent {
+        let consent = self.consents.get(&recipient.opt_out_key());
+        consent.copied().unwrap_or_default()
     }
 
-    /// Removes an opt-out. Returns whether there was one.
-    pub fn remove(&mut self, recipient: &Address) -> bool {
-        self.0.remove(recipient).is_some()
+    pub fn merge(&mut self, recipient: &Address, consent: Consent) {
+        if consent == Consent::default() {
+            return;
+        }
+        let known = self.consents.entry(recipient.opt_out_key()).or_default();
+        self.opted_out -= usize::from(known.scope().is_some());
+        *known = known.merged(consent);
+        self.opted_out += usize::from(known.scope().is_some());
     }
 
-    /// Returns true if the recipient opted out of messages with this purpose. An opt-out applies to
-    /// all numbers of the same person.
+    /// Returns true if the recipient opted out of messages with this purpose.
     pub fn suppresses(&self, recipient: &Address, purpose: Purpose) -> bool {
-        let is_suppressed = |address: Address| {
-            let scope = self.0.get(&address);
-            scope.is_some_and(|scope| scope.suppresses(purpose))
-        };
-        !self.0.is_empty() && recipient.opt_out_spellings().any(is_suppressed)
+        let suppresses = |scope: OptOutScope| scope.suppresses(purpose);
+        !self.is_empty() && self.consent(recipient).scope().is_some_and(suppresses)
     }
 
-    pub fn len(&self) -> usize {
-        self.0.len()
+    /// Returns the addresses that are opted out: user ids, then phone numbers, both descending.
+    pub fn opted_out_below(&self, below: Option<&Address>) -> impl Iterator<Item = &Address> {
+        let end = below.cloned().map_or(Bound::Unbounded, Bound::Excluded);
+        let all = self.consents.range((Bound::Unbounded, end)).rev();
+        all.filter_map(|(address, consent)| consent.scope().map(|_| address))
     }
 
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+    /// Number of addresses that are opted out.
+    pub const fn len(&self) -> usize {
+        self.opted_out
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.opted_out == 0
     }
 
     /// Clears `item` for `recipient`, or returns it as an error if the person opted out.
@@ -110,6 +131,17 @@ impl Suppressions {
 mod tests {
     use super::*;
 
+    fn wish(wish: Wish, second: i64) -> Consent {
+        Consent::of(&OptOutRequest {
+            recipient: person("US.1"),
+            wish,
+            at: crate::time::Timestamp::from_seconds(second),
+            source: REPLY.to_owned(),
+            reason: None,
+            is_copy: false,
+        })
+    }
+
     fn person(text: &str) -> Address {
         Address::parse(text).unwrap()
     }
@@ -118,7 +150,7 @@ mod tests {
     fn message_for_opted_out_recipient_is_not_cleared() {
         let out = person("+966501234567");
         let mut suppressions = Suppressions::new();
-        suppressions.insert(out.clone(), OptOutScope::All);
+        suppressions.merge(&out, wish(Wish::Stop(OptOutScope::All), 1));
 
         for purpose in [Purpose::Marketing, Purpose::Service] {
             let checked = suppressions.clear(&out, purpose, "hello");
@@ -132,7 +164,7 @@ mod tests {
     fn marketing_opt_out_stops_marketing_only() {
         let person = person("US.13491208655302741918");
         let mut suppressions = Suppressions::new();
-        suppressions.insert(person.clone(), OptOutScope::Marketing);
+        suppressions.merge(&person, wish(Wish::Stop(OptOutScope::Marketing), 1));
 
         assert!(suppressions.suppresses(&person, Purpose::Marketing));
         assert!(!suppressions.suppresses(&person, Purpose::Service));
@@ -148,7 +180,7 @@ mod tests {
         ] {
             for (out, recipient) in [(one, other), (other, one)] {
                 let mut suppressions = Suppressions::new();
-                suppressions.insert(person(out), OptOutScope::All);
+                suppressions.merge(&person(out), wish(Wish::Stop(OptOutScope::All), 1));
                 assert!(suppressions.suppresses(&person(recipient), Purpose::Service));
             }
         }
@@ -158,10 +190,11 @@ mod tests {
     fn removed_opt_out_lets_messages_pass_again() {
         let mut suppressions = Suppressions::new();
         let person = person("+966501234567");
-        suppressions.insert(person.clone(), OptOutScope::All);
+        suppressions.merge(&person, wish(Wish::Stop(OptOutScope::All), 1));
 
         assert_eq!(suppressions.len(), 1);
-        assert!(suppressions.remove(&person) && !suppressions.remove(&person));
+        suppressions.merge(&person, wish(Wish::Start(OptOutScope::All), 2));
+        assert_eq!(suppressions.len(), 0);
         assert!(suppressions.clear(&person, Purpose::Marketing, ()).is_ok());
     }
 }

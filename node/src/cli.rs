@@ -7,8 +7,8 @@ use clap::{Args, Parser, Subcommand};
 
 use crate::command::{
     OperatorArgs, SharedArgs, account, backup, batch, check, cluster, completions, contact, export,
-    import, instance, key, manual, media, message, ready, restore, serve, simulator, status,
-    suppression, template, user, version, webhook,
+    import, instance, key, manual, media, message, person, ready, restore, serve, simulator,
+    status, suppression, template, user, version, webhook,
 };
 use crate::config::{Config, ConfigErrors, DEFAULT_FILE, Layers, ValueSource};
 use crate::{exit, input};
@@ -93,6 +93,8 @@ pub enum Command {
     Contact(SharedArgs<contact::ContactAction>),
     /// Manage suppressions: recipients who opted out of messages.
     Suppression(SharedArgs<suppression::SuppressionAction>),
+    /// Show everything about one person: messages, reply windows and opt-outs.
+    Person(SharedArgs<person::PersonAction>),
     /// Manage templates: message texts with variables.
     Template(SharedArgs<template::TemplateAction>),
     /// Create and manage webhooks: URLs that get the events of an account.

@@ -27,9 +27,11 @@ pub mod export;
 pub mod import;
 pub mod instance;
 pub mod key;
+mod list_file;
 pub mod manual;
 pub mod media;
 pub mod message;
+pub mod person;
 pub mod ready;
 pub mod restore;
 mod secrets;
@@ -112,6 +114,7 @@ fn execute(cli: Cli) -> Result<ExitCode> {
         Some(Command::Media(args)) => run_client(media::run(&settings, args)),
         Some(Command::Batch(args)) => run_client(batch::run(&settings, args)),
         Some(Command::Contact(args)) => run_client(contact::run(&settings, args)),
+        Some(Command::Person(args)) => run_client(person::run(&settings, args)),
         Some(Command::Suppression(args)) => run_client(suppression::run(&settings, args)),
         Some(Command::Template(args)) => run_client(template::run(&settings, args)),
         Some(Command::Webhook(args)) => run_client(webhook::run(&settings, args)),

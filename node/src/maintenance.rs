@@ -34,6 +34,9 @@ const CHECK_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval between checks whether all nodes can read the newest stored format.
 const CHECK_FORMAT_INTERVAL: Duration = Duration::from_secs(2);
 
+/// Interval between attempts to convert the data of earlier versions. Each reads a row per account.
+const CONVERT_INTERVAL: Duration = Duration::from_secs(30);
+
 /// Starts all tasks. They end when `stopping` is cancelled.
 pub fn start(
     config: &Config,
@@ -87,15 +90,23 @@ pub fn start(
     tasks.spawn(stopping.clone().run_until_cancelled_owned(deleting));
 }
 
-/// Lets the store write its newest format once all nodes can read it.
+/// Lets the store write its newest format once all nodes can read it, and converts earlier data.
 async fn upgrade_stored_format(engine: Engine) {
     loop {
         match engine.allow_newest_format().await {
-            Ok(true) => return,
+            Ok(true) => break,
             Ok(false) => tracing::debug!("another node does not read the newest stored format yet"),
             Err(error) => tracing::debug!(%error, "cannot check which stored formats nodes read"),
         }
         sleep(CHECK_FORMAT_INTERVAL).await;
+    }
+    loop {
+        match engine.convert_earlier_data().await {
+            Ok(true) => return,
+            Ok(false) => tracing::debug!("other nodes still convert the data of earlier versions"),
+            Err(error) => tracing::warn!(%error, "cannot convert the data of earlier versions yet"),
+        }
+        sleep(CONVERT_INTERVAL).await;
     }
 }
 

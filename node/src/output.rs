@@ -91,12 +91,26 @@ pub fn warnings(answer: &Value) {
     }
 }
 
+/// Shows control characters as escapes. People and customers write these texts, and a terminal would
+/// carry them out.
+fn escaped(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_control() {
+            shown.extend(character.escape_default());
+        } else {
+            shown.push(character);
+        }
+    }
+    shown
+}
+
 /// Formats a value for people: no quotes, commas between members, only counts above zero, and
 /// nothing for `null`.
 pub fn format_value(thing: &Value, at: &str) -> String {
     match thing.pointer(at) {
         None | Some(Value::Null) => String::new(),
-        Some(Value::String(text)) => text.clone(),
+        Some(Value::String(text)) => escaped(text),
         Some(Value::Array(items)) => items
             .iter()
             .map(|item| format_value(item, ""))

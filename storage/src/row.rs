@@ -24,9 +24,9 @@ pub enum Table {
     Instances = 6,
     /// Account of an instance: partition = instance id, sort empty.
     InstanceOwners = 7,
-    /// Contacts: partition = account id, sort = contact id.
+    /// Contacts: partition = account id, in large accounts also a hash; sort = contact id.
     Contacts = 8,
-    /// Suppressed recipients: partition = account id, sort = address.
+    /// Opt-outs in formats 1 and 2: partition = account id, sort = address.
     Suppressions = 9,
     /// Templates: partition = account id, sort = template id.
     Templates = 10,
@@ -64,13 +64,14 @@ pub enum Table {
     /// Instances that receive webhook events: partition = transport and app, sort = number and
     /// instance id.
     WebhookRoutes = 23,
-    /// Inbound messages: partition = account id and day, sort = message id.
+    /// Inbound messages and their indexes, in partitions that begin with a name. In format 2:
+    /// partition = account id and day, sort = message id.
     Inbound = 24,
-    /// Message ids of the channel and ours, in both directions: partition = instance id and day,
-    /// sort = hash of the channel's id, or our id.
+    /// Message ids of the channel and ours, in both directions: partition = direction, day and
+    /// a hash. In format 2: partition = instance id and day.
     ChannelIds = 25,
-    /// Time when a person last wrote to an instance: partition = instance id and address, sort
-    /// empty.
+    /// Times when people wrote to instances: partition = a name, day and a hash. In format 2:
+    /// partition = instance id and address, sort empty.
     Conversations = 26,
     /// Templates as last read from the channel: partition = instance id, sort = name and language.
     ChannelTemplates = 27,
@@ -101,7 +102,8 @@ pub enum Table {
     ChannelMedia = 37,
     /// Inbound files that are not downloaded yet: partition = shard number, sort = message id.
     MediaDownloads = 38,
-    /// People who wrote to an account: partition = account id and address, sort empty.
+    /// Links between the addresses of people: partition = account id and address. Also requests to
+    /// opt out and in, in partitions that begin with a name.
     People = 39,
 }
 

@@ -10,7 +10,8 @@ use crate::{Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 #[warn(missing_docs)]
 #[async_trait]
 pub trait RowStore: Send + Sync + fmt::Debug {
-    /// Writes all rows if every condition holds, otherwise none.
+    /// Writes all rows if every condition holds, otherwise none. If a write without conditions fails,
+    /// some of its partitions may be written: rows that belong together go into an append.
     ///
     /// Fails with [`StoreError::Full`] if the disk is nearly full and the rows contain parts of
     /// files. The remaining space is reserved for outcomes of messages and for small rows.

@@ -1,27 +1,31 @@
-//! Stores the events that a channel reported for an instance.
+//! The one way in for the events of every channel, on the owner of their instance.
+//!
+//! Statuses and channel ids share the next append of the instance's actor. What people sent is
+//! appended in groups by the [`intake`](super::intake).
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::{join_all, try_join3};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use zajil_cluster::link::{Method, TrafficClass};
-use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
-use zajil_storage::{Entry, RowWrite};
 use zajil_transport::TransportEvent;
 
-use crate::callbacks::Callbacks;
-use crate::channel;
+use super::Callbacks;
+use super::reply::Reply;
+use crate::channel::ids::ChannelId;
 use crate::directory::to_engine_error;
-use crate::feed::events::{self, AccountEvent};
-use crate::inbound::{self, InboundRecord};
-use crate::instance::actor::InstanceMsg;
-use crate::instance::call_actor;
 use crate::instance::context::Report;
-use crate::media::download_row;
+use crate::rows::RowGroup;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// Time limit for storing the events of a callback. Events are only admitted if they are expected
+/// to take a fraction of it, so that work which has begun ends with a 200.
+pub const STORE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Maximum number of attempts to store an event that did not arrive through a callback. The channel
 /// does not repeat such events.
@@ -29,7 +33,10 @@ const REPORT_ATTEMPTS: usize = 10;
 
 const REPORT_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Stores events that the channel posted to another node.
+/// Maximum number of such events that are stored together.
+const REPORT_GROUP: usize = 1_000;
+
+/// Stores events that the channel posted to any node.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReportEvents {
     pub instance: Arc<Instance>,
@@ -41,30 +48,12 @@ impl OwnerRequest for ReportEvents {
     const METHOD: Method = Method(13);
     /// Channels may report any event more than once.
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// The channel waits for the response, and repeats the callback if it is late.
-    const TIMEOUT: Duration = Duration::from_secs(1);
+    const TIMEOUT: Duration = STORE_TIMEOUT;
     type Response = Result<(), EngineError>;
     type Owner = Callbacks;
 
     async fn execute(self, callbacks: &Callbacks) -> Self::Response {
-        let Self { instance, events } = self;
-        let (to_store, for_actor): (Vec<_>, Vec<_>) = events.into_iter().partition(|event| {
-            matches!(
-                event,
-                TransportEvent::Inbound(_)
-                    | TransportEvent::Named { .. }
-                    | TransportEvent::Template { .. }
-                    | TransportEvent::Preference { .. }
-            )
-        });
-        callbacks.store_events(&instance, to_store).await?;
-        if for_actor.is_empty() {
-            return Ok(());
-        }
-        let guard = callbacks.instances.guard(&instance);
-        let msg = |reply| InstanceMsg::Reported(for_actor.clone(), reply);
-        let stored = call_actor(&guard, msg).await;
-        stored.ok_or(EngineError::Unavailable("the events are not stored yet"))
+        callbacks.store(&self.instance, self.events).await
     }
 
     fn traffic_class(&self) -> TrafficClass {
@@ -72,163 +61,151 @@ impl OwnerRequest for ReportEvents {
     }
 }
 
-/// Data of all events of a callback, which is written together at the end. The channel repeats a
-/// callback if there is no response within a second. With separate writes for each event, a long
-/// callback would never be finished in time.
+/// The events of a report, by the way in which they are stored.
 #[derive(Default)]
-struct Deferred {
-    rows: Vec<RowWrite>,
-    /// Inbound messages whose files can be downloaded after the write.
-    files: Vec<MessageId>,
-    received: Vec<AccountEvent>,
+struct Sorted {
+    replies: Vec<Reply>,
+    templates: Vec<TransportEvent>,
+    for_actor: Vec<TransportEvent>,
+    channel_ids: RowGroup,
 }
 
 impl Callbacks {
-    /// Stores the events that transports report outside of callbacks, until the node stops.
-    pub(crate) fn store_reports(&self, mut reports: mpsc::Receiver<Report>) {
-        let (callbacks, stop) = (self.clone(), self.node.stop.clone());
-        self.node.tasks.spawn(async move {
-            while let Some(Some((instance, event))) = stop.run_until_cancelled(reports.recv()).await
-            {
-                for _ in 0..REPORT_ATTEMPTS {
-                    let stored = callbacks.store_events(&instance, vec![event.clone()]).await;
-                    let Err(error) = stored else { break };
-                    tracing::warn!(instance = %instance.id, %error, "an event is not stored yet");
-                    tokio::time::sleep(REPORT_RETRY_DELAY).await;
-                }
-            }
-        });
-    }
-
-    /// Stores the events that do not concern the actor of the instance.
-    async fn store_events(
+    /// Stores events of an instance that this node owns. They are durable when this returns. An
+    /// event that is reported again is stored once.
+    ///
+    /// # Errors
+    /// Some events may not be stored, or too many wait already. Report all of them again.
+    pub async fn store(
         &self,
         instance: &Arc<Instance>,
         events: Vec<TransportEvent>,
     ) -> Result<(), EngineError> {
-        let mut deferred = Deferred::default();
-        for event in events {
-            if let TransportEvent::Named {
-                wa_id,
-                channel_id,
-                at,
-            } = event
-            {
-                if let Some(id) = self.node.wa_key.message_id(wa_id) {
-                    let day = at.day();
-                    deferred.rows.push(channel::ids::put_message_id(
-                        instance.id,
-                        day,
-                        &channel_id,
-                        id,
-                    ));
-                    deferred.rows.push(channel::ids::put_channel_id(
-                        instance.id,
-                        day,
-                        &channel_id,
-                        id,
-                    ));
-                }
-            } else {
-                self.store_event(instance, event, &mut deferred).await?;
-            }
-        }
-        let shard = instance.id.shard();
-        let epoch = self.node.clocks.ensure_available(shard, 1).await?;
-        let rows = Some(deferred.rows).filter(|rows| !rows.is_empty());
-        let entries = rows.into_iter().map(Entry::Rows).collect();
-        let (account, received) = (instance.account, &deferred.received);
-        events::append_with(&self.node, (shard, epoch), entries, account, received).await?;
-        for message in deferred.files {
-            self.media.download_soon(message);
-        }
-        Ok(())
+        let sorted = self.sort(instance, events);
+        let stored = try_join3(
+            self.store_replies(instance, sorted.replies),
+            self.store_statuses(instance, sorted.for_actor, sorted.channel_ids),
+            self.store_templates(instance, sorted.templates),
+        );
+        stored.await.map(drop)
     }
 
-    /// Stores an inbound message, a template status or a preference. Applies the opt-out or opt-in
-    /// that the event contains.
-    async fn store_event(
+    /// Stores the events that transports report outside of callbacks, until the node stops.
+    pub(crate) fn store_reports(&self, mut reports: mpsc::Receiver<Report>) {
+        let (callbacks, stop) = (self.clone(), self.node.stop.clone());
+        self.node.tasks.spawn(async move {
+            let mut group = Vec::new();
+            loop {
+                let received = reports.recv_many(&mut group, REPORT_GROUP);
+                if stop.run_until_cancelled(received).await.unwrap_or(0) == 0 {
+                    return;
+                }
+                let mut by_instance = BTreeMap::new();
+                for (instance, event) in group.drain(..) {
+                    let entry = by_instance.entry(instance.id);
+                    entry.or_insert((instance, Vec::new())).1.push(event);
+                }
+                let store = |(instance, events)| callbacks.store_patiently(instance, events);
+                join_all(by_instance.into_values().map(store)).await;
+            }
+        });
+    }
+
+    async fn store_patiently(&self, instance: Arc<Instance>, events: Vec<TransportEvent>) {
+        for _ in 0..REPORT_ATTEMPTS {
+            let request = ReportEvents {
+                instance: Arc::clone(&instance),
+                events: events.clone(),
+            };
+            let Err(error) = self.send_to_owner(request).await else {
+                return;
+            };
+            tracing::warn!(instance = %instance.id, %error, "an event is not stored yet");
+            tokio::time::sleep(REPORT_RETRY_DELAY).await;
+        }
+    }
+
+    /// Has events stored by the owner of their instance, on any node.
+    ///
+    /// # Errors
+    /// Those of [`Self::store`], or the owner does not respond.
+    pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
+        let shard = request.instance.id.shard();
+        self.node.shard_router.execute(shard, request, self).await?
+    }
+
+    fn sort(&self, instance: &Instance, events: Vec<TransportEvent>) -> Sorted {
+        let (mut sorted, format) = (Sorted::default(), self.node.format());
+        for event in events {
+            match event {
+                TransportEvent::Inbound(message) => sorted.replies.push(Reply::Message(message)),
+                TransportEvent::Preference {
+                    sender,
+                    stop_marketing,
+                    at,
+                } => {
+                    let preference = Reply::preference(sender, stop_marketing, at);
+                    sorted.replies.push(preference);
+                }
+                TransportEvent::Named {
+                    wa_id,
+                    channel_id,
+                    at,
+                } => {
+                    let (instance, day, text) = (instance.id, at.day(), &*channel_id);
+                    let channel_id = ChannelId {
+                        instance,
+                        day,
+                        text,
+                    };
+                    if let Some(id) = self.node.wa_key.message_id(wa_id) {
+                        channel_id.put_ours(id, format, &mut sorted.channel_ids);
+                        channel_id.put_theirs(id, format, &mut sorted.channel_ids);
+                    }
+                }
+                TransportEvent::Template { .. } => sorted.templates.push(event),
+                _ => sorted.for_actor.push(event),
+            }
+        }
+        sorted
+    }
+
+    async fn store_statuses(
         &self,
         instance: &Arc<Instance>,
-        event: TransportEvent,
-        deferred: &mut Deferred,
+        events: Vec<TransportEvent>,
+        channel_ids: RowGroup,
     ) -> Result<(), EngineError> {
-        match event {
-            TransportEvent::Inbound(message) => {
-                let (store, id) = (&self.node.store, instance.id);
-                let _in_turn = self.directory.lock_instance(id).await;
-                if let Some(stored_id) = inbound::stored_id(store.as_ref(), id, &message).await? {
-                    // An earlier attempt stored the message. It may have failed before it stored
-                    // the event and the row of the file, so store both again.
-                    if message.media.is_some() {
-                        deferred.rows.push(download_row(instance, stored_id));
-                        deferred.files.push(stored_id);
-                    }
-                    let event = AccountEvent::Received { message: stored_id };
-                    deferred.received.push(event);
-                    return Ok(());
-                }
-                self.opt_outs.apply_reply(instance, &message).await?;
-                self.opt_outs.keep_opt_outs(instance, &message).await?;
-                let reply_to = match &message.reply_to {
-                    Some(answered) => {
-                        let day = message.at.day();
-                        channel::ids::message_id_of(store.as_ref(), id, day, answered).await?
-                    }
-                    None => None,
-                };
-                if message.is_by_person() {
-                    let sender = &message.sender;
-                    self.opt_outs
-                        .link_addresses(instance.account, sender)
-                        .await?;
-                }
-                let (tick, _) = self.node.clocks.allocate(id.shard(), 1).await?;
-                let record = InboundRecord {
-                    id: MessageId::from_tick(tick, id.shard()),
-                    instance: id,
-                    received_at: self.node.clock.now(),
-                    message: *message,
-                    reply_to,
-                };
-                let mut rows = inbound::rows_of(store.as_ref(), instance, &record).await?;
-                let media = record.message.media.as_ref();
-                rows.extend(media.map(|_| download_row(instance, record.id)));
-                store.write(rows).await?;
-                self.node.metrics.inbound();
-                if record.message.media.is_some() {
-                    deferred.files.push(record.id);
-                }
-                let event = AccountEvent::Received { message: record.id };
-                deferred.received.push(event);
-                Ok(())
-            }
-            TransportEvent::Template {
+        let rows = channel_ids
+            .prepare(&*self.node.store, &self.periods)
+            .await?;
+        if events.is_empty() && rows.is_empty() {
+            return Ok(());
+        }
+        self.instances.report(instance, events, rows).await
+    }
+
+    async fn store_templates(
+        &self,
+        instance: &Instance,
+        events: Vec<TransportEvent>,
+    ) -> Result<(), EngineError> {
+        for event in events {
+            if let TransportEvent::Template {
                 name,
                 language,
                 status,
-            } => {
+            } = event
+            {
                 let directory = &self.directory;
                 let changed =
                     directory.set_template_status(instance.id, (&name, &language), status);
-                changed.await.map_err(|error| {
+                // Boxed, because every callback awaits this function, and nearly none gets here.
+                Box::pin(changed).await.map_err(|error| {
                     to_engine_error(error, "the status of the template was not changed")
-                })
+                })?;
             }
-            TransportEvent::Preference {
-                sender,
-                stop_marketing,
-                at,
-            } => {
-                let _in_turn = self.directory.lock_instance(instance.id).await;
-                self.opt_outs
-                    .apply_preference(instance, &sender, stop_marketing, at)
-                    .await?;
-                self.opt_outs
-                    .link_addresses(instance.account, &sender)
-                    .await
-            }
-            _ => Ok(()),
         }
+        Ok(())
     }
 }

@@ -4,6 +4,8 @@
 //! total without a full scan. The count is split over several rows, so that concurrent changes
 //! rarely conflict.
 
+use std::collections::BTreeSet;
+
 use tokio::sync::{MutexGuard, Semaphore};
 use zajil_model::id::{AccountId, ContactId, Shard};
 use zajil_model::phone::Phone;
@@ -12,10 +14,13 @@ use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 use super::records::{Contact, Page, PageRequest};
 use super::requests::{ContactChange, ContactFilter, NewContact};
 use super::{Directory, DirectoryError, check_at_most};
-use crate::rows::{Change, MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedRow, TypedTable, UpdateError};
+use crate::rows::{
+    Change, MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedRow, TypedTable, UpdateError, read_all,
+};
 
-const CONTACTS: TypedTable<AccountId, ContactId, Contact> =
-    TypedTable::new(Table::Contacts, "contact");
+mod partitions;
+
+use partitions::{NewestFirst, SPREAD, SPREAD_FROM};
 
 /// Keeps the phone numbers of an account's contacts unique.
 const PHONES: TypedTable<(AccountId, u64), (), ContactId> =
@@ -33,6 +38,9 @@ const STRIPES: usize = 256;
 
 /// Maximum number of concurrent searches. Each reads all contacts of an account.
 const MAX_CONCURRENT_SEARCHES: usize = 2;
+
+/// Rows that a search reads at a time, in all partitions together: about 3 MB.
+const SEARCH_ROWS: usize = 32_000;
 
 /// Maximum length of a name or label, in characters.
 const MAX_TEXT: usize = 255;
@@ -126,11 +134,12 @@ impl Directory {
         };
         check(&contact)?;
         let part = part_of(contact.id);
+        let row = partitions::new_row(self.store(), account, contact.id).await?;
         let _counting = self.inner.contacts.counting(account, part).await;
         for _ in 0..MAX_UPDATE_ATTEMPTS {
             let writes = vec![
                 phone_row(account, contact.phone).insert(&contact.id),
-                CONTACTS.row(account, contact.id).put(&contact),
+                row.put(&contact),
                 self.update_count(account, part, 1).await?,
             ];
             match self.store().write(writes).await? {
@@ -144,6 +153,42 @@ impl Directory {
         Err(DirectoryError::Busy)
     }
 
+    /// Creates the contacts whose phone numbers the account does not have yet. Returns their number.
+    ///
+    /// # Errors
+    /// `Field` if a text is too long. Some contacts may be created all the same.
+    pub async fn create_contacts(
+        &self,
+        account: AccountId,
+        mut new: Vec<NewContact>,
+    ) -> Result<usize, DirectoryError> {
+        let mut seen = BTreeSet::new();
+        new.retain(|contact| seen.insert(contact.phone));
+        let create = |new| async move {
+            match self.create_contact(account, new).await {
+                Err(error) if error == DirectoryError::taken("phone_number") => Ok(0),
+                created => created.map(|_| 1),
+            }
+        };
+        Ok(read_all(new.into_iter().map(create))
+            .await?
+            .into_iter()
+            .sum())
+    }
+
+    /// Spreads the further contacts of an account over many partitions, if it has many. Call this
+    /// only when no node of version 0.2 is left.
+    ///
+    /// # Errors
+    /// An error of the store.
+    pub async fn spread_contacts(&self, account: AccountId) -> Result<(), StoreError> {
+        let (store, mark) = (self.store(), SPREAD.row(account, ()));
+        if self.contact_count(account).await? >= SPREAD_FROM && mark.get(store).await?.is_none() {
+            mark.set(store, &()).await?;
+        }
+        Ok(())
+    }
+
     /// # Errors
     /// An error of the store.
     pub async fn contact(
@@ -151,10 +196,12 @@ impl Directory {
         account: AccountId,
         id: ContactId,
     ) -> Result<Option<Contact>, DirectoryError> {
-        Ok(CONTACTS.row(account, id).get(self.store()).await?)
+        let row = partitions::row_of(self.store(), account, id).await?;
+        Ok(row.get(self.store()).await?)
     }
 
-    /// Returns a page of the matching contacts, newest first, and how many match in total.
+    /// Returns a page of the matching contacts, newest first, and how many match in total. The page
+    /// begins below the contact `before`, if that is given, instead of skipping any.
     ///
     /// # Errors
     /// An error of the store.
@@ -162,32 +209,44 @@ impl Directory {
         &self,
         account: AccountId,
         filter: &ContactFilter,
+        before: Option<ContactId>,
         page: PageRequest,
     ) -> Result<Page<Contact>, DirectoryError> {
-        let mut scan = CONTACTS.scan(account).reversed();
-        if filter.is_empty() {
-            let items = scan.page_at(self.store(), page.skip, page.limit).await?;
-            return Ok(Page {
-                items,
-                total: self.contact_count(account).await?,
-            });
-        }
-        let permit = self.inner.contacts.searching.acquire().await;
-        let _permit = permit.map_err(|_| DirectoryError::Busy)?;
-        let filter = filter.prepared();
         let mut results = Page {
             items: Vec::new(),
             total: 0,
         };
-        while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
-            for row in rows {
-                let contact = row.value()?;
-                if filter.matches(&contact) {
-                    if results.total >= page.skip && results.items.len() < page.limit {
-                        results.items.push(contact);
-                    }
-                    results.total += 1;
-                }
+        let mut skip = if before.is_some() { 0 } else { page.skip };
+        let mut add = |contact: Contact, items: &mut Vec<Contact>| {
+            if skip > 0 {
+                skip -= 1;
+            } else if items.len() < page.limit && before.is_none_or(|before| contact.id < before) {
+                items.push(contact);
+            }
+        };
+        if filter.is_empty() {
+            let at_once = if page.skip > 0 && before.is_none() {
+                SCAN_ROWS
+            } else {
+                page.limit + 1
+            };
+            let mut all = NewestFirst::open(self.store(), account, before, at_once).await?;
+            while results.items.len() < page.limit
+                && let Some(contact) = all.next().await?
+            {
+                add(contact, &mut results.items);
+            }
+            results.total = self.contact_count(account).await?;
+            return Ok(results);
+        }
+        let permit = self.inner.contacts.searching.acquire().await;
+        let _permit = permit.map_err(|_| DirectoryError::Busy)?;
+        let filter = filter.prepared();
+        let mut all = NewestFirst::open(self.store(), account, None, SEARCH_ROWS).await?;
+        while let Some(contact) = all.next().await? {
+            if filter.matches(&contact) {
+                results.total += 1;
+                add(contact, &mut results.items);
             }
         }
         Ok(results)
@@ -215,7 +274,8 @@ impl Directory {
             }
             Ok(Change::Put(writes))
         };
-        match CONTACTS.row(account, id).update(self.store(), put).await {
+        let row = partitions::row_of(self.store(), account, id).await?;
+        match row.update(self.store(), put).await {
             Err(UpdateError::Conflict(_)) => Err(DirectoryError::taken("phone_number")),
             updated => Ok(updated?.1),
         }
@@ -228,7 +288,7 @@ impl Directory {
         account: AccountId,
         id: ContactId,
     ) -> Result<(), DirectoryError> {
-        let row = CONTACTS.row(account, id);
+        let row = partitions::row_of(self.store(), account, id).await?;
         let part = part_of(id);
         let _counting = self.inner.contacts.counting(account, part).await;
         for _ in 0..MAX_UPDATE_ATTEMPTS {
@@ -291,8 +351,6 @@ mod tests {
 
     #[test]
     fn stored_keys_stay_the_same() {
-        let contact = CONTACTS.row(id(1), id(2)).key;
-        assert_key(&contact, Table::Contacts, &[ONE], &[TWO]);
         let phone = phone_row(id(1), "+966501234567".parse().unwrap()).key;
         let digits = 966_501_234_567_u64.to_be_bytes();
         assert_key(

@@ -2,16 +2,21 @@
 
 use std::time::Duration;
 
-use zajil_model::id::AccountId;
+use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::FEED_RETENTION;
 
 use super::Engine;
 use crate::channel;
-use crate::channel::ids::{MESSAGE_IDS, SEARCHED_DAYS};
 use crate::directory::DirectoryError;
 use crate::feed::event_rows::EVENTS;
-use crate::inbound::MESSAGES;
+use crate::inbound;
+
+/// Number of expired days that are searched for events and logs of webhooks.
+const SEARCHED_DAYS: i32 = 7;
+
+/// The owner of this shard deletes the rows of tables that all accounts share.
+const SHARED_TABLES: Shard = Shard::of(0);
 
 const INSTANCE_BATCH_SIZE: usize = 1_000;
 
@@ -41,6 +46,10 @@ impl Engine {
                 break;
             }
         }
+        if self.0.node.ownership.owns(SHARED_TABLES) {
+            channel::ids::delete_expired(self.rows(), now.day()).await?;
+            inbound::delete_old_indexes(self.rows(), now, (now - retention).day()).await?;
+        }
         failures.pop().map_or(Ok(()), Err)
     }
 
@@ -50,8 +59,7 @@ impl Engine {
         now: Timestamp,
         retention: Duration,
     ) -> Result<(), DirectoryError> {
-        let oldest_id = Day(now.day().0 - channel::ids::RETENTION_DAYS);
-        self.delete_old_ids(account, oldest_id).await?;
+        self.delete_old_ids(account, now.day()).await?;
         // The remaining data belongs to the account and not to an instance, so only the owner of
         // the account's shard deletes it.
         if !self.0.node.ownership.owns(account.shard()) {
@@ -63,15 +71,15 @@ impl Engine {
             EVENTS.delete_partition(store, (account, *day)).await?;
         }
         self.webhooks().delete_log(account, &days).await?;
-        for day in days_before((now - retention).day()) {
-            MESSAGES.delete_partition(store, (account, day)).await?;
-        }
+        inbound::delete_old_messages(store, account, (now - retention).day()).await?;
         self.media().delete_expired(account).await?;
+        // Imports check this themselves. Contacts that are created one by one grow slowly enough.
+        self.spread_contacts(account).await?;
         Ok(())
     }
 
     /// Deletes old channel ids of the instances that this node owns.
-    async fn delete_old_ids(&self, account: AccountId, oldest: Day) -> Result<(), DirectoryError> {
+    async fn delete_old_ids(&self, account: AccountId, today: Day) -> Result<(), DirectoryError> {
         let (store, mut after) = (self.rows(), None);
         loop {
             let directory = self.directory();
@@ -87,11 +95,7 @@ impl Engine {
                 if !is_ours || directory.channels().route_of(&instance).is_none() {
                     continue;
                 }
-                for day in days_before(oldest) {
-                    MESSAGE_IDS
-                        .delete_partition(store, (instance.id, day))
-                        .await?;
-                }
+                channel::ids::delete_earlier(store, instance.id, today, false).await?;
                 self.media().delete_expired_ids(instance.id).await?;
             }
         }

@@ -55,6 +55,10 @@ impl ShardHost for EngineShards {
     fn on_joined(&self) {
         self.0.directory().forget_all();
         self.0.opt_outs().list().forget_all();
+        let node = &self.0.0.node;
+        let loading = self.0.load_opt_outs();
+        node.tasks
+            .spawn(node.stop.clone().run_until_cancelled_owned(loading));
     }
 
     async fn open(
@@ -75,6 +79,9 @@ impl ShardHost for EngineShards {
         }
         let opened = parts.node.clocks.open(shard, epoch).await;
         opened.map_err(|error| ShardError(error.to_string()))?;
+        // The former owner may have ended before it told this node of an opt-out.
+        let resumed = parts.opt_outs.resume(shard).await;
+        resumed.map_err(|error| ShardError(error.to_string()))?;
         let engine = self.0.clone();
         parts.node.tasks.spawn(async move {
             engine.wake_when_served(shard, epoch).await;

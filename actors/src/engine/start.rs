@@ -63,12 +63,7 @@ impl Features {
         );
         let instances = Instances::new(context, channel_management.clone());
         let batches = start_batches(&node, &directory, &feed, &list, &instances).await;
-        let opt_outs = OptOuts::new(
-            node.clone(),
-            directory.clone(),
-            list,
-            Arc::new(instances.clone()),
-        );
+        let opt_outs = OptOuts::new(node.clone(), list, Arc::new(instances.clone()));
         let callbacks = Callbacks::new(
             node.clone(),
             directory.clone(),

@@ -187,10 +187,8 @@ pub(crate) async fn append_with(
     node.append(shard, epoch, entries).await
 }
 
-/// Appends an event to the shard of its account, which another node may own.
-///
-/// # Errors
-/// The event may not be stored.
+/// Appends an event to the shard of its account.
+#[cfg(test)]
 pub(crate) async fn write(
     node: &NodeContext,
     account: AccountId,

@@ -26,7 +26,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::Mutex;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
-use zajil_model::time::Timestamp;
+use zajil_model::time::{Mono, Timestamp};
 
 use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::arrived_events::ArrivedEvents;
@@ -316,7 +316,7 @@ impl InstanceState {
             InstanceMsg::FirstContacts(people) => self.limit_first_contacts(Some(people)),
             InstanceMsg::CapWritten(written) => self.cap.on_written(*written),
             InstanceMsg::TransportEvents => self.process_events(),
-            InstanceMsg::Reported(events, reply) => self.on_reported(events, reply),
+            InstanceMsg::Reported(report, reply) => self.on_reported(*report, reply),
             InstanceMsg::Apply(instance, reply) => self.on_apply(instance, reply),
             InstanceMsg::Connect => self.session.reopen(&self.me),
             InstanceMsg::Cancel(id, reply) => self.on_cancel(id, reply),
@@ -352,12 +352,15 @@ impl InstanceState {
         self.session.open_when_due(&self.me, now);
         self.expire(now);
         let may_send = self.me.may_send();
-        if self.can_send(now, may_send) && self.submit_due(now, mono) {
+        let is_braked = self.braked_until(mono).is_some();
+        if self.can_send(now, may_send) && !is_braked && self.submit_due(now, mono) {
             // Answers may have arrived during the submission.
             self.process_events();
         }
         if self.can_send(now, may_send) {
-            self.prepare(now, mono);
+            if !is_braked {
+                self.prepare(now, mono);
+            }
         } else if self.claims.are_taken() {
             // Nothing can be sent now, so return the prepared messages to their queues. Otherwise,
             // if the actor crashed, the next one would not know whether they were submitted. The
@@ -383,6 +386,16 @@ impl InstanceState {
     /// cannot send.
     fn is_online(&self, now: Timestamp) -> bool {
         self.session.is_online() && !self.holds.is_blocked(now)
+    }
+
+    /// Returns the end of the pause that this node makes because callbacks back up. Channels whose
+    /// attempts need no claims report their statuses on their own connection, and do not pause.
+    fn braked_until(&self, mono: Mono) -> Option<Mono> {
+        let brake = self
+            .claims
+            .are_taken()
+            .then_some(&self.me.context.callback_brake)?;
+        brake.lock().until(mono)
     }
 
     /// Whether the instance may submit messages now. The pacing and the daily cap are checked

@@ -4,8 +4,10 @@ use std::fmt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc};
 use zajil_model::instance::Instance;
+use zajil_model::pace::CallbackBrake;
 use zajil_transport::TransportEvent;
 
 use super::actor::handover::ReceivedHandovers;
@@ -48,6 +50,7 @@ pub struct InstanceContext {
     pub expiry_scans: Semaphore,
     /// Transport events to store.
     pub reports: mpsc::Sender<Report>,
+    pub callback_brake: Mutex<CallbackBrake>,
     pub(crate) status_reports: StatusReports,
     pub totals: TotalsByInstance,
 }
@@ -81,6 +84,7 @@ impl InstanceContext {
             window_bytes: AtomicUsize::new(0),
             expiry_scans: Semaphore::new(MAX_CONCURRENT_EXPIRY_SCANS),
             reports,
+            callback_brake: Mutex::default(),
             status_reports: StatusReports::default(),
             totals: TotalsByInstance::default(),
             node,

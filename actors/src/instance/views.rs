@@ -78,6 +78,9 @@ pub struct WaitStatus {
     pub reason: WaitReason,
     /// The earliest time of the next attempt, if known.
     pub next_attempt_at: Option<Timestamp>,
+    /// Whether the pace is lower than that of the instance, because callbacks back up.
+    #[serde(default)]
+    pub is_slowed: bool,
 }
 
 /// Figures of an instance for the metrics.

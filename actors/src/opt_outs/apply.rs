@@ -1,69 +1,100 @@
-//! Applies a changed opt-out on every node that may send.
+//! Tells other nodes of stored requests, with or without a barrier.
 
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
-use zajil_cluster::link::Method;
+use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::address::Address;
 use zajil_model::barrier::{BarrierStatus, Confirmations};
 use zajil_model::id::AccountId;
+use zajil_model::lease::NodeId;
+use zajil_model::suppression::{Consent, OptOutRequest};
+use zajil_storage::StoredFormat;
 
 use crate::opt_outs::OptOuts;
-use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{
+    CONFIRM_TIMEOUT, OwnerError, OwnerRequest, RetryPolicy, traffic_class_of,
+};
 use crate::runtime::{Barrier, EngineError};
 
-/// Applies an opt-out or opt-in that is already durable.
+/// Approximate size of an encoded entry of [`ApplyConsents`].
+const ENTRY_BYTES: usize = 100;
+
+/// Applies requests that are already durable. The called node reads nothing from the store.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct ApplySuppression {
-    pub account: AccountId,
-    #[serde(rename = "phone")]
-    pub recipient: Address,
+pub struct ApplyConsents {
+    consents: Vec<(AccountId, Address, Consent)>,
+    /// Account whose instances must confirm the change.
+    barrier: Option<AccountId>,
 }
 
-impl OwnerRequest for ApplySuppression {
-    const METHOD: Method = Method(110);
+impl OwnerRequest for ApplyConsents {
+    const METHOD: Method = Method(120);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     /// Instances that have not confirmed the change yet.
     type Response = Vec<String>;
     type Owner = OptOuts;
 
     async fn execute(self, opt_outs: &OptOuts) -> Self::Response {
-        let Self { account, recipient } = self;
-        let list = &opt_outs.list;
-        if let Err(error) = list.on_suppression_changed(account, &recipient).await {
-            tracing::error!(%account, %error, "cannot apply an opt-out on this node");
-            return vec![format!("node {}", opt_outs.node.ownership.node().0)];
+        for (account, recipient, consent) in self.consents {
+            if let Some(set) = opt_outs.list.in_memory(account) {
+                set.merge(&recipient, consent);
+            }
         }
-        opt_outs.senders.confirm(account).await
+        match self.barrier {
+            Some(account) => opt_outs.senders.confirm(account).await,
+            None => Vec::new(),
+        }
+    }
+
+    fn traffic_class(&self) -> TrafficClass {
+        traffic_class_of(self.consents.len() * ENTRY_BYTES)
     }
 }
 
 impl OptOuts {
-    /// Notifies every node that may send of a changed opt-out. Each node confirms that it has
-    /// submitted or dropped all messages that it had checked before the change.
-    pub(super) async fn apply_suppression(
+    /// Tells a node of requests. Returns its instances that have not confirmed a barrier.
+    pub(super) async fn tell(
+        &self,
+        node: NodeId,
+        requests: &[(AccountId, &OptOutRequest)],
+        barrier: Option<AccountId>,
+    ) -> Result<Vec<String>, OwnerError> {
+        if self.node.format() < StoredFormat::V3 {
+            return self.tell_earlier_version(node, requests).await;
+        }
+        let consent = |(account, request): &(AccountId, &OptOutRequest)| {
+            (*account, request.recipient.clone(), Consent::of(request))
+        };
+        let consents = requests.iter().map(consent).collect();
+        let request = ApplyConsents { consents, barrier };
+        let shard_router = &self.node.shard_router;
+        shard_router
+            .call_node(node, &request, CONFIRM_TIMEOUT)
+            .await
+    }
+
+    /// Tells every node that may send of requests that this node has applied. Each confirms that it
+    /// has submitted or dropped all messages that it had checked before.
+    pub(super) async fn confirm_everywhere(
         &self,
         account: AccountId,
-        recipient: Address,
+        requests: &[OptOutRequest],
     ) -> Result<Barrier, EngineError> {
-        let request = ApplySuppression { account, recipient };
         let me = self.node.ownership.node();
         let mut confirmations = Confirmations::required(&self.node.lease_rows().await?);
         let required: Vec<_> = confirmations.missing().collect();
-        let request = &request;
+        let requests: Vec<_> = requests.iter().map(|request| (account, request)).collect();
+        let requests = &requests;
         let others = required.into_iter().map(|(node, incarnation)| async move {
             if node == me {
                 // The missing instances of this node are added by name below.
                 return (node, incarnation, Some(Vec::new()));
             }
-            let reply = self
-                .node
-                .shard_router
-                .call_node(node, request, CONFIRM_TIMEOUT)
-                .await;
+            let reply = self.tell(node, requests, Some(account)).await;
             (node, incarnation, reply.ok())
         });
-        let others = futures_util::future::join_all(others);
-        let (mut missing, reply) = tokio::join!(request.clone().execute(self), others);
-        for (node, incarnation, reply) in reply {
+        let (mut missing, replies) = tokio::join!(self.senders.confirm(account), join_all(others));
+        for (node, incarnation, reply) in replies {
             if let Some(instances) = reply {
                 confirmations.confirmed(node, incarnation);
                 missing.extend(instances);

@@ -1,162 +1,63 @@
-//! Opt-outs of recipients: stored as rows, and cached as one set per account.
+//! Opt-outs of all accounts: stored as requests, and kept in memory as one set for each account.
 
 use std::sync::Arc;
-use std::time::Duration;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::OnceCell;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
-use zajil_model::message::Purpose;
-use zajil_model::suppression::{Cleared, OptOutScope, Suppressions};
-use zajil_model::time::Timestamp;
-use zajil_storage::{RowStore, Table, WriteResult};
+use zajil_model::suppression::{Consent, OptOutRequest};
+use zajil_storage::{RowStore, StoreError};
 
-use super::record::{BY_RECIPIENT, Suppression};
-use crate::directory::{DirectoryError, Page, PageRequest, check_at_most, check_length};
-use crate::rows::{Change, MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedTable, UpdateError};
+use super::{Suppression, SuppressionSet, earlier, requests};
+use crate::directory::PageRequest;
+use crate::rows::read_all;
 
-/// Number of cached sets above which unused ones are dropped. They are read again when needed.
+/// Number of sets in memory above which small and unused ones are dropped.
 const KEPT_ACCOUNTS: usize = 10_000;
 
-/// Maximum length of a reason, in characters.
-const MAX_REASON: usize = 1_000;
+/// Size up to which a set is read again in a few milliseconds.
+const SMALL_SET: usize = 100;
 
-/// Maximum length of a source, in characters.
-const MAX_SOURCE: usize = 100;
-
-/// Maximum difference between the clocks of a channel and a node. Opt-ins have the time of the
-/// channel. An opt-out that has the time of a node counts as later than an opt-in only if it is
-/// later by more than this.
-const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
-
-/// The opt-outs of one account. A change applies at once for all holders of the set.
-#[derive(Debug, Default)]
-pub struct SuppressionSet(RwLock<Suppressions>);
-
-impl SuppressionSet {
-    /// Whether a recipient gets no messages with this purpose.
-    pub fn suppresses(&self, recipient: &Address, purpose: Purpose) -> bool {
-        self.0.read().suppresses(recipient, purpose)
-    }
-
-    /// Wraps a message as [`Cleared`], the proof that its recipient has not opted out.
-    ///
-    /// # Errors
-    /// The message itself, if its recipient opted out.
-    pub fn clear<T>(
-        &self,
-        recipient: &Address,
-        purpose: Purpose,
-        message: T,
-    ) -> Result<Cleared<T>, T> {
-        self.0.read().clear(recipient, purpose, message)
-    }
-
-    pub fn len(&self) -> usize {
-        self.0.read().len()
-    }
-
-    pub fn is_empty(&self) -> bool {
-        self.len() == 0
-    }
-}
-
-/// Cached sets of all accounts. A set that is in use stays cached. Otherwise its account would get
-/// a second set, and changes would reach only the second one.
-#[derive(Debug, Default)]
-struct SuppressionCache {
-    sets: Mutex<FxHashMap<AccountId, Arc<SuppressionSlot>>>,
-}
-
-/// The set of an account, and a lock that keeps its changes in the order of the store.
-#[derive(Debug, Default)]
-struct SuppressionSlot {
-    set: OnceCell<Arc<SuppressionSet>>,
-    update_lock: tokio::sync::Mutex<()>,
-}
-
-impl SuppressionSlot {
-    fn is_held(self: &Arc<Self>) -> bool {
-        Arc::strong_count(self) > 1 || self.set.get().is_some_and(|set| Arc::strong_count(set) > 1)
-    }
-}
-
-impl SuppressionCache {
-    fn slot(&self, account: AccountId) -> Arc<SuppressionSlot> {
-        let mut sets = self.sets.lock();
-        if sets.len() > KEPT_ACCOUNTS && !sets.contains_key(&account) {
-            sets.retain(|_, slot| slot.is_held());
-        }
-        Arc::clone(sets.entry(account).or_default())
-    }
-}
-
-const OPT_OUTS: TypedTable<AccountId, Address, Suppression> =
-    TypedTable::new(Table::Suppressions, "suppression");
-
-/// Result of lifting an opt-out.
-///
-/// A phone number can have several notations, and each can have its own opt-out. If these opt-outs
-/// have different results, the last of the variants below is returned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Lifted {
-    /// The recipient had not opted out.
-    NotFound,
-    /// The recipient is not opted out any more.
-    Yes,
-    /// The recipient chose to opt out, and only they can lift that.
-    ByRecipientOnly,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LiftedBy {
-    /// The account can lift the opt-outs that it entered.
-    Account,
-    /// The recipient can lift their own opt-outs, up to this scope. Contains the time of the
-    /// opt-in. The channel may report an opt-in late, and a late one must not lift a newer opt-out.
-    Recipient(OptOutScope, Timestamp),
-}
-
-impl LiftedBy {
-    fn may_lift(self, entry: &Suppression) -> bool {
-        match self {
-            Self::Account => !entry.is_by_recipient(),
-            Self::Recipient(scope, at) => {
-                // Opt-outs by reply have the time of the channel, like `at`. Others may have the
-                // time of a node, so allow for a difference between the clocks.
-                let is_reply = entry.source == BY_RECIPIENT[0];
-                let begin = if is_reply { at } else { at + CLOCK_TOLERANCE };
-                let is_later = entry.created_at > begin;
-                entry.is_by_recipient() && entry.scope <= scope && !is_later
-            }
-        }
-    }
-}
-
-/// The stored opt-outs of all accounts. A change here reaches only this node: use
-/// [`OptOuts`](super::OptOuts) to apply it everywhere.
+/// A change here reaches only this node: use [`OptOuts`](super::OptOuts) to apply it everywhere.
 #[derive(Clone, Debug)]
 pub struct OptOutList {
     store: Arc<dyn RowStore>,
-    cache: Arc<SuppressionCache>,
+    slots: Arc<Mutex<FxHashMap<AccountId, Arc<Slot>>>>,
+    /// Number of running calls of [`Self::load_ahead`].
+    loading: Arc<AtomicUsize>,
+}
+
+/// Changes are merged into the set even while it is read, so none falls between the two.
+#[derive(Debug, Default)]
+struct Slot {
+    set: Arc<SuppressionSet>,
+    loaded: OnceCell<()>,
+}
+
+#[derive(Debug)]
+pub struct OptOutPage {
+    pub entries: Vec<Suppression>,
+    pub total: u64,
+    /// The next page begins below this address. `None` on the last page.
+    pub next: Option<Address>,
 }
 
 impl OptOutList {
     pub fn new(store: Arc<dyn RowStore>) -> Self {
-        let cache = Arc::default();
-        Self { store, cache }
+        Self {
+            store,
+            slots: Arc::default(),
+            loading: Arc::default(),
+        }
     }
 
     /// Drops all sets. Callers that still hold a set must get a new one before they check more
     /// messages.
     pub fn forget_all(&self) {
-        self.cache.sets.lock().clear();
-    }
-
-    pub(super) fn store(&self) -> &dyn RowStore {
-        &*self.store
+        self.slots.lock().clear();
     }
 
     /// Returns the opt-outs of an account, as a set that all callers share.
@@ -166,189 +67,142 @@ impl OptOutList {
     pub async fn suppressions(
         &self,
         account: AccountId,
-    ) -> Result<Arc<SuppressionSet>, DirectoryError> {
-        let slot = self.cache.slot(account);
-        self.set_of(&slot, account).await
+    ) -> Result<Arc<SuppressionSet>, StoreError> {
+        let slot = self.slot(account);
+        let load = || {
+            // Boxed, because every send awaits this function, and nearly none loads.
+            Box::pin(async {
+                // Read format 2 first: it counts as converted only after its requests are stored.
+                earlier::load(self.store(), account, &slot.set).await?;
+                requests::load(self.store(), account, &slot.set).await
+            })
+        };
+        slot.loaded.get_or_try_init(load).await?;
+        Ok(Arc::clone(&slot.set))
     }
 
-    /// Stores an opt-out, which applies to every later check on this node. An existing one is
-    /// [merged](Suppression::merged) with it. Returns the stored opt-out, and whether it changed.
-    ///
-    /// # Errors
-    /// `Field` if the reason or source has an invalid length.
-    pub async fn suppress(
+    /// Reads the sets of accounts before they are needed, because a large one takes seconds.
+    /// [`Self::is_loading`] is true from this call on.
+    pub(crate) fn load_ahead<A: Future<Output = Vec<AccountId>>>(
         &self,
-        account: AccountId,
-        entry: Suppression,
-    ) -> Result<(Suppression, bool), DirectoryError> {
-        check_at_most(
-            "reason",
-            entry.reason.as_deref().unwrap_or_default(),
-            MAX_REASON,
-        )?;
-        check_length("source", &entry.source, 1, MAX_SOURCE)?;
-        let slot = self.cache.slot(account);
-        let _update_lock = slot.update_lock.lock().await;
-        let set = self.set_of(&slot, account).await?;
-        let row = OPT_OUTS.row(account, entry.recipient.clone());
-        let (mut merged, mut version) = (entry.clone(), None);
-        for _ in 0..MAX_UPDATE_ATTEMPTS {
-            let write = row.replace(version, &merged);
-            let current = match self.store().write(vec![write]).await? {
-                WriteResult::Applied => {
-                    set.0.write().insert(merged.recipient.clone(), merged.scope);
-                    return Ok((merged, true));
+        accounts: A,
+    ) -> impl Future<Output = ()> + use<A> {
+        let list = self.clone();
+        list.loading.fetch_add(1, Ordering::AcqRel);
+        async move {
+            for account in accounts.await {
+                if let Err(error) = list.suppressions(account).await {
+                    tracing::warn!(%account, %error, "cannot read the opt-outs of an account yet");
                 }
-                WriteResult::Conflict { current, .. } => current,
-            };
-            let Some(existing) = row.decode(&current)? else {
-                // The opt-out was lifted meanwhile. Do not merge the new one with it.
-                (merged, version) = (entry.clone(), None);
-                continue;
-            };
-            merged = existing.clone().merged(entry.clone());
-            if merged == existing {
-                set.0
-                    .write()
-                    .insert(existing.recipient.clone(), existing.scope);
-                return Ok((existing, false));
             }
-            version = current;
+            list.loading.fetch_sub(1, Ordering::AcqRel);
         }
-        Err(DirectoryError::Busy)
     }
 
-    /// Lifts the opt-outs of a recipient in all notations of the address, if `by` may lift them.
+    /// Whether this node is still reading the opt-outs after its start.
+    pub fn is_loading(&self) -> bool {
+        self.loading.load(Ordering::Acquire) > 0
+    }
+
+    /// Stores requests, which apply to every later check on this node.
     ///
     /// # Errors
     /// An error of the store.
-    pub async fn unsuppress(
+    pub async fn store_requests(
         &self,
         account: AccountId,
-        recipient: &Address,
-        by: LiftedBy,
-    ) -> Result<Lifted, DirectoryError> {
-        let slot = self.cache.slot(account);
-        let _update_lock = slot.update_lock.lock().await;
-        let set = self.set_of(&slot, account).await?;
-        let mut lifted = Lifted::NotFound;
-        for spelling in recipient.opt_out_spellings() {
-            lifted = lifted.max(self.lift(account, &set, &spelling, by).await?);
-        }
-        Ok(lifted)
-    }
-
-    /// Lifts the opt-out of a single address.
-    async fn lift(
-        &self,
-        account: AccountId,
-        set: &SuppressionSet,
-        recipient: &Address,
-        by: LiftedBy,
-    ) -> Result<Lifted, DirectoryError> {
-        let delete = |entry: &mut Suppression| {
-            let delete = by.may_lift(entry).then(|| Change::Delete(Vec::new()));
-            delete.ok_or(Lifted::ByRecipientOnly)
-        };
-        let row = OPT_OUTS.row(account, recipient.clone());
-        let lifted = match row.update(self.store(), delete).await {
-            Ok(_) => Lifted::Yes,
-            Err(UpdateError::Missing(_)) => Lifted::NotFound,
-            Err(UpdateError::Refused(refused)) => return Ok(refused),
-            Err(UpdateError::Conflict(_) | UpdateError::Busy) => return Err(DirectoryError::Busy),
-            Err(UpdateError::Store(error)) => return Err(error.into()),
-        };
-        set.0.write().remove(recipient);
-        Ok(lifted)
-    }
-
-    /// # Errors
-    /// An error of the store.
-    pub async fn suppression(
-        &self,
-        account: AccountId,
-        recipient: &Address,
-    ) -> Result<Option<Suppression>, DirectoryError> {
-        let row = OPT_OUTS.row(account, recipient.clone());
-        Ok(row.get(self.store()).await?)
-    }
-
-    /// Returns a page of the opt-outs of an account, and how many there are in total. User ids come
-    /// first, then phone numbers in descending order.
-    ///
-    /// # Errors
-    /// An error of the store.
-    pub async fn list_suppressions(
-        &self,
-        account: AccountId,
-        page: PageRequest,
-    ) -> Result<Page<Suppression>, DirectoryError> {
-        let total = self.suppressions(account).await?.len() as u64;
-        let scan = OPT_OUTS.scan(account).reversed();
-        let items = scan.page_at(self.store(), page.skip, page.limit).await?;
-        Ok(Page { items, total })
-    }
-
-    /// Applies an opt-out or opt-in that another node stored. Reads the row instead of trusting the
-    /// notification, because a newer change may already be stored.
-    ///
-    /// # Errors
-    /// The opt-outs of the account cannot be read.
-    pub async fn on_suppression_changed(
-        &self,
-        account: AccountId,
-        recipient: &Address,
-    ) -> Result<(), DirectoryError> {
-        let slot = self.cache.sets.lock().get(&account).cloned();
-        // Without a cached set, there is nothing to update: the next read finds the row, which is
-        // durable.
-        let Some(slot) = slot else { return Ok(()) };
-        let _update_lock = slot.update_lock.lock().await;
-        let set = self.set_of(&slot, account).await?;
-        for spelling in recipient.opt_out_spellings() {
-            match self.suppression(account, &spelling).await? {
-                Some(entry) => drop(set.0.write().insert(spelling, entry.scope)),
-                None => drop(set.0.write().remove(&spelling)),
-            }
-        }
+        requests: &[OptOutRequest],
+    ) -> Result<(), StoreError> {
+        self.store
+            .write(requests::rows_of(account, requests))
+            .await?;
+        self.add(account, requests);
         Ok(())
     }
 
-    async fn set_of(
+    /// Returns the opt-outs of an address that are in force: that of the person, that of the account,
+    /// or both. The wider one comes first.
+    ///
+    /// # Errors
+    /// An error of the store.
+    pub async fn entries(
         &self,
-        slot: &SuppressionSlot,
         account: AccountId,
-    ) -> Result<Arc<SuppressionSet>, DirectoryError> {
-        slot.set
-            .get_or_try_init(|| self.read_suppressions(account))
-            .await
-            .cloned()
+        recipient: &Address,
+    ) -> Result<Vec<Suppression>, StoreError> {
+        let (consent, requests) = self.read(account, recipient).await?;
+        Ok(Suppression::in_force(consent, &requests))
     }
 
-    async fn read_suppressions(
+    /// Returns a page of the opt-outs of an account. User ids come first, then phone numbers in
+    /// descending order.
+    ///
+    /// # Errors
+    /// An error of the store.
+    pub async fn page(
         &self,
         account: AccountId,
-    ) -> Result<Arc<SuppressionSet>, DirectoryError> {
-        let (mut scan, mut set) = (OPT_OUTS.scan(account), Suppressions::new());
-        while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
-            for row in rows {
-                let entry = row.value()?;
-                set.insert(entry.recipient, entry.scope);
-            }
+        below: Option<&Address>,
+        page: PageRequest,
+    ) -> Result<OptOutPage, StoreError> {
+        let set = self.suppressions(account).await?;
+        let skip = usize::try_from(page.skip).unwrap_or(usize::MAX);
+        let mut addresses = set.page(below, skip, page.limit + 1);
+        let has_more = addresses.len() > page.limit;
+        addresses.truncate(page.limit);
+        let entries = read_all(addresses.iter().map(|one| self.entries(account, one))).await?;
+        let widest = entries.into_iter().filter_map(|all| all.into_iter().next());
+        Ok(OptOutPage {
+            entries: widest.collect(),
+            total: set.len() as u64,
+            next: addresses.pop().filter(|_| has_more),
+        })
+    }
+
+    /// Returns the stored requests about an address, and what they and the set amount to.
+    pub(super) async fn read(
+        &self,
+        account: AccountId,
+        recipient: &Address,
+    ) -> Result<(Consent, Vec<OptOutRequest>), StoreError> {
+        let set = self.suppressions(account).await?;
+        let mut found = requests::read(self.store(), account, recipient).await?;
+        let stored = Consent::of_all(&found);
+        set.merge(recipient, stored);
+        let consent = set.consent(recipient);
+        if consent != stored {
+            found.extend(earlier::read(self.store(), account, recipient).await?);
         }
-        Ok(Arc::new(SuppressionSet(RwLock::new(set))))
+        Ok((consent, found))
     }
-}
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::rows::testing::{ONE, assert_key, id};
+    pub(super) fn add(&self, account: AccountId, requests: &[OptOutRequest]) {
+        if let Some(set) = self.in_memory(account) {
+            requests.iter().for_each(|request| set.add(request));
+        }
+    }
 
-    #[test]
-    fn stored_keys_stay_the_same() {
-        let opt_out = OPT_OUTS.row(id(1), "+966501234567".parse().unwrap());
-        let digits = 966_501_234_567_u64.to_be_bytes();
-        assert_key(&opt_out.key, Table::Suppressions, &[ONE], &[&digits]);
+    /// Returns the set of an account, even if it is still being read. Without one, a change that is
+    /// durable needs no update: whoever needs the set reads it.
+    pub(super) fn in_memory(&self, account: AccountId) -> Option<Arc<SuppressionSet>> {
+        let slots = self.slots.lock();
+        slots.get(&account).map(|slot| Arc::clone(&slot.set))
+    }
+
+    pub(super) fn store(&self) -> &dyn RowStore {
+        &*self.store
+    }
+
+    fn slot(&self, account: AccountId) -> Arc<Slot> {
+        let mut slots = self.slots.lock();
+        if slots.len() > KEPT_ACCOUNTS && !slots.contains_key(&account) {
+            // A set that is in use must stay. Otherwise its account would get a second one, and
+            // changes would reach only that.
+            slots.retain(|_, slot| {
+                let is_used = Arc::strong_count(slot) > 1 || Arc::strong_count(&slot.set) > 1;
+                is_used || slot.set.len() > SMALL_SET
+            });
+        }
+        Arc::clone(slots.entry(account).or_default())
     }
 }

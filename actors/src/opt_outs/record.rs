@@ -1,8 +1,8 @@
-//! Stored record of an opt-out.
+//! An opt-out that is in force, as lists show it and as format 2 stores it.
 
 use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
-use zajil_model::suppression::OptOutScope;
+use zajil_model::suppression::{Consent, OptOutRequest, OptOutScope, Wish};
 use zajil_model::time::Timestamp;
 
 /// A recipient who opted out.
@@ -15,29 +15,46 @@ pub struct Suppression {
     /// Free text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// `api`, `dashboard`, `operator` or one of [`BY_RECIPIENT`].
+    /// `api`, `dashboard` or `operator`; `reply` or `channel` if the person chose it.
     pub source: String,
     pub created_at: Timestamp,
 }
 
-/// Sources of opt-outs by the recipient: a reply, or the settings of the channel. Only the
-/// recipient can lift such an opt-out.
-pub const BY_RECIPIENT: [&str; 2] = ["reply", "channel"];
-
 impl Suppression {
-    pub fn is_by_recipient(&self) -> bool {
-        BY_RECIPIENT.contains(&self.source.as_str())
+    pub fn request(&self) -> OptOutRequest {
+        OptOutRequest {
+            recipient: self.recipient.clone(),
+            wish: Wish::Stop(self.scope),
+            at: self.created_at,
+            source: self.source.clone(),
+            reason: self.reason.clone(),
+            is_copy: false,
+        }
     }
 
-    /// Merges a newer opt-out of the same recipient into this one. The result has the wider scope
-    /// of the two. Its other fields are those of the latest opt-out by the recipient, or those of
-    /// `self` if the account entered both.
-    #[must_use]
-    pub fn merged(self, newer: Self) -> Self {
-        let scope = self.scope.max(newer.scope);
-        let is_latest = !self.is_by_recipient() || self.created_at < newer.created_at;
-        let replaces = newer.is_by_recipient() && is_latest;
-        let base = if replaces { newer } else { self };
-        Self { scope, ..base }
+    /// Returns the opt-outs that are in force: at most one of the person and one of the account. The
+    /// wider one comes first, and otherwise that of the person.
+    pub(super) fn in_force(consent: Consent, requests: &[OptOutRequest]) -> Vec<Self> {
+        let of_author = |(scope, is_by_person): (Option<OptOutScope>, bool)| {
+            let scope = scope?;
+            let request = requests.iter().find(|request| {
+                (request.wish, request.is_by_person()) == (Wish::Stop(scope), is_by_person)
+                    && consent.rests_on(request)
+            })?;
+            Some(Self {
+                recipient: request.recipient.clone(),
+                scope,
+                reason: request.reason.clone(),
+                source: request.source.clone(),
+                created_at: request.at,
+            })
+        };
+        let authors = [
+            (consent.person.scope(), true),
+            (consent.account.scope(), false),
+        ];
+        let mut entries: Vec<_> = authors.into_iter().filter_map(of_author).collect();
+        entries.sort_by_key(|entry| std::cmp::Reverse(entry.scope));
+        entries
     }
 }

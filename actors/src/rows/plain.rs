@@ -35,6 +35,27 @@ pub(crate) trait FromBytes: Sized {
 /// A text with a zero byte after it, so that another part of the key can follow.
 pub(crate) struct Terminated(pub(crate) String);
 
+/// An address as the first part of a key. All notations of a phone number have the same one.
+#[derive(Clone)]
+pub(crate) struct PersonKey(Address);
+
+impl PersonKey {
+    pub(crate) fn of(address: &Address) -> Self {
+        Self(address.opt_out_key())
+    }
+
+    pub(crate) fn hash(&self) -> u64 {
+        self.0.stable_hash()
+    }
+}
+
+/// Spreads hashes evenly over `count` partitions, also consecutive numbers. The result is stored.
+pub(crate) const fn bucket_of(hash: u64, count: u16) -> u16 {
+    /// 2^64 divided by the golden ratio.
+    const SPREAD: u64 = 0x9E37_79B9_7F4A_7C15;
+    (((hash.wrapping_mul(SPREAD) >> 48) * count as u64) >> 16) as u16
+}
+
 /// Implements both traits for types that are stored as one number.
 macro_rules! numbers {
     ($($name:ty: $number:ty, $to_number:expr, $from_number:expr;)*) => {$(
@@ -126,6 +147,12 @@ impl ToBytes for Terminated {
     fn write_to(&self, bytes: &mut Vec<u8>) {
         self.0.write_to(bytes);
         bytes.push(0);
+    }
+}
+
+impl ToBytes for PersonKey {
+    fn write_to(&self, bytes: &mut Vec<u8>) {
+        Terminated(self.0.to_string()).write_to(bytes);
     }
 }
 

@@ -9,6 +9,13 @@ use super::{Format, FromBytes, ToBytes};
 /// Number of small rows that a scan reads at a time: about 100 KiB.
 pub(crate) const SCAN_ROWS: usize = 1_000;
 
+/// Rows in the first read of those with one first part, and the factor for each further read. Most
+/// such ranges are short, and rows behind their end are read in vain.
+const FIRST_PAGE_ROWS: usize = 4;
+
+/// Sorts behind the second part of every key: these are numbers of at most 16 bytes.
+const ABOVE_ALL: &[u8] = &[u8::MAX; 17];
+
 /// Position in a partition. Each read continues after the last row of the one before.
 pub(crate) struct Scan<S, V> {
     table: Table,
@@ -108,6 +115,24 @@ impl<S: ToBytes, V> Scan<S, V> {
         self.page_at(store, 0, usize::MAX).await
     }
 
+    /// Reads all keys and values of the partition, which must be small.
+    pub(crate) async fn entries(mut self, store: &dyn RowStore) -> Result<Vec<(S, V)>, StoreError>
+    where
+        S: FromBytes,
+    {
+        let mut entries = Vec::new();
+        while let Some(rows) = self.next(store, SCAN_ROWS).await? {
+            for row in &rows {
+                let value = row.value()?;
+                entries.extend(row.sort().map(|sort| (sort, value)));
+            }
+            if rows.len() < SCAN_ROWS {
+                break;
+            }
+        }
+        Ok(entries)
+    }
+
     /// Counts the rows by reading them, `page_size` at a time.
     pub(crate) async fn count(
         mut self,
@@ -136,6 +161,43 @@ impl<A: ToBytes, B, V> Scan<(A, B), V> {
     pub(crate) fn beginning_with(mut self, first: &A) -> Self {
         self.after = Some(first.to_bytes());
         self
+    }
+
+    /// Reads up to `limit` wanted rows whose sort keys have this first part, in the direction of the
+    /// scan, and behind the second part `after`.
+    pub(crate) async fn of_first(
+        mut self,
+        store: &dyn RowStore,
+        first: A,
+        after: Option<B>,
+        limit: usize,
+        is_wanted: impl Fn(&V) -> bool,
+    ) -> Result<Vec<(B, V)>, StoreError>
+    where
+        B: ToBytes + FromBytes,
+    {
+        let (first, mut found) = (first.to_bytes(), Vec::new());
+        let edge = if self.is_reversed { ABOVE_ALL } else { &[] };
+        let after = after.map_or_else(|| edge.to_vec(), |after| after.to_bytes());
+        self.after = Some([&first[..], &after].concat());
+        let mut page = limit.min(FIRST_PAGE_ROWS);
+        while let Some(rows) = self.next(store, page).await? {
+            for row in &rows {
+                let Some(second) = row.raw.key.sort.strip_prefix(&first[..]) else {
+                    return Ok(found);
+                };
+                let value = Some(row.value()?).filter(&is_wanted);
+                found.extend(B::from_bytes(second).zip(value));
+                if found.len() == limit {
+                    return Ok(found);
+                }
+            }
+            if rows.len() < page {
+                break;
+            }
+            page = SCAN_ROWS.min(page * FIRST_PAGE_ROWS);
+        }
+        Ok(found)
     }
 }
 

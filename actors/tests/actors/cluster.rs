@@ -9,7 +9,6 @@ use crate::support::{per_second, text};
 use zajil_actors::accept::AcceptError;
 use zajil_actors::directory::{NewKey, Permission};
 use zajil_actors::idempotency::{IdempotencyStatus, Scope};
-use zajil_actors::opt_outs::LiftedBy;
 use zajil_model::lease::SEND_DURATION;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Purpose;
@@ -211,46 +210,16 @@ async fn rejoined_node_applies_missed_opt_outs() {
     let [away, other] = [1, 2].map(|node| cluster.engine(node).opt_outs().list().clone());
     let before = away.suppressions(account).await.unwrap();
     let opt_out = crate::support::opt_out(ANNA, cluster.clock.now());
-    other.suppress(account, opt_out).await.unwrap();
+    other
+        .store_requests(account, &[opt_out.request()])
+        .await
+        .unwrap();
     assert!(!before.suppresses(&crate::support::phone(ANNA).into(), Purpose::Service));
 
     cluster.engine(1).shards().shared().on_joined();
 
     let now = away.suppressions(account).await.unwrap();
     assert!(now.suppresses(&crate::support::phone(ANNA).into(), Purpose::Service));
-}
-
-#[tokio::test(start_paused = true)]
-async fn late_opt_in_notification_does_not_undo_an_opt_out() {
-    let cluster = TestCluster::new(2).await;
-    let account = cluster.account().await;
-    let [here, other] = [1, 2].map(|node| cluster.engine(node).opt_outs().list().clone());
-    let opt_out = crate::support::opt_out(ANNA, cluster.clock.now());
-    let known = here.suppressions(account).await.unwrap();
-    let notify = async || {
-        here.on_suppression_changed(account, &opt_out.recipient)
-            .await
-            .unwrap()
-    };
-    other.suppress(account, opt_out.clone()).await.unwrap();
-    notify().await;
-    other
-        .unsuppress(account, &opt_out.recipient, LiftedBy::Account)
-        .await
-        .unwrap();
-    other.suppress(account, opt_out.clone()).await.unwrap();
-
-    // The notification of the opt-in arrives late, after the second opt-out.
-    notify().await;
-    assert!(known.suppresses(&opt_out.recipient, Purpose::Service));
-
-    // No opt-out follows this second opt-in, so the notification of the opt-in is applied.
-    other
-        .unsuppress(account, &opt_out.recipient, LiftedBy::Account)
-        .await
-        .unwrap();
-    notify().await;
-    assert!(!known.suppresses(&opt_out.recipient, Purpose::Service));
 }
 
 #[tokio::test(start_paused = true)]

@@ -5,7 +5,6 @@ use std::time::Duration;
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::receiver::{Receiver, start_posting};
 use crate::support::{World, opt_out, per_second, text};
-use zajil_actors::opt_outs::LiftedBy;
 use zajil_model::lifecycle::Status;
 use zajil_model::webhook::EventKind;
 use zajil_storage::RowWrite;
@@ -79,7 +78,7 @@ async fn recipient_gets_messages_after_a_lifted_opt_out() {
 
     let lift = engine
         .opt_outs()
-        .unsuppress(world.account, &recipient, LiftedBy::Account);
+        .unsuppress(world.account, &recipient, "api");
     cut(&faults, lift).await;
 
     let sent = world.send(vec![text(ANNA, "x")]).await;

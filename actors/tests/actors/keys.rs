@@ -53,23 +53,13 @@ async fn assert_replayed(cluster: &TestCluster, account: AccountId, key: &str) {
     }
 }
 
-/// Makes every node use the newest storage format. Each node first checks that all nodes support
-/// this format. In this format, the owner of a key decides alone which request is executed. In the
-/// older format, a compare-and-set in the store decides.
-async fn allow_newest_format_on_all(cluster: &TestCluster) {
-    for (node, running) in &cluster.nodes {
-        let allowed = running.engine.allow_newest_format().await;
-        assert!(matches!(allowed, Ok(true)), "node {node}: {allowed:?}");
-    }
-}
-
 #[tokio::test(start_paused = true)]
 async fn one_of_two_concurrent_requests_is_executed() {
     let cluster = TestCluster::new(3).await;
     let account = cluster.account().await;
     for newest_format in [false, true] {
         if newest_format {
-            allow_newest_format_on_all(&cluster).await;
+            cluster.allow_newest_format().await;
         }
         for n in 0..20 {
             let key = format!("twin-{newest_format}-{n}");
@@ -109,7 +99,7 @@ async fn response_survives_the_owners_of_its_key() {
             assert_replayed(&cluster, account, key).await;
         }
     }
-    allow_newest_format_on_all(&cluster).await;
+    cluster.allow_newest_format().await;
     for key in &keys {
         assert_replayed(&cluster, account, key).await;
     }
@@ -122,7 +112,7 @@ async fn abandoned_request_releases_its_key() {
     let instance = cluster.instance(account, "shop", per_second(1.0)).await;
     for newest_format in [false, true] {
         if newest_format {
-            allow_newest_format_on_all(&cluster).await;
+            cluster.allow_newest_format().await;
         }
         let mut refused = fresh(&cluster, 1, account, "refused").await;
         let reserved = cluster
@@ -192,7 +182,7 @@ async fn first_release_and_later_nodes_agree_on_keys() {
 
     cluster.kill(2);
     cluster.wait_until_balanced().await;
-    allow_newest_format_on_all(&cluster).await;
+    cluster.allow_newest_format().await;
 
     for key in &keys {
         assert_replayed(&cluster, account, key).await;

@@ -25,6 +25,7 @@ mod promises;
 mod purges;
 mod quarantine;
 mod records;
+mod replies;
 mod reserved;
 mod retention;
 mod sessions;

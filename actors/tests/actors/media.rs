@@ -6,11 +6,12 @@ use std::io;
 use std::ops::Range;
 use std::time::Duration;
 
+use crate::support::people::inbound_page;
 use crate::support::{World, per_second, phone, text};
 use bytes::Bytes;
 use futures_util::{TryStreamExt as _, stream};
 use sha2::{Digest as _, Sha256};
-use zajil_actors::inbound::{self, InboundRecord};
+use zajil_actors::inbound::InboundRecord;
 use zajil_actors::media::{InboundFile, StoredMedia};
 use zajil_model::id::SHARDS;
 use zajil_model::inbound::{InboundMedia, InboundMessage, Sender};
@@ -86,10 +87,7 @@ impl World {
 
     /// Returns up to 100 inbound messages, newest first.
     async fn all_inbound(&self) -> Vec<InboundRecord> {
-        let today = self.clock.now().day();
-        let (store, all) = (&*self.store, |_: &InboundRecord| true);
-        let records = inbound::list(store, self.account, None, (today, today), 100, all).await;
-        records.unwrap()
+        inbound_page(&self.engine, &[&self.instance], 100).await.1
     }
 
     /// Returns the only inbound message.

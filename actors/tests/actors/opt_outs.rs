@@ -1,121 +1,240 @@
-//! Tests of opt-outs that people send as replies: the latest reply counts, and it covers all
-//! addresses of the person.
+//! Tests of the opt-outs of people: the latest request counts, for all addresses of the person.
 
 use std::time::Duration;
 
-use crate::support::batches::send_request;
-use crate::support::{World, per_second, phone};
-use serde_json::json;
-use zajil_actors::engine::dispatch::ReportEvents;
-use zajil_model::address::Address;
-use zajil_model::inbound::Sender;
-use zajil_model::message::Purpose;
+use crate::support::faulty_store::store_with_faults;
+use crate::support::people::{nth_person, person, report, suppresses, written};
+use crate::support::{World, opt_out, per_second};
+use futures_util::future::join_all;
+use rand::rngs::SmallRng;
+use rand::seq::SliceRandom;
+use rand::{Rng, SeedableRng};
+use zajil_actors::directory::PageRequest;
+use zajil_actors::opt_outs::Lifted;
+use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_transport::TransportEvent;
+
+mod cluster;
+mod earlier;
 
 const ANNA: &str = "+966501234567";
 
-/// Returns the sender of a message. `number` is `None` if the channel hides the phone number.
-fn person(number: Option<&str>, user_id: Option<&str>) -> Sender {
-    Sender {
-        phone: number.map(phone),
-        user: user_id.map(|id| id.parse().unwrap()),
-        name: None,
-    }
-}
-
 impl World {
+    fn written(&self, sender: &Sender, text: &str, seconds_ago: u64) -> InboundMessage {
+        let at = self.clock.now() - Duration::from_secs(seconds_ago);
+        written(sender, text, at)
+    }
+
     /// Reports a message that a person wrote some seconds ago.
     async fn receive(&self, sender: &Sender, text: &str, seconds_ago: u64) {
-        let message = json!({
-            "channel_id": format!("{text} of {sender:?}"),
-            "sender": sender,
-            "at": self.clock.now() - Duration::from_secs(seconds_ago),
-            "kind": "text",
-            "text": text,
-        });
-        let message = serde_json::from_value(message).unwrap();
-        self.report(TransportEvent::Inbound(message)).await;
-    }
-
-    async fn report(&self, event: TransportEvent) {
-        let request = ReportEvents {
-            instance: self.instance.clone(),
-            events: vec![event],
-        };
-        let stored = send_request(&self.engine, self.instance.id.shard(), request).await;
-        stored.unwrap();
+        let message = self.written(sender, text, seconds_ago);
+        report(&self.engine, &self.instance, [message])
+            .await
+            .unwrap();
     }
 
     async fn suppresses(&self, recipient: &str) -> bool {
-        let opt_outs = self
+        suppresses(&self.engine, self.account, recipient).await
+    }
+
+    async fn lift(&self, recipient: &str) -> Lifted {
+        let recipient = recipient.parse().unwrap();
+        let lifted = self
+            .engine
+            .opt_outs()
+            .unsuppress(self.account, &recipient, "api");
+        lifted.await.unwrap()
+    }
+
+    async fn block(&self, recipient: &str) {
+        let entry = opt_out(recipient, self.clock.now());
+        let barrier = self.engine.opt_outs().suppress(self.account, entry).await;
+        assert!(barrier.unwrap().is_confirmed());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn last_word_counts_in_any_order_and_on_any_number() {
+    let mut world = World::new(per_second(1.0)).await;
+    let numbers = [world.instance.clone(), world.add_instance("other").await];
+    let (mut random, mut expected) = (SmallRng::seed_from_u64(1), Vec::new());
+    for n in 0..100 {
+        let words = [0; 4].map(|_| ["STOP", "START"][random.random_range(0..2)]);
+        let hidden = person(None, Some(&format!("SA.{n}")));
+        let mut messages = vec![world.written(&nth_person(n), "Hello", 9)];
+        messages.extend(
+            (0..)
+                .zip(words)
+                .map(|(ago, word)| world.written(&hidden, word, ago)),
+        );
+        messages.extend(messages.clone());
+        messages.shuffle(&mut random);
+        for pair in messages.chunks(2) {
+            let to =
+                |(number, one): (_, &InboundMessage)| report(&world.engine, number, [one.clone()]);
+            let reported = join_all(numbers.iter().zip(pair).map(to)).await;
+            assert_eq!(reported, [Ok(()), Ok(())]);
+        }
+        expected.push([words[0] == "STOP"; 2]);
+    }
+
+    for _ in 0..2 {
+        let mut found = Vec::new();
+        for n in 0..100 {
+            let (phone, user) = (format!("+9665{n:08}"), format!("SA.{n}"));
+            found.push([
+                world.suppresses(&phone).await,
+                world.suppresses(&user).await,
+            ]);
+        }
+        assert_eq!(found, expected);
+        world.crash_and_restart().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn stop_wins_over_a_start_of_the_same_second() {
+    let world = World::new(per_second(1.0)).await;
+    let (anna, now) = (person(Some(ANNA), None), world.clock.now());
+    for word in ["STOP", "START"] {
+        let message = written(&anna, word, now);
+        report(&world.engine, &world.instance, [message])
+            .await
+            .unwrap();
+    }
+    assert!(world.suppresses(ANNA).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn older_preference_does_not_undo_a_newer_one() {
+    for (choices, expected) in [([(true, 9), (false, 6)], 0), ([(true, 6), (false, 9)], 1)] {
+        let world = World::new(per_second(1.0)).await;
+        let now = world.clock.now();
+
+        for (stop_marketing, seconds_ago) in choices.repeat(2) {
+            let preference = TransportEvent::Preference {
+                sender: person(Some(ANNA), None),
+                stop_marketing,
+                at: now - Duration::from_secs(seconds_ago),
+            };
+            let stored = world
+                .engine
+                .callbacks()
+                .store(&world.instance, vec![preference]);
+            stored.await.unwrap();
+        }
+
+        let set = world
             .engine
             .opt_outs()
             .list()
-            .suppressions(self.account)
+            .suppressions(world.account)
             .await;
-        let recipient = Address::parse(recipient).unwrap();
-        opt_outs.unwrap().suppresses(&recipient, Purpose::Service)
+        assert_eq!(set.unwrap().len(), expected);
     }
 }
 
 #[tokio::test(start_paused = true)]
-async fn latest_reply_applies_in_any_order_of_arrival() {
+async fn entries_of_account_and_person_are_independent() {
     let world = World::new(per_second(1.0)).await;
-    let cases = [
-        ([("STOP", 90), ("START", 60)], false),
-        ([("START", 60), ("STOP", 90)], false),
-        ([("START", 90), ("STOP", 60)], true),
-        ([("STOP", 60), ("START", 90)], true),
-    ];
-    for (n, (replies, is_stopped)) in cases.into_iter().enumerate() {
-        let number = format!("+96650123456{n}");
-        for (text, seconds_ago) in replies {
-            let sender = person(Some(&number), None);
-            world.receive(&sender, text, seconds_ago).await;
-        }
-        assert_eq!(world.suppresses(&number).await, is_stopped, "{replies:?}");
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn repeated_preference_does_not_undo_a_newer_one() {
-    let world = World::new(per_second(1.0)).await;
-    let now = world.clock.now();
-    // The channel repeats the opt-out after the person has lifted it.
-    for (stop_marketing, seconds_ago) in [(true, 90), (false, 60), (true, 90)] {
-        let preference = TransportEvent::Preference {
-            sender: person(Some(ANNA), None),
-            stop_marketing,
-            at: now - Duration::from_secs(seconds_ago),
-        };
-        world.report(preference).await;
-    }
-    let opt_outs = world
-        .engine
-        .opt_outs()
-        .list()
-        .suppressions(world.account)
-        .await;
-
-    assert!(opt_outs.unwrap().is_empty());
-}
-
-#[tokio::test(start_paused = true)]
-async fn opt_out_by_user_id_covers_the_phone_number() {
     let anna = person(Some(ANNA), Some("SA.17"));
-    let hidden = person(None, Some("SA.17"));
-    // Test both orders: the channel reports Anna's phone number before or after the opt-out.
-    for messages in [
-        [(&anna, "Hello"), (&hidden, "STOP")],
-        [(&hidden, "STOP"), (&anna, "Hello")],
-    ] {
-        let world = World::new(per_second(1.0)).await;
-        for (sender, text) in messages {
-            world.receive(sender, text, 60).await;
-        }
-        assert!(world.suppresses(ANNA).await && world.suppresses("SA.17").await);
+    world.block(ANNA).await;
 
-        world.receive(&hidden, "START", 30).await;
-        assert!(!world.suppresses(ANNA).await && !world.suppresses("SA.17").await);
+    world.receive(&anna, "STOP", 9).await;
+    world.receive(&anna, "START", 8).await;
+    assert!(world.suppresses(ANNA).await && world.suppresses("SA.17").await);
+
+    world.receive(&anna, "STOP", 7).await;
+    assert_eq!(world.lift("SA.17").await, Lifted::ByRecipientOnly);
+    assert!(world.suppresses(ANNA).await);
+
+    world.receive(&anna, "START", 6).await;
+    assert!(!world.suppresses(ANNA).await && !world.suppresses("SA.17").await);
+    assert_eq!(world.lift(ANNA).await, Lifted::NotFound);
+}
+
+#[tokio::test(start_paused = true)]
+async fn opt_out_moves_with_its_person_in_any_order() {
+    for order in [[0, 1, 2], [2, 1, 0], [1, 2, 0]] {
+        let world = World::new(per_second(1.0)).await;
+        let moved = |from: usize, seconds_ago| InboundMessage {
+            kind: InboundMessage::NOTICE.into(),
+            moved_to: Some(Box::new(nth_person(from + 1))),
+            ..world.written(&nth_person(from), "changed", seconds_ago)
+        };
+        let messages = [
+            world.written(&nth_person(1), "STOP", 9),
+            moved(1, 8),
+            moved(2, 7),
+        ];
+
+        for index in order {
+            let message = messages[index].clone();
+            report(&world.engine, &world.instance, [message])
+                .await
+                .unwrap();
+        }
+
+        assert!(world.suppresses("+966500000003").await && world.suppresses("SA.3").await);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn next_owner_of_a_phone_number_lifts_only_their_own_addresses() {
+    let world = World::new(per_second(1.0)).await;
+    world
+        .receive(&person(Some(ANNA), Some("SA.1")), "STOP", 9)
+        .await;
+    world
+        .receive(&person(Some(ANNA), Some("SA.2")), "START", 8)
+        .await;
+    assert!(world.suppresses("SA.1").await && !world.suppresses(ANNA).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stop_applies_before_it_is_durable_and_start_only_after() {
+    let (faults, store) = store_with_faults();
+    let world = World::on(store, per_second(1.0)).await;
+    world.receive(&nth_person(1), "STOP", 9).await;
+    faults.pause_appends();
+    let messages = [(1, "START"), (2, "STOP")];
+    let messages = messages.map(|(n, word)| world.written(&nth_person(n), word, 1));
+
+    let mut reported = Box::pin(report(&world.engine, &world.instance, messages));
+    let early = tokio::time::timeout(Duration::from_secs(1), &mut reported).await;
+
+    assert!(early.is_err(), "nothing is confirmed before it is durable");
+    assert!(world.suppresses("+966500000001").await && world.suppresses("+966500000002").await);
+    faults.resume_appends();
+    assert_eq!(reported.await, Ok(()));
+    assert!(!world.suppresses("+966500000001").await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn page_of_opt_outs_costs_the_same_at_ten_times_the_data() {
+    let (faults, store) = store_with_faults();
+    let world = World::on(store, per_second(1.0)).await;
+    let (opt_outs, mut costs) = (world.engine.opt_outs(), Vec::new());
+    for total in [2_000, 20_000] {
+        let entry = |n| opt_out(&format!("+9665{n:08}"), world.clock.now());
+        let entries: Vec<_> = (0..total).map(entry).collect();
+        opt_outs
+            .suppress_many(world.account, &entries)
+            .await
+            .unwrap();
+        let (below, before) = ("+966500001000".parse().unwrap(), faults.read_cost());
+
+        let request = PageRequest { skip: 0, limit: 50 };
+        let page = opt_outs
+            .list()
+            .page(world.account, Some(&below), request)
+            .await
+            .unwrap();
+
+        costs.push(faults.read_cost() - before);
+        assert_eq!((page.total, page.entries.len()), (total, 50));
+        assert_eq!(page.entries[0].recipient.to_string(), "+966500000999");
+        assert_eq!(page.next.unwrap().to_string(), "+966500000950");
+    }
+    assert!(costs[1] * 2 <= costs[0] * 3, "{costs:?}");
 }

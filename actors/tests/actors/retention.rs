@@ -23,14 +23,18 @@ async fn unreadable_account_keeps_no_data_of_others() {
     let directory = world.engine.directory();
     let other = directory.create_account("other").await.unwrap().id;
     let (now, first) = (world.clock.now(), world.account.get().to_be_bytes());
-    let day = (now - RETENTION).day().0 - 1;
+    let day = now.day().0;
     let partition = [&other.get().to_be_bytes()[..], &day.to_be_bytes()].concat();
     let old = RowKey::new(Table::Inbound, partition, "message");
     let row = RowWrite::put(old.clone(), b"old".to_vec());
     world.store.write(vec![row]).await.unwrap();
+    world.engine.convert_earlier_data().await.unwrap();
     faults.fail_reads_of_partition(first.to_vec());
 
-    let deleted = world.engine.delete_old_events(now, RETENTION).await;
+    let deleted = world
+        .engine
+        .delete_old_events(now + 2 * RETENTION, RETENTION)
+        .await;
 
     assert!(deleted.is_err(), "the first account is not readable");
     assert_eq!(world.store.row(&old).await, Ok(None));

@@ -17,6 +17,7 @@ pub(crate) mod test_cluster;
 
 pub(crate) mod batches;
 
+pub(crate) mod people;
 pub(crate) mod receiver;
 
 use std::sync::Arc;

@@ -25,6 +25,7 @@ pub(crate) mod batch;
 mod batch_user;
 mod client;
 mod keyed;
+pub(crate) mod people;
 
 use batch::SimulatedBatch;
 use batch_user::Epochs;
@@ -82,6 +83,7 @@ pub(crate) struct Customers {
     refused: Arc<Mutex<Vec<Post>>>,
     unanswered: Unanswered,
     pub(crate) batches: Vec<SimulatedBatch>,
+    pub(crate) replies: people::Replies,
 }
 
 impl Customers {
@@ -107,6 +109,7 @@ impl Customers {
             refused: Arc::default(),
             unanswered: Arc::default(),
             batches,
+            replies: Arc::default(),
         }
     }
 

@@ -3,8 +3,10 @@
 //! and a network that delays and loses messages.
 //!
 //! Nodes crash, freeze, drain and join. Clocks drift and jump, and writes time out although they
-//! were applied. Customers send messages, run batches ([`customers`]) and read the change feed
-//! ([`readers`]) through any node. [`oracle`] checks each message when it is sent, and [`verdict`]
+//! were applied. Customers send messages, run batches, get replies ([`customers`]) and read the
+//! change feed ([`readers`]) through any node.
+//!
+//! [`oracle`] checks each message when it is sent, and [`verdict`]
 //! checks the final state. [`variant`] removes safeguards to show that the checks can fail, and
 //! [`rare`] lists states that many seeds together must reach.
 //!

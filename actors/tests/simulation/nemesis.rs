@@ -191,6 +191,7 @@ impl Nemesis {
             let rests = self.world.unsettled() == 0
                 && self.world.is_balanced()
                 && self.customers.all_answered()
+                && self.customers.all_replies_confirmed()
                 && self.customers.batches.iter().all(SimulatedBatch::is_over);
             let since = *quiet_since.get_or_insert(self.now());
             if !rests {
@@ -218,6 +219,7 @@ impl Nemesis {
         let node = ready[self.world.random.random_range(0..ready.len())];
         self.customers.resume_all(&self.world.nodes[&node]);
         self.customers.repeat_all(&self.world.nodes[&node]);
+        self.customers.repeat_replies(&self.world.nodes[&node]);
     }
 
     fn ask(&mut self) {
@@ -229,6 +231,9 @@ impl Nemesis {
         let moving = |shard| world.is_moving(shard);
         self.customers
             .ask(&mut random, &world.nodes[&node], &moving);
+        if random.random_bool(0.4) {
+            self.customers.reply(&mut random, &world.nodes[&node]);
+        }
         self.world.random = random;
     }
 

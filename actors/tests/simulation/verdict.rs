@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 mod batches;
 mod feed;
+mod people;
 
 /// Time limit for the engine to return its data.
 const ENGINE_TIMEOUT: Duration = Duration::from_secs(30);
@@ -80,6 +81,7 @@ fn compare(
     purges_hold(records, frames)?;
     batches::compare(world, customers, &finals, frames)?;
     feed::compare(world, (customers.account, readers), &finals)?;
+    people::compare(world, customers)?;
     for instance in &instances {
         pace_holds(instance, frames)?;
     }

@@ -80,7 +80,8 @@ impl<'a> ChannelRules<'a> {
         }
         let store = self.api.engine.rows();
         let (instance, person) = (self.instance.id, &message.recipient);
-        Ok(inbound::has_written_since(store, instance, person, now - window).await?)
+        let last = inbound::last_written(store, instance, person, (now, window));
+        Ok(last.await?.is_some())
     }
 }
 

@@ -21,6 +21,8 @@ use crate::validate::typed::request_body;
 use crate::validate::values::{Text, WrittenAddress};
 use crate::validate::{self, ValidationReport, field};
 
+pub(crate) mod import;
+
 /// Maximum length of a name or label.
 const MAX_WORDS: usize = 255;
 
@@ -159,17 +161,31 @@ pub(crate) async fn list_contacts(
     caller: Authorized<ContactsGrant>,
     url: RequestUrl,
 ) -> HandlerResult {
-    let (query, filter) = validate::query(url.uri(), |form| {
+    let parse = |key: &str| key.parse::<ContactId>().ok();
+    let ((query, before), filter) = validate::query(url.uri(), |form| {
         let search = form.optional("search", field::text(1, MAX_WORDS));
         let group_id = form.optional("group_id", field::whole(i64::MIN, i64::MAX));
-        (PageQuery::read(form), ContactFilter { search, group_id })
+        (
+            PageQuery::read_keyed(form, parse),
+            ContactFilter { search, group_id },
+        )
     })?;
-    let page = api
-        .engine
-        .directory()
-        .contacts(caller.account, &filter, query.request())
+    // One more than a page tells whether there is a next one.
+    let mut request = query.request();
+    request.limit += 1;
+    let directory = api.engine.directory();
+    let mut page = directory
+        .contacts(caller.account, &filter, before, request)
         .await?;
-    page::answer_stored(&url, query, page, |it| Some(Contact::from(it)))
+    let has_more = page.items.len() > query.per_page;
+    page.items.truncate(query.per_page);
+    let next = page
+        .items
+        .last()
+        .filter(|_| has_more)
+        .map(|last| last.id.to_string());
+    let contacts = page.items.into_iter().map(Contact::from).collect();
+    page::answer_keyed(&url, query, (contacts, page.total), next)
 }
 
 /// Creates a contact.

@@ -1,12 +1,13 @@
 //! Routes for inbound messages: list them, show one, and mark one as read.
 
+use std::collections::BTreeSet;
 use std::slice::from_ref;
 
 use axum::extract::{Request, State};
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::inbound::{self, InboundRecord};
-use zajil_model::id::{InstanceId, MessageId};
+use zajil_actors::inbound::{self, InboundQuery, InboundRecord};
+use zajil_model::id::MessageId;
 use zajil_model::inbound::Selected;
 use zajil_model::time::Day;
 
@@ -151,21 +152,23 @@ pub(crate) async fn list_inbound(
         Some(named) => Some(find_in_field(&api, &caller, named).await?.id),
         None => None,
     };
-    let is_wanted = |id: InstanceId| {
-        instance_id.map_or_else(
-            || instances.iter().any(|one| one.id == id),
-            |instance_id| instance_id == id,
-        )
+    let ids = match instance_id {
+        Some(id) => BTreeSet::from([id]),
+        None => instances.iter().map(|instance| instance.id).collect(),
     };
-    let span = (begin, Day(end.0 - 1));
+    let wanted = InboundQuery {
+        account: caller.account,
+        instances: &ids,
+        first: begin,
+        last: to.map(|to| Day(to.0 - 1)),
+        today: api.now().day(),
+    };
     let store = api.engine.rows();
-    let filter = |record: &InboundRecord| is_wanted(record.instance);
-    let counted = inbound::list(store, caller.account, None, span, MAX_COUNTED + 1, filter);
-    let counted = counted.await?.len();
+    let counted = inbound::count(store, wanted, MAX_COUNTED + 1).await?;
     let skip = usize::try_from(query.skip()).unwrap_or(usize::MAX);
     let needed = skip.saturating_add(query.per_page);
     let limit = needed.min(MAX_COUNTED) + 1;
-    let listed = inbound::list(store, caller.account, query.below(), span, limit, filter);
+    let listed = inbound::list(store, wanted, query.below(), limit);
     let mut rest = listed.await?.into_iter().skip(skip).peekable();
     let page: Vec<InboundRecord> = rest.by_ref().take(query.per_page).collect();
     let next = rest

@@ -26,6 +26,8 @@ use crate::state::ApiState;
 /// Number of instances in one read.
 const INSTANCE_BATCH_SIZE: usize = 1_000;
 
+const SLOWED: &str = "Sending is slowed down, because statuses arrive faster than they are stored.";
+
 /// Returns all instances that the caller may use.
 pub(crate) async fn instances_of(
     api: &ApiState,
@@ -260,6 +262,9 @@ pub(crate) struct MessageDetail {
     /// does not respond.
     #[schema(format = "WaitReason")]
     waiting_for: Option<&'static str>,
+    /// A sentence that says more about the wait, if there is more to say.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    waiting_detail: Option<&'static str>,
     /// Earliest time of the next attempt, if it is known.
     #[schema(value_type = Option<String>, format = DateTime)]
     next_attempt_at: Option<ApiTime>,
@@ -307,6 +312,7 @@ impl MessageDetail {
             message_key: message_key(record, api.engine.wa_id(record.id())),
             created_at: ApiTime(record.chunk.created_at),
             waiting_for: waiting.map(|waiting| waiting.reason.label()),
+            waiting_detail: waiting.filter(|waiting| waiting.is_slowed).map(|_| SLOWED),
             next_attempt_at: optional_time(next.filter(|_| !state.status.is_settled())),
         }
     }

@@ -4,8 +4,9 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::opt_outs::{self, Lifted, LiftedBy};
+use zajil_actors::opt_outs::{self, Lifted};
 use zajil_actors::runtime::Barrier;
+use zajil_model::address::Address;
 use zajil_model::phone::Country;
 use zajil_model::suppression::OptOutScope;
 
@@ -23,6 +24,8 @@ use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::{Text, WrittenAddress};
 use crate::validate::{self, FieldError, field};
 
+pub(crate) mod import;
+
 const MAX_REASON: usize = 255;
 
 pub(crate) const SCOPES: &[(&str, OptOutScope)] = &[
@@ -31,7 +34,7 @@ pub(crate) const SCOPES: &[(&str, OptOutScope)] = &[
 ];
 
 const BY_RECIPIENT_ONLY: &str = "The recipient opted out themselves. Only they can lift that, by \
-                                 replying START.";
+                                 replying START. An entry of yours, if there was one, is removed.";
 
 /// A recipient who opted out.
 #[derive(Debug, Serialize, ToSchema)]
@@ -112,14 +115,22 @@ pub(crate) async fn list_suppressions(
     caller: Authorized<ContactsGrant>,
     url: RequestUrl,
 ) -> HandlerResult {
-    let query = validate::query(url.uri(), PageQuery::read)?;
-    let page = api
-        .engine
-        .opt_outs()
-        .list()
-        .list_suppressions(caller.account, query.request())
-        .await?;
-    page::answer_stored(&url, query, page, |it| Some(Suppression::from(it)))
+    let parse = |key: &str| {
+        Address::parse(key)
+            .or_else(|_| format!("+{key}").parse())
+            .ok()
+    };
+    let (query, below) = validate::query(url.uri(), |form| PageQuery::read_keyed(form, parse))?;
+    let mut request = query.request();
+    if below.is_some() {
+        request.skip = 0;
+    }
+    let list = api.engine.opt_outs().list();
+    let page = list.page(caller.account, below.as_ref(), request).await?;
+    let entries = page.entries.into_iter().map(Suppression::from).collect();
+    // Without the plus sign, which would arrive as a space if a client did not encode it.
+    let next = page.next.map(|last| last.to_string().replace('+', ""));
+    page::answer_keyed(&url, query, (entries, page.total), next)
 }
 
 /// Opts a recipient out.
@@ -188,8 +199,8 @@ pub(crate) const fn status(barrier: &Barrier, confirmed: StatusCode) -> StatusCo
 
 /// Removes an opt-out.
 ///
-/// The recipient gets messages again. An opt-out that the recipient chose cannot be removed: the
-/// response is 409.
+/// Removes your entry, and the recipient gets messages again. If they have also opted out
+/// themselves, that stays, and the response is 409.
 #[utoipa::path(
     delete, path = "/{phone}", operation_id = "delete_suppression", tag = "Suppressions",
     params(
@@ -211,7 +222,7 @@ pub(crate) async fn delete_suppression(
     let lifted = api
         .engine
         .opt_outs()
-        .unsuppress(caller.account, &recipient, LiftedBy::Account);
+        .unsuppress(caller.account, &recipient, caller.source());
     match lifted.await? {
         Lifted::Yes => {}
         Lifted::NotFound => return Err(ApiError::NotFound),

@@ -16,27 +16,24 @@ use zajil_model::phone::Country;
 
 use super::{batches, send_common};
 use crate::auth::{Authorized, Caller, SendGrant};
-use crate::body::{self, BodyReader, MAX_UPLOAD, UPLOAD_RATE};
 use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::request::{PathParam, RequestUrl};
 use crate::state::ApiState;
 use crate::validate::{self, ObjectReader, field};
 
-mod append;
 pub(crate) mod block;
 mod csv_text;
 pub(crate) mod downloads;
+pub(crate) mod import;
 mod media_type;
 pub(crate) mod refusals;
 pub(crate) mod rows;
+pub(crate) mod source;
 mod text_list;
 mod workbook;
 
-use append::{ListSource, RowTarget};
-use media_type::ListType;
-use text_list::TextList;
-use workbook::WorkbookRows;
+use source::ListSource;
 
 /// Maximum length of the name of a column or a worksheet.
 const MAX_NAME: usize = 255;
@@ -114,10 +111,7 @@ impl UploadQuery {
         Self {
             from_row: from_row.unwrap_or_default().unsigned_abs(),
             country: form.optional("country", field::country),
-            options: ListOptions {
-                recipient_column: form.optional("recipient_column", field::text(1, MAX_NAME)),
-                worksheet: form.optional("worksheet", field::text(1, MAX_NAME)),
-            },
+            options: list_options(form),
         }
     }
 
@@ -136,6 +130,14 @@ impl UploadQuery {
             self.country = send_common::default_country(api, caller).await?;
         }
         Ok(self)
+    }
+}
+
+/// Reads the parameters that select the cells of a list.
+pub(crate) fn list_options(form: &mut ObjectReader<'_, '_>) -> ListOptions {
+    ListOptions {
+        recipient_column: form.optional("recipient_column", field::text(1, MAX_NAME)),
+        worksheet: form.optional("worksheet", field::text(1, MAX_NAME)),
     }
 }
 
@@ -170,27 +172,18 @@ pub(crate) async fn upload_recipients(
     let batch = batches::find_record(&api, &caller, &id).await?;
     let id = batch.id;
     let query = query.complete(&api, &caller, batch).await?;
-    let (parts, body) = request.into_parts();
-    let rows = match ListType::from_headers(&parts.headers)? {
-        ListType::Workbook => {
-            let file = body::read_all(&parts.headers, body, MAX_UPLOAD, &api.bodies).await?;
-            ListSource::Workbook(WorkbookRows::read(&api, file, query.options).await?)
-        }
-        declared => {
-            let reader = BodyReader::new(&parts.headers, body, MAX_UPLOAD, UPLOAD_RATE)?;
-            ListSource::Text(Box::new((reader, TextList::new(declared, query.options))))
-        }
-    };
+    let mut list = ListSource::open(&api, request, query.options).await?;
     let batches = api.engine.batches();
-    let upload = batches.upload(caller.account, id, query.from_row).await?;
-    let stored = upload.progress().progress.rows_received;
-    let target = RowTarget {
-        upload,
-        country: query.country,
-        api: &api,
-        rows: 0,
-    };
-    let (uploaded, rows) = Box::pin(target.add_all(rows)).await?;
+    let mut upload = batches.upload(caller.account, id, query.from_row).await?;
+    let (stored, mut rows) = (upload.progress().progress.rows_received, 0);
+    // Each block is stored durably before the next one is read.
+    while let Some(block) = list.next_block().await? {
+        rows += block.len() as u64;
+        api.metrics.rows(block.len() as u64);
+        let read = |row| rows::read_row(row, query.country);
+        Box::pin(upload.append_rows(block.into_iter().map(read).collect())).await?;
+    }
+    let uploaded = upload.progress();
     let skipped = rows.min(stored.saturating_sub(query.from_row));
     let warning = (skipped > 0).then(|| skipped_rows(skipped, uploaded.progress.rows_received));
     let message = match uploaded.progress.accepted {

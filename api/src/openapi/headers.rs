@@ -7,7 +7,9 @@ use serde_json::{Value, json};
 use crate::routes::INTEGRATION;
 
 /// Operations with POST that have no `Idempotency-Key`, because a repetition changes nothing.
-const REPEATABLE: [&str; 4] = [
+const REPEATABLE: [&str; 6] = [
+    "import_contacts",
+    "import_suppressions",
     "preview_batch",
     "sync_channel_templates",
     "upload_media",

@@ -24,6 +24,7 @@ use crate::integration::batches::new_batch::DUPLICATES;
 use crate::integration::bulk::ON_INVALID;
 use crate::integration::changes::TYPES;
 use crate::integration::instances::pacing::UNITS;
+use crate::integration::people::DIRECTIONS;
 use crate::integration::send_common::{ON_AMBIGUOUS, PRIORITIES, PURPOSES};
 use crate::integration::suppressions::SCOPES;
 
@@ -102,6 +103,7 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
             "OptOutSource",
             vec!["api", "dashboard", "operator", "reply", "channel"],
         ),
+        ("Direction", DIRECTIONS.into()),
         ("Permission", Permission::ALL.map(Permission::label).into()),
         ("Priority", words_of(PRIORITIES)),
         ("Purpose", words_of(PURPOSES)),

@@ -73,8 +73,14 @@ fn of_node(engine: &Engine, is_draining: bool) -> BTreeMap<&'static str, Check> 
     });
     let draining = if is_draining { "draining" } else { "no" };
     let held = if engine.is_held() { "held" } else { "no" };
+    let is_loading = engine.opt_outs().list().is_loading();
+    let opt_outs = if is_loading { "being read" } else { "ok" };
     BTreeMap::from([
         ("store", store),
+        (
+            "opt_outs",
+            Check::required(!is_loading, opt_outs.to_owned()),
+        ),
         (
             "draining",
             Check::required(!is_draining, draining.to_owned()),

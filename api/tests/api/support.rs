@@ -60,19 +60,19 @@ impl Resolver for LoopbackResolver {
     }
 }
 
-/// The simulated WhatsApp with a reply window of 0 s: it never accepts free-form messages.
+/// The simulated WhatsApp with a reply window. With one of 0 s, it never accepts free-form messages.
 #[derive(Debug)]
-struct ClosedWindow(SimulatorFactory);
+struct WithWindow(SimulatorFactory, Duration);
 
 #[async_trait]
-impl TransportFactory for ClosedWindow {
+impl TransportFactory for WithWindow {
     fn kind(&self) -> TransportKind {
         self.0.kind()
     }
 
     fn capabilities(&self, settings: &TransportSettings) -> Capabilities {
         Capabilities {
-            reply_window: Some(Duration::ZERO),
+            reply_window: Some(self.1),
             ..self.0.capabilities(settings)
         }
     }
@@ -91,7 +91,11 @@ fn simulated(simulator: SimulatorFactory) -> Arc<dyn TransportFactory> {
 }
 
 fn closed_window(simulator: SimulatorFactory) -> Arc<dyn TransportFactory> {
-    Arc::new(ClosedWindow(simulator))
+    Arc::new(WithWindow(simulator, Duration::ZERO))
+}
+
+fn window_of_a_day(simulator: SimulatorFactory) -> Arc<dyn TransportFactory> {
+    Arc::new(WithWindow(simulator, Duration::from_secs(86_400)))
 }
 
 /// A server with one account, a key with all permissions, and the instance `my-instance`.
@@ -154,6 +158,15 @@ impl TestServer {
     /// lately.
     pub(crate) async fn with_closed_window() -> Self {
         Self::start(ApiConfig::default(), ClusterAccess::alone(), closed_window).await
+    }
+
+    pub(crate) async fn with_window_of_a_day() -> Self {
+        Self::start(
+            ApiConfig::default(),
+            ClusterAccess::alone(),
+            window_of_a_day,
+        )
+        .await
     }
 
     /// Starts a node of a cluster in which no node serves the instances.

@@ -49,15 +49,20 @@ impl Phone {
     /// key. Opt-outs are stored with the number that the person used, so look up all of these
     /// numbers.
     pub fn opt_out_spellings(self) -> impl Iterator<Item = Self> {
+        let with_zero = self.notations().filter_map(Self::with_trunk_zero);
+        self.notations().chain(with_zero)
+    }
+
+    /// Returns the [spellings](Self::opt_out_spellings) that a channel may report: those without a
+    /// trunk zero.
+    pub fn notations(self) -> impl Iterator<Item = Self> {
         let key = self.opt_out_key();
         let other = match key.0 / TEN_DIGITS {
             MEXICO => Some(key.with_prefix(MEXICAN_MOBILE)),
             ARGENTINA => Some(key.with_prefix(ARGENTINE_MOBILE)),
             _ => key.without_brazilian_nine(),
         };
-        let current = [Some(key), other].into_iter().flatten();
-        let with_zero = current.clone().filter_map(Self::with_trunk_zero);
-        current.chain(with_zero)
+        [Some(key), other].into_iter().flatten()
     }
 
     /// Replaces everything before the last ten digits.

@@ -4,6 +4,7 @@
 mod admission;
 mod batch;
 mod claims;
+mod consent;
 mod day_cap;
 mod lifecycle;
 mod limits;

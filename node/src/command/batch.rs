@@ -15,7 +15,6 @@ use crate::output::{self, Column};
 
 mod preview;
 mod progress;
-mod rows;
 mod send;
 
 const LIST_COLUMNS: [Column; 5] = [

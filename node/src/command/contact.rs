@@ -1,10 +1,11 @@
-//! `zajil contact`: lists, adds, changes and removes contacts.
+//! `zajil contact`: lists, adds, imports, changes and removes contacts.
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
 use http::Method;
 use serde_json::{Map, Value};
 
+use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
 use crate::output::{self, Column};
@@ -47,6 +48,21 @@ pub enum ContactAction {
         /// Other fields of the contact.
         #[command(flatten)]
         fields: Fields,
+    },
+    /// Add all people of a list file, with its columns `name`, `label` and `group_id`.
+    ///
+    /// Existing contacts stay as they are. Exits with 1 if rows were refused.
+    Import {
+        /// The list.
+        #[command(flatten)]
+        list: ImportFile,
+        /// Group of the rows that name none.
+        #[arg(long, allow_negative_numbers = true)]
+        group: Option<i64>,
+        /// Country of phone numbers without a country code, such as SA [default: that of the
+        /// account].
+        #[arg(long)]
+        country: Option<String>,
     },
     /// Change the given fields of a contact.
     Set {
@@ -117,6 +133,20 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             let contacts = client.list("/contacts", &filters, limit).await?;
             output::print_table(&contacts, &COLUMNS, json)?;
             return Ok(());
+        }
+        ContactAction::Import {
+            list,
+            group,
+            country,
+        } => {
+            let group = group.map(|group| group.to_string());
+            let query = [
+                ("group_id", group.as_deref()),
+                ("country", country.as_deref()),
+            ];
+            return list
+                .import(&client, ("/contacts/import", &query), json)
+                .await;
         }
         ContactAction::Remove { id } => {
             let path = format!("/contacts/{id}");

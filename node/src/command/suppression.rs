@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 use http::Method;
 use serde_json::{Value, json};
 
+use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key};
 use crate::cli::Settings;
 use crate::client::{Client, encoded};
@@ -39,6 +40,15 @@ pub enum SuppressionAction {
         #[command(flatten)]
         options: OptOut,
     },
+    /// Opt out all recipients of a list file. Exits with 1 if rows were refused.
+    Import {
+        /// The list.
+        #[command(flatten)]
+        list: ImportFile,
+        /// Options for all of them.
+        #[command(flatten)]
+        options: OptOut,
+    },
     /// Remove an opt-out. One that the recipient chose cannot be removed.
     #[command(visible_alias = "delete")]
     Remove {
@@ -51,7 +61,7 @@ pub enum SuppressionAction {
     },
 }
 
-/// Options of `zajil suppression add`.
+/// Options of `zajil suppression add` and `import`.
 #[derive(Args, Debug)]
 pub struct OptOut {
     /// Messages that the recipients opt out of.
@@ -79,6 +89,15 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
         } => {
             let entries = add(&client, input::lines(recipients)?, &options).await?;
             output::print_table(&entries, &COLUMNS, json)?;
+        }
+        SuppressionAction::Import { list, options } => {
+            let query = [
+                ("scope", Some(options.scope.as_str())),
+                ("reason", options.reason.as_deref()),
+                ("country", options.country.as_deref()),
+            ];
+            list.import(&client, ("/suppressions/import", &query), json)
+                .await?;
         }
         SuppressionAction::Remove { recipient, country } => {
             let mut path = format!("/suppressions/{}", encoded(&recipient));

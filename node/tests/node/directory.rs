@@ -46,6 +46,27 @@ fn nothing_is_sent_to_recipients_who_opted_out() {
 }
 
 #[test]
+fn opt_outs_are_imported_and_shown_with_their_person() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let send = ["message", "send", "--instance", "my-instance", SARA, "Hi"];
+    zajil(folder.path(), &send);
+
+    let import = ["suppression", "import", "-", "--country", "SA", "--json"];
+    let imported = run_with(folder.path(), &import, "phone\n0501234567\n12\n");
+    let person = result(folder.path(), &["person", "show", SARA]);
+
+    let counts: serde_json::Value = serde_json::from_slice(&imported.stdout).unwrap();
+    assert_eq!(imported.status.code(), Some(1), "one row is refused");
+    assert_eq!(
+        (&counts["added"], &counts["first_refusals"][0]["line"]),
+        (&json!(1), &json!(3))
+    );
+    assert_eq!(person["opt_outs"][0]["scope"], "all");
+    assert_eq!(person["messages"][0]["content"], "Hi");
+}
+
+#[test]
 fn templates_are_listed_for_batches() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());

@@ -101,18 +101,14 @@ pub(super) async fn write(
 
 /// Writes rows that need no compare-and-set. Does not copy their values: parts of files are large.
 async fn put_all(db: &CqlDatabase, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
-    let mut parts: BTreeMap<(Table, Vec<u8>), Vec<RowWrite>> = BTreeMap::new();
-    for row in rows {
-        let part = (row.key.table, row.key.partition.clone());
-        parts.entry(part).or_default().push(row);
-    }
-    let stamp = db.stamp();
-    for part in parts.into_values() {
-        let rows: Vec<_> = part
-            .iter()
-            .map(|row| (&row.key, row.value.as_deref()))
-            .collect();
-        row_table::put(db, &rows, stamp)
+    // Keep only the last write of each row, because all have the same timestamp.
+    let last: BTreeMap<_, _> = rows
+        .iter()
+        .map(|row| (&row.key, row.value.as_deref()))
+        .collect();
+    let (rows, stamp): (Vec<_>, _) = (last.into_iter().collect(), db.stamp());
+    for request in row_table::pack(&rows) {
+        row_table::put(db, request, stamp)
             .await
             .map_err(|failed| failed.of("write rows"))?;
     }

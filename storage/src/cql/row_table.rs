@@ -7,8 +7,10 @@ use super::db::{CqlDatabase, INITIAL_BACKOFF, next_backoff};
 use super::statements::RequestKind;
 
 mod listing;
+mod packing;
 
 pub(super) use listing::rows;
+pub(super) use packing::{PlainWrite, pack};
 
 /// Tables without conditional writes: rows that one owner overwrites often, and rows that are only
 /// added.
@@ -98,10 +100,11 @@ type Put<'a> = (i64, i32, Option<&'a [u8]>, i8, &'a [u8], &'a [u8]);
 /// Like [`Put`], but with owned values, which a batch needs.
 type OwnedPut = (i64, i32, Option<Vec<u8>>, i8, Vec<u8>, Vec<u8>);
 
-/// Writes rows of one partition without conditions. The highest timestamp wins.
+/// Writes rows without conditions, with one request: a part of what [`pack`] returns. The highest
+/// timestamp wins.
 pub(super) async fn put(
     db: &CqlDatabase,
-    rows: &[(&RowKey, Option<&[u8]>)],
+    rows: &[PlainWrite<'_>],
     stamp: i64,
 ) -> Result<(), super::request_error::RequestError> {
     let put = |(key, value): &(&RowKey, Option<&[u8]>)| -> OwnedPut {

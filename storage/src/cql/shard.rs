@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use tokio::runtime::Handle;
 use zajil_model::id::{Epoch, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
@@ -14,6 +15,7 @@ use super::lifetime::ShardLifetime;
 use super::log_clock::{LogClock, hour};
 use super::log_table::{self, CqlChunkSource, LogRecord};
 use super::redo_log;
+use super::retry::retry_until_success;
 use super::shard_head::{self, HeadWriter, ShardHead, StoredHead, seal_id};
 use super::{row_table, writer};
 use crate::codec::{self, Record, RowChange};
@@ -26,6 +28,10 @@ use crate::{ShardOpened, StoreError};
 /// ceiling. An owner normally keeps a shard for longer than five seconds. So the clock has passed
 /// the ceiling when the shard moves, and the next owner does not have to issue ids of the future.
 const INITIAL_ID_CEILING: Tick = Tick(5 * 4_000);
+
+/// Maximum number of requests with rows that an append has in progress. The writer of the shard waits
+/// for them, and a group of 1,000 replies needs about 700.
+const MAX_CONCURRENT_PUTS: usize = 32;
 
 pub(super) type ShardProjection = Projection<CqlKv, CqlChunkSource>;
 
@@ -365,7 +371,7 @@ fn replayed(
     Ok((appends, all_rows))
 }
 
-/// Writes the rows of an append, with one mutation for each partition.
+/// Writes the rows of an append.
 pub(super) async fn put_rows(
     context: &ShardContext,
     at: i64,
@@ -378,18 +384,13 @@ pub(super) async fn put_rows(
         .iter()
         .map(|(key, value)| (key, value.as_deref()))
         .collect();
-    let is_one = |a: &(&crate::RowKey, _), b: &(&crate::RowKey, _)| {
-        (a.0.table, &a.0.partition) == (b.0.table, &b.0.partition)
+    let put = |request| {
+        let attempt = move || row_table::put(&context.db, request, at);
+        retry_until_success(&context.lifetime, "write rows of an append", attempt)
     };
-    for part in all.chunk_by(is_one) {
-        super::retry::retry_until_success(
-            &context.lifetime,
-            "write rows of an append",
-            move || async move { row_table::put(&context.db, part, at).await },
-        )
-        .await?;
-    }
-    Ok(())
+    let requests: Vec<_> = row_table::pack(&all).into_iter().map(put).collect();
+    let written = stream::iter(requests).buffer_unordered(MAX_CONCURRENT_PUTS);
+    written.try_collect().await
 }
 
 /// Time to live of log records in seconds, after which the database removes message texts from its

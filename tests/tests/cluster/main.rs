@@ -19,6 +19,7 @@ mod metrics;
 mod network;
 mod released_data;
 mod released_interface;
+mod replies;
 mod server_cut;
 mod server_lost;
 mod tls;

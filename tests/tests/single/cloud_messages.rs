@@ -113,6 +113,8 @@ async fn stop_blocks_a_person_until_they_write_start() -> Result<()> {
         .expect_status(403);
     assert_eq!(refused.error_code(), "recipient_suppressed");
 
+    // Meta's times are whole seconds, and of two requests with the same time, STOP counts.
+    tokio::time::sleep(seconds(1)).await;
     scenario.cloud_api.receive_text(&omar, "START").await;
     eventually(seconds(20), Some(0), suppressed).await;
     let id = customer

@@ -159,7 +159,9 @@ async fn id_of_another_account_is_treated_as_unknown() -> Result<()> {
     let routes = routes(&scenario).await?;
     assert!(routes.len() > 30, "only {} routes take an id", routes.len());
 
-    for (method, path) in &routes {
+    // An address is no id: every account may ask about it. `api/tests/api/people.rs` checks that it
+    // sees only its own data.
+    for (method, path) in routes.iter().filter(|(_, path)| !path.contains("/people/")) {
         let kind = theirs
             .keys()
             .find(|kind| path.contains(&format!("/{kind}/")));

@@ -38,6 +38,8 @@ pub(super) struct AppendContent {
     pub(super) resolved_claims: Vec<Claim>,
     /// Callers that wait until the outcomes are durable.
     pub(super) waiting: Vec<oneshot::Sender<()>>,
+    /// Channel ids of messages. After a failure, the callers that wait report them again.
+    pub(super) rows: Vec<RowWrite>,
     pub(super) checkpoint: Option<RowWrite>,
     /// When the append has to start. If `None`, the time is set after the actor has processed the
     /// current mailbox message.
@@ -106,8 +108,10 @@ impl Appender {
             return;
         };
         let mut entries = vec![Entry::Outcomes(content.outcomes.clone())];
-        if let Some(row) = content.checkpoint.take() {
-            entries.push(Entry::Rows(vec![row]));
+        let mut rows = std::mem::take(&mut content.rows);
+        rows.extend(content.checkpoint.take());
+        if !rows.is_empty() {
+            entries.push(Entry::Rows(rows));
         }
         let current = context.node.clocks.epoch(self.shard);
         let append = Append {

@@ -8,6 +8,7 @@ use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
+use zajil_storage::RowWrite;
 use zajil_transport::{EventBatch, Quality, SessionEvent, TransportEvent};
 
 use crate::instance::actor::InstanceState;
@@ -26,11 +27,16 @@ impl InstanceState {
 
     /// Processes events that the channel posted to the callback of Zajil. Replies when the outcomes
     /// that they report are durable, which takes at most one append.
-    pub(super) fn on_reported(&mut self, events: Vec<TransportEvent>, reply: oneshot::Sender<()>) {
+    pub(super) fn on_reported(
+        &mut self,
+        (events, rows): (Vec<TransportEvent>, Vec<RowWrite>),
+        reply: oneshot::Sender<()>,
+    ) {
         let (now, generation) = (self.me.now(), self.session.generation());
         for event in events {
             self.on_event(generation, event, now);
         }
+        self.outcomes.add_rows(rows);
         self.outcomes.reply_when_durable(reply);
     }
 

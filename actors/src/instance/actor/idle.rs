@@ -60,7 +60,8 @@ impl InstanceState {
             };
             prepares.map(|at| at.max(ready))
         });
-        submits.into_iter().chain(prepares).min()
+        let at = submits.into_iter().chain(prepares).min()?;
+        Some(self.braked_until(mono).map_or(at, |until| until.max(at)))
     }
 
     pub(super) fn is_drained(&self) -> bool {

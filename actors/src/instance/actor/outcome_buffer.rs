@@ -156,6 +156,12 @@ impl OutcomeBuffer {
         }
     }
 
+    pub(super) fn add_rows(&mut self, mut rows: Vec<RowWrite>) {
+        if !rows.is_empty() {
+            self.open().rows.append(&mut rows);
+        }
+    }
+
     /// Adds the state of the instance for its next actor.
     pub(super) fn add_checkpoint(&mut self, row: RowWrite) {
         self.open().checkpoint = Some(row);
@@ -228,6 +234,7 @@ impl OutcomeBuffer {
             content.ends.append(&mut newer.ends);
             content.resolved_claims.append(&mut newer.resolved_claims);
             content.waiting.append(&mut newer.waiting);
+            content.rows = newer.rows;
             content.claimed = newer.claimed;
             content.checkpoint = newer.checkpoint.take();
         }

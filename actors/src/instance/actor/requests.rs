@@ -116,9 +116,16 @@ impl InstanceState {
             return None;
         }
         let (reason, next_attempt_at) = self.wait_reason(record)?;
+        let is_slowing = self
+            .me
+            .context
+            .callback_brake
+            .lock()
+            .is_slowing(self.me.mono());
         Some(WaitStatus {
             reason,
             next_attempt_at,
+            is_slowed: is_slowing && reason == WaitReason::Pace && self.claims.are_taken(),
         })
     }
 

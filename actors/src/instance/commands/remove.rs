@@ -5,12 +5,10 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::instance::{DesiredSession, Instance};
-use zajil_model::time::Day;
 
 use super::apply::ApplyInstance;
 use super::purge::PurgeInstance;
 use crate::channel;
-use crate::channel::ids::{MESSAGE_IDS, SEARCHED_DAYS};
 use crate::instance::Instances;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 use crate::runtime::{Barrier, EngineError};
@@ -44,7 +42,7 @@ impl OwnerRequest for RemoveInstance {
 }
 
 impl Instances {
-    /// Deletes the channel ids of a deleted instance in the background: a busy number has millions.
+    /// Deletes those channel ids of a deleted instance that would not expire, in the background.
     fn delete_channel_ids(&self, instance: &Instance) {
         if self
             .context
@@ -58,13 +56,10 @@ impl Instances {
         let (instances, id) = (self.clone(), instance.id);
         self.node.tasks.spawn(async move {
             let store = &*instances.node.store;
-            let tomorrow = instances.node.clock.now().day().0 + 1;
-            let first = tomorrow - channel::ids::RETENTION_DAYS - SEARCHED_DAYS;
-            for day in (first..=tomorrow).map(Day) {
-                if let Err(error) = MESSAGE_IDS.delete_partition(store, (id, day)).await {
-                    tracing::warn!(%error, instance = %id, "cannot delete the channel ids of an instance");
-                    return;
-                }
+            let today = instances.node.clock.now().day();
+            if let Err(error) = channel::ids::delete_earlier(store, id, today, true).await {
+                tracing::warn!(%error, instance = %id, "cannot delete the channel ids of an instance");
+                return;
             }
             // Delete the channel's ids of files here, because the regular deletion only reads
             // existing instances.

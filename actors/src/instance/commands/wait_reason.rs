@@ -33,6 +33,7 @@ impl OwnerRequest for GetWaitReason {
             return Some(WaitStatus {
                 reason,
                 next_attempt_at: record.state.next_at,
+                is_slowed: false,
             });
         };
         let msg = |reply| InstanceMsg::Waiting(Box::new(record.clone()), reply);

@@ -118,7 +118,7 @@ impl MediaLibrary {
         let writes = match self.fetch_and_store(&pending, message).await {
             Ok(None) => vec![row.delete()],
             Ok(Some(record)) => {
-                let changed = inbound::put(pending.account, &record);
+                let changed = inbound::replace(self.store(), pending.account, &record).await?;
                 vec![changed, row.delete()]
             }
             Err(error) => {

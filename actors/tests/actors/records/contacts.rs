@@ -5,6 +5,7 @@ use zajil_actors::directory::{
 };
 use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
+use zajil_storage::{RowKey, RowWrite, Table};
 
 use crate::records::support::{Node, phone};
 
@@ -22,6 +23,7 @@ async fn all(node: &Node, account: AccountId, filter: &ContactFilter) -> Page<Co
         .contacts(
             account,
             filter,
+            None,
             PageRequest {
                 skip: 0,
                 limit: 200,
@@ -158,8 +160,55 @@ async fn totals_are_exact_after_concurrent_changes() {
     };
     let page = node
         .directory
-        .contacts(account.id, &ContactFilter::default(), last)
+        .contacts(account.id, &ContactFilter::default(), None, last)
         .await
         .unwrap();
     assert_eq!((page.items.len(), page.total), (5, 200));
+}
+
+#[tokio::test]
+async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
+    let node = Node::new();
+    let (account, directory) = (node.account("acme").await.id, &node.directory);
+    let people =
+        |numbers: std::ops::Range<_>| numbers.map(|n| contact(phone(n), "Sara", 1)).collect();
+    directory
+        .create_contacts(account, people(0..20))
+        .await
+        .unwrap();
+    // Lets the account seem to have many more.
+    let counts = [&b"contacts"[..], &account.get().to_be_bytes()].concat();
+    let count = RowKey::new(Table::Meta, counts, 0_u64.to_be_bytes());
+    let many = RowWrite::put(count, 50_000_u64.to_be_bytes().to_vec());
+    node.store.write(vec![many]).await.unwrap();
+
+    directory.spread_contacts(account).await.unwrap();
+    let added = directory.create_contacts(account, people(10..150)).await;
+
+    assert_eq!(added, Ok(130));
+    let first = node
+        .store
+        .rows(
+            Table::Contacts,
+            &account.get().to_be_bytes(),
+            None,
+            999,
+            false,
+        )
+        .await;
+    assert_eq!(first.unwrap().len(), 20);
+    let all = all(&node, account, &ContactFilter::default()).await.items;
+    assert!(all.len() == 150 && all.is_sorted_by(|newer, older| newer.id > older.id));
+    let (filter, page) = (ContactFilter::default(), PageRequest { skip: 0, limit: 3 });
+    let next = directory
+        .contacts(account, &filter, Some(all[128].id), page)
+        .await;
+    assert_eq!(next.unwrap().items, all[129..132]);
+    for one in [&all[0], &all[149]] {
+        assert_eq!(
+            directory.contact(account, one.id).await,
+            Ok(Some(one.clone()))
+        );
+        assert_eq!(directory.delete_contact(account, one.id).await, Ok(()));
+    }
 }

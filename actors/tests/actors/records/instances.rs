@@ -1,8 +1,7 @@
 //! Tests of the instances, templates, opt-outs and audit log of an account.
 
 use zajil_actors::directory::{AuditLine, DirectoryError, PageRequest};
-use zajil_actors::opt_outs::{Lifted, LiftedBy, Suppression};
-use zajil_model::address::Address;
+use zajil_actors::opt_outs::Suppression;
 use zajil_model::message::Purpose;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Clock;
@@ -159,8 +158,8 @@ async fn changed_instance_is_visible_at_once_and_after_a_restart() {
 #[tokio::test]
 async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
     let node = Node::new();
-    let account = node.account("acme").await;
-    let set = node.opt_outs.suppressions(account.id).await.unwrap();
+    let account = node.account("acme").await.id;
+    let set = node.opt_outs.suppressions(account).await.unwrap();
     let entry = Suppression {
         recipient: phone(1).into(),
         scope: OptOutScope::All,
@@ -169,76 +168,19 @@ async fn opt_out_applies_to_loaded_sets_and_after_a_restart() {
         created_at: node.clock.now(),
     };
 
-    let (_, new) = node
-        .opt_outs
-        .suppress(account.id, entry.clone())
+    node.opt_outs
+        .store_requests(account, &[entry.request()])
         .await
         .unwrap();
-    let later = Suppression {
-        reason: None,
-        ..entry.clone()
-    };
-    let (kept, again) = node.opt_outs.suppress(account.id, later).await.unwrap();
 
-    assert_eq!((new, again, kept), (true, false, entry));
-    assert!(
-        set.clear(&phone(1).into(), Purpose::Service, "hello")
-            .is_err()
-    );
-    assert!(
-        set.clear(&phone(2).into(), Purpose::Service, "hello")
+    let is_cleared = |n| {
+        set.clear(&phone(n).into(), Purpose::Service, "hello")
             .is_ok()
-    );
-    let restarted = node
-        .restarted()
-        .opt_outs
-        .suppressions(account.id)
-        .await
-        .unwrap();
-    assert!(restarted.suppresses(&phone(1).into(), Purpose::Service));
-
-    for expected in [Lifted::Yes, Lifted::NotFound] {
-        let lifted = node
-            .opt_outs
-            .unsuppress(account.id, &phone(1).into(), LiftedBy::Account)
-            .await;
-        assert_eq!(lifted.unwrap(), expected);
-    }
-    assert!(!set.suppresses(&phone(1).into(), Purpose::Service));
-    let page = PageRequest { skip: 0, limit: 10 };
-    assert_eq!(
-        node.opt_outs
-            .list_suppressions(account.id, page)
-            .await
-            .unwrap()
-            .total,
-        0
-    );
-}
-
-#[tokio::test]
-async fn late_start_word_does_not_lift_a_newer_opt_out() {
-    let node = Node::new();
-    let account = node.account("acme").await.id;
-    let (opt_outs, begin) = (&node.opt_outs, node.clock.now());
-    let person = Address::from(phone(1));
-    // The person wrote STOP, START and STOP. The channel reports START last.
-    for at in [0, 7_200] {
-        let stop = Suppression {
-            recipient: person.clone(),
-            scope: OptOutScope::All,
-            reason: None,
-            source: "reply".to_owned(),
-            created_at: begin + seconds(at),
-        };
-        opt_outs.suppress(account, stop).await.unwrap();
-    }
-
-    for (at, expected) in [(3_600, Lifted::ByRecipientOnly), (7_200, Lifted::Yes)] {
-        let start = LiftedBy::Recipient(OptOutScope::All, begin + seconds(at));
-        let lifted = opt_outs.unsuppress(account, &person, start).await;
-        assert_eq!(lifted.unwrap(), expected);
-    }
+    };
+    assert_eq!([1, 2].map(is_cleared), [false, true]);
+    let restarted = node.restarted().opt_outs;
+    let stored = restarted.entries(account, &entry.recipient).await;
+    assert_eq!(stored, Ok(vec![entry]));
 }
 
 #[tokio::test]

@@ -101,7 +101,7 @@ async fn refused_rows_are_counted_and_reported() {
     fixture
         .node
         .opt_outs
-        .suppress(account, entry)
+        .store_requests(account, &[entry.request()])
         .await
         .unwrap();
     let id = fixture.draft().await;

@@ -84,6 +84,13 @@ pub(crate) struct FaultyStore {
     backlog_read_ms: AtomicU64,
     /// An instance for which reads of the checkpoint panic; 0 is none.
     crashing_instance: AtomicU64,
+    appends: AtomicUsize,
+    /// A shard whose appends get their results late, and the delay.
+    slow_shard: Mutex<Option<(Shard, Duration)>>,
+    /// Delay of reads of single rows.
+    row_read_ms: AtomicU64,
+    /// Reads of rows, plus the rows that scans have returned.
+    read_cost: AtomicUsize,
     /// Maximum number of deleted rows that a read may pass; 0 is no limit.
     max_deleted: AtomicUsize,
     /// Keys of deleted rows, unless their partition was deleted.
@@ -172,6 +179,23 @@ impl FaultyStore {
     /// Returns errors for the next `count` claims, although they are stored.
     pub(crate) fn fail_durable_claims(&self, count: usize) {
         self.claims_to_fail.store(count, Ordering::Relaxed);
+    }
+
+    pub(crate) fn appends(&self) -> usize {
+        self.appends.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn delay_appends_of(&self, shard: Shard, time: Duration) {
+        *self.slow_shard.lock() = Some((shard, time));
+    }
+
+    pub(crate) fn delay_row_reads(&self, time: Duration) {
+        self.row_read_ms
+            .store(time.as_millis() as u64, Ordering::Relaxed);
+    }
+
+    pub(crate) fn read_cost(&self) -> usize {
+        self.read_cost.load(Ordering::Relaxed)
     }
 
     pub(crate) fn claims(&self) -> usize {
@@ -333,6 +357,7 @@ impl FaultyStore {
     }
 
     fn note_contents(&self, append: &Append) {
+        self.appends.fetch_add(1, Ordering::Relaxed);
         for entry in &append.entries {
             if let Entry::Rows(rows) = entry {
                 let checkpoints = rows

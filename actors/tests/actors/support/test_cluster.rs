@@ -225,6 +225,13 @@ impl TestCluster {
         panic!("not balanced: {:?}", owned.collect::<Vec<_>>());
     }
 
+    /// Lets all nodes write the newest format, as the program does soon after its start.
+    pub(crate) async fn allow_newest_format(&self) {
+        for running in self.nodes.values() {
+            assert_eq!(running.engine.allow_newest_format().await, Ok(true));
+        }
+    }
+
     pub(crate) fn engine(&self, node: u64) -> &Engine {
         &self.nodes[&node].engine
     }

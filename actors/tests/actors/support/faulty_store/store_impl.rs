@@ -73,6 +73,11 @@ impl RowStore for FaultyStore {
         if is_unreadable {
             return Err(unreachable_error("read a row"));
         }
+        self.read_cost.fetch_add(1, Ordering::Relaxed);
+        let time = self.row_read_ms.load(Ordering::Relaxed);
+        if time > 0 {
+            tokio::time::sleep(Duration::from_millis(time)).await;
+        }
         self.inner.row(key).await
     }
 
@@ -92,6 +97,8 @@ impl RowStore for FaultyStore {
         }
         let rows = self.inner.rows(table, partition, after, limit, reverse);
         let rows = rows.await;
+        let cost = 1 + rows.as_ref().map_or(0, Vec::len);
+        self.read_cost.fetch_add(cost, Ordering::Relaxed);
         if table == Table::Endpoints {
             let time = self.webhook_read_ms.load(Ordering::Relaxed);
             tokio::time::sleep(Duration::from_millis(time)).await;
@@ -126,6 +133,19 @@ impl MessageLog for FaultyStore {
         if let Some(waiting) = &mut *self.waiting.lock() {
             waiting.0.push((append, done));
             return;
+        }
+        let slow = self
+            .slow_shard
+            .lock()
+            .filter(|(shard, _)| *shard == append.shard);
+        if let Some((_, time)) = slow {
+            let late = move |result| {
+                tokio::spawn(async move {
+                    tokio::time::sleep(time).await;
+                    done(result);
+                });
+            };
+            return self.inner.append(append, Box::new(late));
         }
         if self.refuses(&append) {
             self.refused.fetch_add(1, Ordering::Relaxed);

@@ -16,6 +16,9 @@ use zajil_lists::{ListError, ListOptions, Row, RowError, read_list};
 
 use crate::input::{name, open};
 
+pub(super) mod import;
+pub(super) mod upload;
+
 /// Size of a request: about 10,000 rows. Far below the limit of the node, so that little is lost
 /// when a request is interrupted, and the progress is updated often.
 const BLOCK_BYTES: usize = 1 << 20;

@@ -1,0 +1,269 @@
+//! Stores a group of replies of one instance with one append: messages, indexes, windows, opt-outs,
+//! events, and the ids by which a repetition is recognized. So a reply is stored whole and once,
+//! whatever is interrupted.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rustc_hash::FxHashSet;
+use zajil_model::id::{Epoch, InstanceId, MessageId};
+use zajil_model::inbound::InboundMessage;
+use zajil_model::instance::Instance;
+use zajil_model::suppression::{AddressLink, OptOutRequest};
+use zajil_model::time::{Day, Mono};
+use zajil_storage::{Entry, RowWrite, StoreError, StoredFormat};
+
+use super::Callbacks;
+use super::reply::Reply;
+use crate::channel::ids::{self, ChannelId};
+use crate::feed::events::{self, AccountEvent};
+use crate::inbound::{DayCount, InboundRecord, NewMessages};
+use crate::media::download_row;
+use crate::rows::{RowGroup, read_all};
+use crate::runtime::EngineError;
+
+/// How long an instance that gets replies without a pause keeps the stop words of its account.
+const STOP_WORDS_TTL: Duration = Duration::from_secs(1);
+
+/// Maximum number of rows in one log record. With the longest texts, these are 4 MiB.
+const RECORD_ROWS: usize = 256;
+
+/// What one group has read and the next can use.
+#[derive(Debug, Default)]
+pub(super) struct Remembered {
+    count: Option<DayCount>,
+    stop_words: Option<(Mono, Vec<String>)>,
+}
+
+/// Content of an append, besides the rows and events of its opt-outs.
+#[derive(Default)]
+struct Content<'a> {
+    rows: Vec<RowWrite>,
+    events: Vec<AccountEvent>,
+    requests: Vec<OptOutRequest>,
+    links: &'a [AddressLink],
+}
+
+impl Callbacks {
+    pub(super) async fn store_group(
+        &self,
+        instance: &Instance,
+        mut replies: Vec<Reply>,
+        remembered: &mut Remembered,
+    ) -> Result<(), EngineError> {
+        let mut seen = FxHashSet::default();
+        replies.retain(|reply| seen.insert(reply.channel_id(instance.id).text.to_owned()));
+        // Get the epoch before any read. The append succeeds only in this epoch, so no other owner
+        // can have stored one of the replies in between.
+        let shard = instance.id.shard();
+        let epoch = self.node.clocks.ensure_available(shard, 1).await?;
+        let channel_ids = replies.iter().map(|reply| reply.channel_id(instance.id));
+        let stored_ids = self.our_ids(channel_ids.collect()).await?;
+        let words = self.stop_words(instance, remembered).await?;
+        let links: BTreeSet<_> = replies.iter().flat_map(Reply::links).collect();
+        let links: Vec<_> = links.into_iter().collect();
+        let (mut new, mut content) = (Vec::new(), Content::default());
+        for (reply, stored_id) in replies.into_iter().zip(stored_ids) {
+            // Before format 3, events and the opt-outs for version 0.2 are written after the append.
+            // So an interrupted attempt may have stored a reply without them.
+            let needs_events = stored_id.is_none() || self.node.format() < StoredFormat::V3;
+            if needs_events {
+                content.requests.extend(reply.request(&words));
+            }
+            match (stored_id, &reply) {
+                (None, _) => new.push(reply),
+                (Some(message), Reply::Message(_)) if needs_events => {
+                    content.events.push(AccountEvent::Received { message });
+                }
+                (Some(_), _) => {}
+            }
+        }
+        if !(new.is_empty() && content.events.is_empty() && content.requests.is_empty()) {
+            content.links = &links;
+            let appended =
+                self.append_new((instance, epoch), new, content, remembered.count.take());
+            remembered.count = appended.await?;
+        }
+        // Also for repeated replies, whose first attempt may have ended before this step.
+        let requests = self.opt_outs.carried_by(instance.account, &links).await?;
+        if !requests.is_empty() {
+            let content = Content {
+                requests,
+                ..Content::default()
+            };
+            self.append((instance, epoch), content).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the number of messages that the instance has afterwards.
+    async fn append_new(
+        &self,
+        (instance, epoch): (&Instance, Epoch),
+        replies: Vec<Reply>,
+        mut content: Content<'_>,
+        count: Option<DayCount>,
+    ) -> Result<Option<DayCount>, EngineError> {
+        let (store, format) = (&*self.node.store, self.node.format());
+        let answered = read_all(
+            replies
+                .iter()
+                .map(|reply| self.answered(instance.id, reply)),
+        );
+        let answered = answered.await?;
+        let first = self.issue_ids(instance, replies.len()).await?;
+        let (mut group, mut records) = (RowGroup::default(), Vec::new());
+        for ((reply, reply_to), index) in replies.into_iter().zip(answered).zip(0..) {
+            let id = first.plus(index);
+            let channel_id = reply.channel_id(instance.id);
+            channel_id.put_ours(id, format, &mut group);
+            if let Reply::Message(message) = reply {
+                records.push(self.record(instance, id, *message, reply_to));
+            }
+        }
+        let has_file = |record: &&InboundRecord| record.message.media.is_some();
+        let files: Vec<_> = records.iter().filter(has_file).map(|one| one.id).collect();
+        let downloads = files.iter().map(|id| download_row(instance, *id));
+        group.rows.extend(downloads);
+        let messages = NewMessages {
+            instance,
+            epoch,
+            format,
+            records: &records,
+        };
+        let count = messages.add_to(&mut group, store, count).await?;
+        content.rows = group.prepare(store, &self.periods).await?;
+        let received = |record: &InboundRecord| AccountEvent::Received { message: record.id };
+        content.events.extend(records.iter().map(received));
+        let appended = self.append((instance, epoch), content).await;
+        // Even a failed append may be durable. A download without a row does nothing.
+        files
+            .into_iter()
+            .for_each(|id| self.media.download_soon(id));
+        appended?;
+        self.node.metrics.inbound(records.len());
+        Ok(count)
+    }
+
+    async fn append(
+        &self,
+        (instance, epoch): (&Instance, Epoch),
+        content: Content<'_>,
+    ) -> Result<(), EngineError> {
+        let (account, shard) = (instance.account, instance.id.shard());
+        let (mut rows, mut events) = (content.rows, content.events);
+        let key = (account, self.issue_ids(instance, 1).await?);
+        let added = (&mut rows, &mut events);
+        let planned = self
+            .opt_outs
+            .plan(key, content.requests, content.links, added);
+        let planned = planned.await?;
+        let mut rows = rows.into_iter().peekable();
+        let mut entries = Vec::new();
+        while rows.peek().is_some() {
+            entries.push(Entry::Rows(rows.by_ref().take(RECORD_ROWS).collect()));
+        }
+        let appended = events::append_with(&self.node, (shard, epoch), entries, account, &events);
+        self.opt_outs.finish_plan(planned, appended.await).await
+    }
+
+    fn record(
+        &self,
+        instance: &Instance,
+        id: MessageId,
+        message: InboundMessage,
+        reply_to: Option<MessageId>,
+    ) -> InboundRecord {
+        InboundRecord {
+            id,
+            instance: instance.id,
+            received_at: self.node.clock.now(),
+            message,
+            reply_to,
+        }
+    }
+
+    /// Returns the first of consecutive ids.
+    async fn issue_ids(&self, instance: &Instance, count: usize) -> Result<MessageId, StoreError> {
+        let shard = instance.id.shard();
+        let (tick, _) = self
+            .node
+            .clocks
+            .allocate(shard, count.max(1) as u64)
+            .await?;
+        Ok(MessageId::from_tick(tick, shard))
+    }
+
+    async fn stop_words(
+        &self,
+        instance: &Instance,
+        remembered: &mut Remembered,
+    ) -> Result<Vec<String>, EngineError> {
+        let now = self.node.clock.mono();
+        if let Some((read_at, words)) = &remembered.stop_words
+            && now.since(*read_at) < STOP_WORDS_TTL
+        {
+            return Ok(words.clone());
+        }
+        let words = self.directory.stop_words(instance.account).await?;
+        remembered.stop_words = Some((now, words.clone()));
+        Ok(words)
+    }
+
+    /// Returns our id of the message that a reply answers or reacts to.
+    async fn answered(
+        &self,
+        instance: InstanceId,
+        reply: &Reply,
+    ) -> Result<Option<MessageId>, StoreError> {
+        let Reply::Message(message) = reply else {
+            return Ok(None);
+        };
+        let Some(text) = message.reply_to.as_deref() else {
+            return Ok(None);
+        };
+        for day in ids::kept_days(message.at.day()) {
+            let found = self
+                .our_ids(vec![ChannelId {
+                    instance,
+                    day,
+                    text,
+                }])
+                .await?;
+            if let [Some(id)] = found[..] {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn our_ids(&self, all: Vec<ChannelId<'_>>) -> Result<Vec<Option<MessageId>>, StoreError> {
+        let mut has_earlier = BTreeMap::new();
+        for key in all
+            .iter()
+            .map(|id| (id.instance, id.day))
+            .collect::<BTreeSet<_>>()
+        {
+            has_earlier.insert(key, self.has_earlier_ids(key).await?);
+        }
+        let store = &*self.node.store;
+        read_all(
+            all.into_iter()
+                .map(|id| id.ours(store, has_earlier[&(id.instance, id.day)])),
+        )
+        .await
+    }
+
+    /// Whether a day has ids that only format 2 knows. In format 3, that no longer changes.
+    async fn has_earlier_ids(&self, key: (InstanceId, Day)) -> Result<bool, StoreError> {
+        if self.node.format() < StoredFormat::V3 {
+            return Ok(true);
+        }
+        if let Some(known) = self.earlier_days.get(&key) {
+            return Ok(known);
+        }
+        let found = ids::has_earlier_ids(&*self.node.store, key.0, key.1).await?;
+        self.earlier_days.insert_written(key, found);
+        Ok(found)
+    }
+}

@@ -1,0 +1,86 @@
+//! Something that a person sent to an instance, and what it means for their opt-outs.
+
+use zajil_model::id::InstanceId;
+use zajil_model::inbound::{InboundMessage, Sender};
+use zajil_model::opt_out;
+use zajil_model::suppression::{AddressLink, CHANNEL, OptOutRequest, OptOutScope, REPLY, Wish};
+use zajil_model::time::Timestamp;
+
+use crate::channel::ids::ChannelId;
+
+#[derive(Debug)]
+pub(super) enum Reply {
+    Message(Box<InboundMessage>),
+    /// A choice in the settings of the channel.
+    Preference {
+        sender: Sender,
+        wish: Wish,
+        at: Timestamp,
+        /// Stands in for an id, which the channel does not give it.
+        key: String,
+    },
+}
+
+impl Reply {
+    pub(super) fn preference(sender: Sender, stop_marketing: bool, at: Timestamp) -> Self {
+        let addresses: Vec<_> = sender.addresses().map(|one| one.to_string()).collect();
+        let key = format!("{addresses:?} {stop_marketing} {}", at.as_micros());
+        let wish = if stop_marketing {
+            Wish::Stop(OptOutScope::Marketing)
+        } else {
+            Wish::Start(OptOutScope::Marketing)
+        };
+        Self::Preference {
+            sender,
+            wish,
+            at,
+            key,
+        }
+    }
+
+    /// Returns the id by which a repetition is recognized.
+    pub(super) fn channel_id(&self, instance: InstanceId) -> ChannelId<'_> {
+        let (at, text) = match self {
+            Self::Message(message) => (message.at, &*message.channel_id),
+            Self::Preference { at, key, .. } => (*at, key.as_str()),
+        };
+        let day = at.day();
+        ChannelId {
+            instance,
+            day,
+            text,
+        }
+    }
+
+    /// `words` are the stop words that the account added.
+    pub(super) fn request(&self, words: &[String]) -> Option<OptOutRequest> {
+        match self {
+            Self::Message(message) => {
+                let wish = opt_out::read_message(message, words)?;
+                OptOutRequest::of_person(&message.sender, wish, REPLY, message.at)
+            }
+            Self::Preference {
+                sender, wish, at, ..
+            } => OptOutRequest::of_person(sender, *wish, CHANNEL, *at),
+        }
+    }
+
+    pub(super) fn links(&self) -> Vec<AddressLink> {
+        match self {
+            Self::Message(message) => AddressLink::of_message(message),
+            Self::Preference { sender, .. } => AddressLink::of_person(sender),
+        }
+    }
+
+    /// Returns the requests that are known without a read: those of a built-in word, for the
+    /// addresses that the reply names.
+    pub(super) fn evident_requests(&self) -> Vec<OptOutRequest> {
+        let Some(request) = self.request(&[]) else {
+            return Vec::new();
+        };
+        let links = self.links();
+        let mut requests: Vec<_> = links.iter().filter_map(|one| one.carry(&request)).collect();
+        requests.push(request);
+        requests
+    }
+}

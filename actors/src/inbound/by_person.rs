@@ -1,0 +1,79 @@
+//! Index of inbound messages by the person who wrote them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use zajil_model::address::Address;
+use zajil_model::id::{AccountId, InstanceId, MessageId};
+use zajil_model::time::Day;
+use zajil_storage::{RowStore, StoreError, Table};
+
+use super::tables::{self, day_of};
+use super::{InboundRecord, find_all};
+use crate::rows::{ExpiringTable, PersonKey, RowGroup, read_all};
+
+/// Messages by the main address of their sender, in weeks like sent messages.
+pub(super) const BY_PERSON: ExpiringTable<((AccountId, PersonKey), MessageId), InstanceId> =
+    ExpiringTable::new(Table::Inbound, "people", 7);
+
+pub(super) fn add(group: &mut RowGroup, account: AccountId, record: &InboundRecord) {
+    let Some(address) = record.message.sender.main_address() else {
+        return;
+    };
+    let person = PersonKey::of(&address);
+    let hash = account.get() ^ person.hash();
+    let sort = ((account, person), record.id);
+    group.put(&BY_PERSON, day_of(record.id), hash, sort, &record.instance);
+}
+
+/// Returns what a person wrote to some instances, from any of their addresses: at most `limit`
+/// messages with ids below `before`, newest first.
+///
+/// # Errors
+/// An error of the store.
+pub async fn of_person(
+    store: &dyn RowStore,
+    (account, instances): (AccountId, &BTreeSet<InstanceId>),
+    addresses: &[Address],
+    before: Option<MessageId>,
+    limit: usize,
+) -> Result<Vec<InboundRecord>, StoreError> {
+    let days = tables::days(store, account, None).await?.into_iter();
+    let days = days.filter(|day| before.is_none_or(|before| *day <= day_of(before)));
+    let weeks: BTreeSet<Day> = days.map(|day| BY_PERSON.period_of(day)).collect();
+    let mut ids = Vec::new();
+    for week in weeks.into_iter().rev() {
+        let missing = limit.saturating_sub(ids.len());
+        if missing == 0 {
+            break;
+        }
+        let ids_of = |address: &Address| {
+            let person = PersonKey::of(address);
+            let scan = BY_PERSON.scan(week, account.get() ^ person.hash());
+            let is_wanted = |instance: &InstanceId| instances.contains(instance);
+            let scan = scan.reversed();
+            scan.of_first(store, (account, person), before, missing, is_wanted)
+        };
+        let found = read_all(addresses.iter().map(ids_of)).await?;
+        ids.extend(found.into_iter().flatten().map(|(id, _)| id));
+    }
+    ids.sort_unstable_by_key(|id| Reverse(*id));
+    ids.dedup();
+    ids.truncate(limit);
+    find_all(store, account, &ids).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let person = PersonKey::of(&"+966501234567".parse().unwrap());
+        let key = BY_PERSON.row(Day(9), 1, ((id(1), person), id(3))).key;
+        let partition: [&[u8]; 3] = [b"people", &[0, 0, 0, 7], &[9, 227]];
+        let sort = [ONE, b"+966501234567\0", THREE];
+        assert_key(&key, Table::Inbound, &partition, &sort);
+    }
+}

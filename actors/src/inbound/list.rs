@@ -1,0 +1,141 @@
+//! Lists and counts the inbound messages of an account, without reading those that are not shown.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use zajil_model::id::{AccountId, InstanceId, MessageId};
+use zajil_model::time::Day;
+use zajil_storage::{RowStore, StoreError};
+
+use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, MESSAGES, day_of, newest_slots};
+use super::{InboundRecord, earlier, find_all};
+use crate::rows::read_all;
+
+#[derive(Clone, Copy, Debug)]
+pub struct InboundQuery<'a> {
+    pub account: AccountId,
+    pub instances: &'a BTreeSet<InstanceId>,
+    pub first: Day,
+    /// `None` includes messages whose ids are ahead of the clock.
+    pub last: Option<Day>,
+    pub today: Day,
+}
+
+/// Returns at most `limit` messages with ids below `before`, newest first.
+///
+/// # Errors
+/// An error of the store.
+pub async fn list(
+    store: &dyn RowStore,
+    query: InboundQuery<'_>,
+    before: Option<MessageId>,
+    limit: usize,
+) -> Result<Vec<InboundRecord>, StoreError> {
+    let mut records = Vec::new();
+    for day in query.days(store).await?.into_iter().rev() {
+        let missing = limit - records.len();
+        if missing == 0 {
+            break;
+        }
+        if before.is_some_and(|before| day_of(before) < day) {
+            continue;
+        }
+        let mut of_day = query.of_day(store, day, before, missing).await?;
+        of_day.extend(earlier::list(store, query, day, before, missing).await?);
+        of_day.sort_unstable_by_key(|record| Reverse(record.id));
+        records.extend(of_day.into_iter().take(missing));
+    }
+    Ok(records)
+}
+
+/// Counts the messages, up to `at_most`.
+///
+/// # Errors
+/// An error of the store.
+pub async fn count(
+    store: &dyn RowStore,
+    query: InboundQuery<'_>,
+    at_most: usize,
+) -> Result<usize, StoreError> {
+    let mut total = 0;
+    for day in query.days(store).await? {
+        let counts = tables::counts(store, query.account, day).await?;
+        let wanted = counts.iter().filter(|(id, _)| query.instances.contains(id));
+        let of_day: u64 = wanted.map(|(_, count)| count).sum();
+        total = at_most.min(usize::try_from(of_day).map_or(at_most, |count| total + count));
+        let earlier = earlier::list(store, query, day, None, at_most - total);
+        total += earlier.await?.len();
+    }
+    Ok(total)
+}
+
+impl InboundQuery<'_> {
+    /// Returns the days that may have messages.
+    async fn days(&self, store: &dyn RowStore) -> Result<BTreeSet<Day>, StoreError> {
+        let mut days =
+            BTreeSet::from_iter(tables::days(store, self.account, Some(self.first)).await?);
+        if !earlier::is_indexed(store, self.account).await? {
+            days.extend((self.first.0..=self.last.unwrap_or(self.today).0).map(Day));
+        }
+        days.retain(|day| self.last.is_none_or(|last| *day <= last));
+        Ok(days)
+    }
+
+    async fn of_day(
+        &self,
+        store: &dyn RowStore,
+        day: Day,
+        before: Option<MessageId>,
+        limit: usize,
+    ) -> Result<Vec<InboundRecord>, StoreError> {
+        let counts = tables::counts(store, self.account, day).await?;
+        let active = counts.iter().map(|(instance, _)| *instance);
+        let wanted: Vec<_> = active.filter(|id| self.instances.contains(id)).collect();
+        if !wanted.is_empty() && wanted.len() == counts.len() {
+            return self.of_all_instances(store, day, before, limit).await;
+        }
+        let ids_of = |instance| self.ids_of(store, (instance, day), before, limit);
+        let mut ids = read_all(wanted.into_iter().map(ids_of)).await?.concat();
+        ids.sort_unstable_by_key(|id| Reverse(*id));
+        ids.truncate(limit);
+        find_all(store, self.account, &ids).await
+    }
+
+    async fn of_all_instances(
+        &self,
+        store: &dyn RowStore,
+        day: Day,
+        before: Option<MessageId>,
+        limit: usize,
+    ) -> Result<Vec<InboundRecord>, StoreError> {
+        let (key, mut records) = ((self.account, day, ALL_INSTANCES), Vec::new());
+        // Each slot has a message, except perhaps that of `before`.
+        for slot in newest_slots(store, key, before, limit + 1).await? {
+            let scan = MESSAGES.scan((self.account, slot)).reversed().after(before);
+            records.extend(scan.page(store, limit - records.len()).await?);
+            if records.len() == limit {
+                break;
+            }
+        }
+        Ok(records)
+    }
+
+    async fn ids_of(
+        &self,
+        store: &dyn RowStore,
+        (instance, day): (InstanceId, Day),
+        before: Option<MessageId>,
+        limit: usize,
+    ) -> Result<Vec<MessageId>, StoreError> {
+        let (key, mut ids) = ((self.account, day, instance.get()), Vec::new());
+        for slot in newest_slots(store, key, before, limit + 1).await? {
+            let mut scan = BY_INSTANCE.scan((instance, slot)).reversed().after(before);
+            let rows = scan.next(store, limit - ids.len()).await?;
+            ids.extend(rows.iter().flatten().filter_map(|row| row.sort()));
+            if ids.len() == limit {
+                break;
+            }
+        }
+        Ok(ids)
+    }
+}

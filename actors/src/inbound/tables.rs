@@ -1,0 +1,110 @@
+//! Tables of inbound messages, and those that tell which of their partitions exist.
+//!
+//! A message is filed under the time of its id, which may be ahead of the clock. So readers follow
+//! these tables instead of the calendar: days, then the slots of a day, then the messages.
+
+use zajil_model::id::{AccountId, InstanceId, MessageId};
+use zajil_model::time::Day;
+use zajil_storage::{RowStore, StoreError, Table};
+
+use super::InboundRecord;
+use crate::rows::{SCAN_ROWS, TypedRow, TypedTable};
+
+/// Length of a slot, the time whose messages share a partition: 60,000 rows at 1,000 a second.
+const SLOT_SECONDS: i64 = 60;
+
+/// Number of a slot, counted from 1970.
+pub(super) type Slot = u64;
+
+/// In [`SLOTS`], stands for all instances of the account. No instance has this id.
+pub(super) const ALL_INSTANCES: u64 = 0;
+
+pub(super) const MESSAGES: TypedTable<(AccountId, Slot), MessageId, InboundRecord> =
+    TypedTable::new(Table::Inbound, "inbound message").prefixed("messages");
+
+/// Ids of the messages of one instance.
+pub(super) const BY_INSTANCE: TypedTable<(InstanceId, Slot), MessageId, ()> =
+    TypedTable::plain(Table::Inbound, "inbound id").prefixed("instance");
+
+/// Slots with messages, by the number of an instance or [`ALL_INSTANCES`].
+pub(super) const SLOTS: TypedTable<(AccountId, Day, u64), Slot, ()> =
+    TypedTable::plain(Table::Inbound, "slot of inbound messages").prefixed("slots");
+
+/// Number of messages of each instance.
+pub(super) const COUNTS: TypedTable<(AccountId, Day), InstanceId, u64> =
+    TypedTable::plain(Table::Inbound, "count of inbound messages").prefixed("counts");
+
+/// Days with messages.
+pub(super) const DAYS: TypedTable<AccountId, Day, ()> =
+    TypedTable::plain(Table::Inbound, "day of inbound messages").prefixed("days");
+
+pub(super) fn day_of(id: MessageId) -> Day {
+    id.tick().time().day()
+}
+
+pub(super) fn slot_of(id: MessageId) -> Slot {
+    (id.tick().time().as_seconds() / SLOT_SECONDS).unsigned_abs()
+}
+
+pub(super) fn message_row(account: AccountId, id: MessageId) -> TypedRow<InboundRecord> {
+    MESSAGES.row((account, slot_of(id)), id)
+}
+
+/// Returns the days with messages from `first` on, oldest first.
+pub(super) async fn days(
+    store: &dyn RowStore,
+    account: AccountId,
+    first: Option<Day>,
+) -> Result<Vec<Day>, StoreError> {
+    let before = first.filter(|day| day.0 > 0).map(|day| Day(day.0 - 1));
+    let rows = DAYS.scan(account).after(before).entries(store).await?;
+    Ok(rows.into_iter().map(|(day, ())| day).collect())
+}
+
+/// Returns the number of messages of each instance that has some on a day.
+pub(super) async fn counts(
+    store: &dyn RowStore,
+    account: AccountId,
+    day: Day,
+) -> Result<Vec<(InstanceId, u64)>, StoreError> {
+    COUNTS.scan((account, day)).entries(store).await
+}
+
+/// Returns up to `limit` slots of a day, newest first, beginning with that of `before`.
+pub(super) async fn newest_slots(
+    store: &dyn RowStore,
+    key: (AccountId, Day, u64),
+    before: Option<MessageId>,
+    limit: usize,
+) -> Result<Vec<Slot>, StoreError> {
+    let above = before.map(|id| slot_of(id) + 1);
+    let mut scan = SLOTS.scan(key).reversed().after(above);
+    let rows = scan.next(store, limit.min(2 * SCAN_ROWS)).await?;
+    Ok(rows.iter().flatten().filter_map(|row| row.sort()).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let (table, day) = (Table::Inbound, [0, 0, 0, 2]);
+        let slot = (1_767_225_600_u64 / 60).to_be_bytes();
+        let message = message_row(id(1), id(3)).key;
+        assert_key(&message, table, &[b"messages", ONE, &slot], &[THREE]);
+        let of_instance = BY_INSTANCE.row((id(1), 2), id(3)).key;
+        assert_key(&of_instance, table, &[b"instance", ONE, TWO], &[THREE]);
+        let slots = SLOTS.row((id(1), Day(2), 3), 2).key;
+        assert_key(&slots, table, &[b"slots", ONE, &day, THREE], &[TWO]);
+        let counts = COUNTS.row((id(1), Day(2)), id(3)).key;
+        assert_key(&counts, table, &[b"counts", ONE, &day], &[THREE]);
+        assert_key(
+            &DAYS.row(id(1), Day(2)).key,
+            table,
+            &[b"days", ONE],
+            &[&day],
+        );
+    }
+}

@@ -1,0 +1,139 @@
+//! When a person last wrote to an instance. Channels allow free-form messages only for a day after
+//! that.
+//!
+//! Each message has a row of its own. So nothing is read before a write, and a message that the
+//! channel repeats late cannot replace the time of a newer one.
+
+use std::time::Duration;
+
+use zajil_model::address::Address;
+use zajil_model::id::InstanceId;
+use zajil_model::time::{Day, Timestamp};
+use zajil_storage::{RowStore, StoreError, Table};
+
+use super::{InboundRecord, earlier};
+use crate::rows::{ExpiringTable, PersonKey, RowGroup};
+
+/// Lifetime of the rows: twice the longest window of a channel.
+pub(super) const KEPT: Duration = Duration::from_secs(2 * 86_400);
+
+/// Time by which the clock of a channel may be ahead of that of a node.
+const CLOCK_TOLERANCE: Duration = Duration::from_secs(600);
+
+/// Times of messages by the channel's clock.
+pub(super) const WINDOWS: ExpiringTable<((InstanceId, PersonKey), Timestamp), ()> =
+    ExpiringTable::new(Table::Conversations, "windows", 1);
+
+pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
+    let (message, instance) = (&record.message, record.instance);
+    if !message.is_by_person() || record.received_at.since(message.at) > KEPT {
+        return;
+    }
+    for address in message.sender.addresses() {
+        let person = PersonKey::of(&address);
+        let hash = instance.get() ^ person.hash();
+        let sort = ((instance, person), message.at);
+        group.put(&WINDOWS, message.at.day(), hash, sort, &());
+    }
+}
+
+/// Returns when a person last wrote to an instance, if that was within `window` before `now`. Finds
+/// them under every notation of their number.
+///
+/// # Errors
+/// An error of the store.
+pub async fn last_written(
+    store: &dyn RowStore,
+    instance: InstanceId,
+    address: &Address,
+    (now, window): (Timestamp, Duration),
+) -> Result<Option<Timestamp>, StoreError> {
+    let (person, since) = (PersonKey::of(address), now - window);
+    for day in (since.day().0..=(now + CLOCK_TOLERANCE).day().0).rev() {
+        let scan = WINDOWS.scan(Day(day), instance.get() ^ person.hash());
+        let first = (instance, person.clone());
+        let newest = scan.reversed().of_first(store, first, None, 1, |()| true);
+        if let Some((at, ())) = newest.await?.pop().filter(|(at, ())| *at > since) {
+            return Ok(Some(at));
+        }
+    }
+    let earlier = earlier::last_written(store, instance, address).await?;
+    Ok(earlier.filter(|at| *at > since))
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_model::inbound::{InboundMessage, Sender};
+    use zajil_storage::MemoryStore;
+
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, assert_key, id};
+
+    const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
+    const HOUR: Duration = Duration::from_secs(3_600);
+
+    async fn receive(store: &MemoryStore, from: &str, at: Timestamp) {
+        let sender = Sender {
+            phone: from.parse().ok(),
+            ..Sender::default()
+        };
+        let message = InboundMessage {
+            channel_id: "wamid.1".into(),
+            sender,
+            at,
+            kind: "text".into(),
+            text: None,
+            selected: None,
+            media: None,
+            reply_to: None,
+            moved_to: None,
+        };
+        let record = InboundRecord {
+            id: id(1),
+            instance: id(7),
+            received_at: NOW,
+            message,
+            reply_to: None,
+        };
+        let mut group = RowGroup::default();
+        add(&mut group, &record);
+        store.write(group.rows).await.unwrap();
+    }
+
+    async fn last(store: &MemoryStore, person: &str) -> Option<Timestamp> {
+        let person = person.parse().unwrap();
+        let last = last_written(store, id(7), &person, (NOW, 24 * HOUR));
+        last.await.unwrap()
+    }
+
+    #[tokio::test]
+    async fn late_message_does_not_close_the_window() {
+        let store = MemoryStore::new();
+        receive(&store, "+966501234567", NOW - 23 * HOUR).await;
+        receive(&store, "+966501234567", NOW - 25 * HOUR).await;
+        receive(&store, "+966501234568", NOW - 25 * HOUR).await;
+
+        assert_eq!(last(&store, "+966501234567").await, Some(NOW - 23 * HOUR));
+        assert_eq!(last(&store, "+966501234568").await, None);
+    }
+
+    #[tokio::test]
+    async fn window_is_open_for_both_notations_of_a_number() {
+        let store = MemoryStore::new();
+        receive(&store, "+5215512340000", NOW).await;
+        receive(&store, "+557588250000", NOW).await;
+
+        assert_eq!(last(&store, "+525512340000").await, Some(NOW));
+        assert_eq!(last(&store, "+5575988250000").await, Some(NOW));
+    }
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let person = PersonKey::of(&"+5215512340000".parse().unwrap());
+        let sort = ((id(1), person), Timestamp::from_micros(3));
+        let key = WINDOWS.row(Day(2), 1, sort).key;
+        let partition: [&[u8]; 3] = [b"windows", &[0, 0, 0, 2], &[9, 227]];
+        let sort = [ONE, b"+525512340000\0", THREE];
+        assert_key(&key, Table::Conversations, &partition, &sort);
+    }
+}

@@ -1,0 +1,38 @@
+//! Passes the statuses of a callback to the actor of their instance, and slows sending down while
+//! they back up.
+
+use std::sync::Arc;
+
+use zajil_model::instance::Instance;
+use zajil_storage::RowWrite;
+use zajil_transport::TransportEvent;
+
+use super::actor::InstanceMsg;
+use super::{Instances, call_actor};
+use crate::runtime::EngineError;
+
+impl Instances {
+    /// Returns when the outcomes that events report are durable, together with `rows`.
+    pub(crate) async fn report(
+        &self,
+        instance: &Arc<Instance>,
+        events: Vec<TransportEvent>,
+        rows: Vec<RowWrite>,
+    ) -> Result<(), EngineError> {
+        let (guard, begun) = (self.guard(instance), self.node.clock.mono());
+        let msg = |reply| InstanceMsg::Reported(Box::new((events.clone(), rows.clone())), reply);
+        let stored = call_actor(&guard, msg).await;
+        let (now, claim_delay) = (self.node.clock.mono(), self.node.store.claim_delay());
+        let mut brake = self.context.callback_brake.lock();
+        let was_slowing = brake.is_slowing(now);
+        if let Some(pause) = brake.on_stored(now.since(begun), claim_delay, now) {
+            self.node.metrics.sending_slowed(pause);
+            if !was_slowing {
+                tracing::warn!(
+                    "statuses arrive faster than they are stored, so sending slows down"
+                );
+            }
+        }
+        stored.ok_or(EngineError::Unavailable("the events are not stored yet"))
+    }
+}

@@ -1,0 +1,188 @@
+//! Tells the other nodes of stored requests in the background, until all have them.
+//!
+//! Each node has a task of its own, so one that hangs delays no other. The leases are read only
+//! every few seconds, for all requests together: they tell when nobody is left to tell.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use tokio::time::sleep;
+use zajil_model::barrier::Confirmations;
+use zajil_model::id::{AccountId, MessageId, Shard};
+use zajil_model::lease::NodeId;
+use zajil_model::suppression::OptOutRequest;
+use zajil_storage::RowWrite;
+
+use super::unconfirmed::Unconfirmed;
+use super::{OptOuts, links, pending};
+use crate::runtime::EngineError;
+
+/// Maximum number of requests in memory that some node has not confirmed: about 40 MiB. Further ones
+/// are read from their pending rows later.
+const MAX_UNCONFIRMED: usize = 250_000;
+
+/// Number of requests in one call to a node: about 500 kB.
+const CALL_REQUESTS: usize = 5_000;
+
+/// Pause after a failed call. Short enough that one lost call keeps the bound of a second.
+const RETRY_DELAY: Duration = Duration::from_millis(250);
+
+/// Interval between reads of the leases while requests are unconfirmed. Each takes a serial read
+/// for each node.
+const CONFIRM_INTERVAL: Duration = Duration::from_secs(2);
+
+#[derive(Debug)]
+pub(super) struct Announcement {
+    pub(super) account: AccountId,
+    pub(super) requests: Vec<OptOutRequest>,
+    /// Key of the row that makes the next owner of a shard announce the requests again.
+    pub(super) pending: Option<MessageId>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Announcer(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    queue: Unconfirmed<Arc<Announcement>>,
+    /// Nodes for which a task runs.
+    telling: BTreeSet<NodeId>,
+    is_confirming: bool,
+    /// Shards with pending rows that did not fit into the queue.
+    overflowed: BTreeSet<Shard>,
+}
+
+impl Announcement {
+    pub(super) const fn new(account: AccountId, requests: Vec<OptOutRequest>) -> Self {
+        Self {
+            account,
+            requests,
+            pending: None,
+        }
+    }
+}
+
+impl OptOuts {
+    /// Begins to tell all nodes of requests that are stored, and applied on this node.
+    pub(super) fn announce(&self, announcement: Announcement) {
+        let was_confirming = {
+            let mut state = self.announcer.0.lock();
+            let size = announcement.requests.len().max(1);
+            if state.queue.size() < MAX_UNCONFIRMED {
+                state.queue.push(Arc::new(announcement), size);
+            } else {
+                let shard = announcement.pending.map(MessageId::issuing_shard);
+                state.overflowed.extend(shard);
+            }
+            std::mem::replace(&mut state.is_confirming, true)
+        };
+        self.start_telling(self.node.ownership.nodes());
+        if !was_confirming {
+            self.spawn(self.clone().confirm_all());
+        }
+    }
+
+    pub(super) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+        let until_stopped = self.node.stop.clone().run_until_cancelled_owned(work);
+        self.node.tasks.spawn(until_stopped);
+    }
+
+    fn start_telling(&self, nodes: impl IntoIterator<Item = NodeId>) {
+        let me = self.node.ownership.node();
+        for node in nodes.into_iter().filter(|node| *node != me) {
+            let mut state = self.announcer.0.lock();
+            if state.queue.is_behind(node) && state.telling.insert(node) {
+                self.spawn(self.clone().tell_all(node));
+            }
+        }
+    }
+
+    /// Ends when a node has all requests, or no longer needs them.
+    async fn tell_all(self, node: NodeId) {
+        loop {
+            let (next, position) = {
+                let mut state = self.announcer.0.lock();
+                if !state.queue.is_behind(node) {
+                    state.telling.remove(&node);
+                    return;
+                }
+                state.queue.next_for(node, CALL_REQUESTS)
+            };
+            let mut requests = Vec::new();
+            for one in &next {
+                requests.extend(one.requests.iter().map(|request| (one.account, request)));
+            }
+            match self.tell(node, &requests, None).await {
+                Ok(_) => self.announcer.0.lock().queue.on_told(node, position),
+                Err(_) => sleep(RETRY_DELAY).await,
+            }
+        }
+    }
+
+    /// Ends when the queue is empty.
+    async fn confirm_all(self) {
+        loop {
+            sleep(CONFIRM_INTERVAL).await;
+            if let Err(error) = self.confirm_once().await {
+                tracing::warn!(%error, "cannot confirm yet that all nodes know the latest opt-outs");
+            }
+            let mut state = self.announcer.0.lock();
+            if state.queue.size() == 0 {
+                state.is_confirming = false;
+                let overflowed = std::mem::take(&mut state.overflowed);
+                return self.spawn(self.clone().resume_shards(overflowed));
+            }
+        }
+    }
+
+    async fn confirm_once(&self) -> Result<(), EngineError> {
+        let (me, end) = (
+            self.node.ownership.node(),
+            self.announcer.0.lock().queue.end(),
+        );
+        let required = Confirmations::required(&self.node.lease_rows().await?);
+        let nodes = required.missing().map(|(node, _)| node);
+        let nodes: Vec<_> = nodes.filter(|node| *node != me).collect();
+        self.start_telling(nodes.iter().copied());
+        let confirmed = self.announcer.0.lock().queue.take_confirmed(&nodes, end);
+        let finished = self.finish(&confirmed).await;
+        if finished.is_err() {
+            let mut state = self.announcer.0.lock();
+            for announcement in confirmed {
+                let size = announcement.requests.len().max(1);
+                state.queue.push(announcement, size);
+            }
+        }
+        finished
+    }
+
+    /// Follows links that were stored while the requests were on their way, and deletes the pending
+    /// rows of those that are complete.
+    async fn finish(&self, confirmed: &[Arc<Announcement>]) -> Result<(), EngineError> {
+        let deletions = crate::rows::read_all(confirmed.iter().map(|one| self.finish_one(one)));
+        let deletions: Vec<_> = deletions.await?.into_iter().flatten().collect();
+        if !deletions.is_empty() {
+            self.node.store.write(deletions).await?;
+        }
+        Ok(())
+    }
+
+    async fn finish_one(&self, confirmed: &Announcement) -> Result<Option<RowWrite>, EngineError> {
+        let (account, requests) = (confirmed.account, &confirmed.requests);
+        let mut further = links::follow(self.list.store(), account, requests, &[]).await?;
+        let set = self.list.suppressions(account).await?;
+        further.retain(|request| !request.is_copy || set.is_changed_by(request));
+        if further.is_empty() {
+            return Ok(confirmed.pending.map(pending::delete));
+        }
+        self.store(account, &further).await?;
+        further.extend(requests.iter().cloned());
+        self.announce(Announcement {
+            pending: confirmed.pending,
+            ..Announcement::new(account, further)
+        });
+        Ok(None)
+    }
+}

@@ -1,0 +1,64 @@
+//! The opt-outs of one account in memory, against which every message is checked.
+
+use parking_lot::RwLock;
+use zajil_model::address::Address;
+use zajil_model::message::Purpose;
+use zajil_model::suppression::{Cleared, Consent, OptOutRequest, Suppressions};
+
+/// A change applies at once for all holders of the set.
+#[derive(Debug, Default)]
+pub struct SuppressionSet(RwLock<Suppressions>);
+
+impl SuppressionSet {
+    /// Whether a recipient gets no messages with this purpose.
+    pub fn suppresses(&self, recipient: &Address, purpose: Purpose) -> bool {
+        self.0.read().suppresses(recipient, purpose)
+    }
+
+    /// Wraps a message as [`Cleared`], the proof that its recipient has not opted out.
+    ///
+    /// # Errors
+    /// The message itself, if its recipient opted out.
+    pub fn clear<T>(
+        &self,
+        recipient: &Address,
+        purpose: Purpose,
+        message: T,
+    ) -> Result<Cleared<T>, T> {
+        self.0.read().clear(recipient, purpose, message)
+    }
+
+    /// Number of addresses that are opted out.
+    pub fn len(&self) -> usize {
+        self.0.read().len()
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    pub(super) fn consent(&self, recipient: &Address) -> Consent {
+        self.0.read().consent(recipient)
+    }
+
+    /// Whether a request would add anything to the set.
+    pub(super) fn is_changed_by(&self, request: &OptOutRequest) -> bool {
+        let known = self.consent(&request.recipient);
+        known.merged(Consent::of(request)) != known
+    }
+
+    pub(super) fn merge(&self, recipient: &Address, consent: Consent) {
+        self.0.write().merge(recipient, consent);
+    }
+
+    pub(super) fn add(&self, request: &OptOutRequest) {
+        self.merge(&request.recipient, Consent::of(request));
+    }
+
+    /// Returns opted-out addresses in descending order.
+    pub(super) fn page(&self, below: Option<&Address>, skip: usize, limit: usize) -> Vec<Address> {
+        let all = self.0.read();
+        let page = all.opted_out_below(below).skip(skip).take(limit);
+        page.cloned().collect()
+    }
+}

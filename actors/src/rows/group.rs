@@ -1,0 +1,61 @@
+//! Rows that are collected for one append, and the periods of expiring tables that they need.
+
+use std::collections::BTreeSet;
+
+use parking_lot::Mutex;
+use zajil_model::time::Day;
+use zajil_storage::{RowKey, RowStore, RowWrite, StoreError};
+
+use super::{ExpiringTable, FromBytes, ToBytes};
+
+/// Number of periods that a node remembers: those of all expiring tables for some weeks.
+const MAX_KNOWN_PERIODS: usize = 256;
+
+#[derive(Debug, Default)]
+pub(crate) struct RowGroup {
+    pub(crate) rows: Vec<RowWrite>,
+    periods: BTreeSet<RowKey>,
+}
+
+/// Periods that this node has stored. All nodes write to the same list, so each does it only once.
+#[derive(Debug, Default)]
+pub(crate) struct KnownPeriods(Mutex<BTreeSet<RowKey>>);
+
+impl RowGroup {
+    pub(crate) fn put<S: ToBytes, V: ToBytes + FromBytes>(
+        &mut self,
+        table: &ExpiringTable<S, V>,
+        day: Day,
+        hash: u64,
+        sort: S,
+        value: &V,
+    ) {
+        self.rows.push(table.row(day, hash, sort).put(value));
+        self.periods.insert(table.period_row(day).key);
+    }
+
+    /// Stores the periods that are new to this node, and returns the rows for an append.
+    pub(crate) async fn prepare(
+        mut self,
+        store: &dyn RowStore,
+        known: &KnownPeriods,
+    ) -> Result<Vec<RowWrite>, StoreError> {
+        self.periods.retain(|key| !known.0.lock().contains(key));
+        if !self.periods.is_empty() {
+            let put = |key: &RowKey| RowWrite::put(key.clone(), Vec::new());
+            store.write(self.periods.iter().map(put).collect()).await?;
+            let mut known = known.0.lock();
+            if known.len() >= MAX_KNOWN_PERIODS {
+                known.clear();
+            }
+            known.extend(self.periods);
+        }
+        Ok(self.rows)
+    }
+
+    /// Stores the rows outside of a log. Only for rows that are written again after a failure.
+    pub(crate) async fn write(self, store: &dyn RowStore) -> Result<(), StoreError> {
+        let rows = self.prepare(store, &KnownPeriods::default()).await?;
+        store.write(rows).await.map(drop)
+    }
+}

@@ -1,0 +1,171 @@
+//! Tests of how an opt-out reaches the other nodes.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::time::sleep;
+use zajil_model::instance::Instance;
+use zajil_model::lease::NodeId;
+use zajil_model::lifecycle::Status;
+use zajil_storage::Table;
+
+use super::ANNA;
+use crate::support::people::{person, report, suppresses, written};
+use crate::support::test_cluster::TestCluster;
+use crate::support::{opt_out, per_second, text};
+
+/// Three nodes that have the opt-outs of an account in memory, and an instance.
+struct Fixture {
+    cluster: TestCluster,
+    instance: Arc<Instance>,
+    /// The owner of the instance first.
+    nodes: [u64; 3],
+}
+
+impl Fixture {
+    async fn new() -> Self {
+        let cluster = TestCluster::new(3).await;
+        cluster.allow_newest_format().await;
+        let account = cluster.account().await;
+        let instance = cluster.instance(account, "shop", per_second(0.05)).await;
+        let mut nodes = [1, 2, 3];
+        nodes.sort_by_key(|node| *node != cluster.owner(&instance));
+        let fixture = Self {
+            cluster,
+            instance,
+            nodes,
+        };
+        assert_eq!(fixture.stopped_on(&nodes).await, [false; 3]);
+        fixture
+    }
+
+    async fn stop(&self) {
+        let message = written(&person(Some(ANNA), None), "STOP", self.cluster.clock.now());
+        let owner = self.cluster.engine(self.nodes[0]);
+        report(owner, &self.instance, [message]).await.unwrap();
+    }
+
+    async fn stopped_on(&self, nodes: &[u64]) -> Vec<bool> {
+        let mut stopped = Vec::new();
+        for node in nodes {
+            let engine = self.cluster.engine(*node);
+            stopped.push(suppresses(engine, self.instance.account, ANNA).await);
+        }
+        stopped
+    }
+
+    fn cut(&self, to: u64) {
+        self.cluster.network.cut(NodeId(self.nodes[0]), NodeId(to));
+    }
+
+    async fn pending_rows(&self) -> usize {
+        let shard = self.instance.id.shard().number().to_be_bytes();
+        let partition = [&b"pending"[..], &shard].concat();
+        let rows = self
+            .cluster
+            .store
+            .rows(Table::People, &partition, None, 9, false);
+        rows.await.unwrap().len()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn unreachable_node_delays_neither_the_stop_nor_the_other_nodes() {
+    let fixture = Fixture::new().await;
+    let (nodes, clock) = (fixture.nodes, &fixture.cluster.clock);
+    fixture.cut(nodes[2]);
+
+    let begun = clock.mono();
+    fixture.stop().await;
+    assert_eq!(clock.mono(), begun, "the response waits for no other node");
+    sleep(Duration::from_secs(1)).await;
+    assert_eq!(fixture.stopped_on(&nodes).await, [true, true, false]);
+
+    sleep(Duration::from_secs(60)).await;
+    assert_eq!(fixture.pending_rows().await, 1);
+    fixture
+        .cluster
+        .network
+        .heal(NodeId(nodes[0]), NodeId(nodes[2]));
+    sleep(Duration::from_secs(10)).await;
+    assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+    assert_eq!(fixture.pending_rows().await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stop_survives_an_owner_that_told_nobody() {
+    let mut fixture = Fixture::new().await;
+    let [owner, others @ ..] = fixture.nodes;
+    let messages = vec![text("+966509999999", "first"), text(ANNA, "waits")];
+    let sent = fixture
+        .cluster
+        .send(owner, &fixture.instance, messages)
+        .await;
+    let waiting = sent.unwrap().first.plus(1);
+    others.iter().for_each(|node| fixture.cut(*node));
+    fixture.stop().await;
+
+    fixture.cluster.kill(owner);
+    fixture.cluster.wait_until_balanced().await;
+    sleep(Duration::from_secs(1)).await;
+
+    assert_eq!(fixture.stopped_on(&others).await, [true; 2]);
+    sleep(Duration::from_secs(60)).await;
+    fixture
+        .cluster
+        .wait_for_status(waiting, Status::Suppressed)
+        .await;
+    assert!(
+        !fixture
+            .cluster
+            .whatsapp
+            .texts()
+            .contains(&"waits".to_owned())
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn link_that_is_stored_while_a_stop_travels_still_carries_it() {
+    let fixture = Fixture::new().await;
+    let (cluster, account, nodes) = (&fixture.cluster, fixture.instance.account, fixture.nodes);
+    let all = cluster.instances(account, 20, per_second(1.0)).await;
+    let elsewhere = all
+        .iter()
+        .find(|one| cluster.owner(one) == nodes[1])
+        .unwrap();
+    fixture.cut(nodes[1]);
+    let stop = written(&person(None, Some("SA.1")), "STOP", cluster.clock.now());
+    let hello = written(
+        &person(Some(ANNA), Some("SA.1")),
+        "Hello",
+        cluster.clock.now(),
+    );
+
+    report(cluster.engine(nodes[0]), &fixture.instance, [stop])
+        .await
+        .unwrap();
+    report(cluster.engine(nodes[1]), elsewhere, [hello])
+        .await
+        .unwrap();
+    assert_eq!(fixture.stopped_on(&nodes).await, [false; 3]);
+    cluster.network.heal(NodeId(nodes[0]), NodeId(nodes[1]));
+    sleep(Duration::from_secs(10)).await;
+
+    assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_that_missed_a_barrier_is_told_later() {
+    let fixture = Fixture::new().await;
+    let (cluster, nodes) = (&fixture.cluster, fixture.nodes);
+    fixture.cut(nodes[2]);
+
+    let entry = opt_out(ANNA, cluster.clock.now());
+    let opt_outs = cluster.engine(nodes[0]).opt_outs();
+    let barrier = opt_outs.suppress(fixture.instance.account, entry).await;
+
+    assert_eq!(barrier.unwrap().missing, [format!("node {}", nodes[2])]);
+    cluster.network.heal(NodeId(nodes[0]), NodeId(nodes[2]));
+    sleep(Duration::from_secs(10)).await;
+    assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+}

@@ -1,0 +1,97 @@
+//! Reads the list in the body of a request, block by block.
+
+use axum::extract::Request;
+use zajil_lists::{ListOptions, Row};
+use zajil_model::time::Mono;
+
+use super::block::RowBlock;
+use super::media_type::ListType;
+use super::text_list::TextList;
+use super::workbook::WorkbookRows;
+use crate::body::{self, BodyReader, MAX_UPLOAD, UPLOAD_RATE};
+use crate::error::ApiError;
+use crate::state::ApiState;
+
+pub(crate) struct ListSource<'a> {
+    api: &'a ApiState,
+    /// `None` after the last block.
+    rest: Option<Rest>,
+}
+
+enum Rest {
+    Text(Box<Text>),
+    Workbook(WorkbookRows),
+}
+
+struct Text {
+    reader: BodyReader,
+    list: TextList,
+    has_all_bytes: bool,
+    /// When the last block was returned. The client is not to blame for the time until the next call.
+    busy_since: Option<Mono>,
+}
+
+impl<'a> ListSource<'a> {
+    pub(crate) async fn open(
+        api: &'a ApiState,
+        request: Request,
+        options: ListOptions,
+    ) -> Result<Self, ApiError> {
+        let (parts, body) = request.into_parts();
+        let rest = match ListType::from_headers(&parts.headers)? {
+            ListType::Workbook => {
+                let file = body::read_all(&parts.headers, body, MAX_UPLOAD, &api.bodies).await?;
+                Rest::Workbook(WorkbookRows::read(api, file, options).await?)
+            }
+            declared => Rest::Text(Box::new(Text {
+                reader: BodyReader::new(&parts.headers, body, MAX_UPLOAD, UPLOAD_RATE)?,
+                list: TextList::new(declared, options),
+                has_all_bytes: false,
+                busy_since: None,
+            })),
+        };
+        let rest = Some(rest);
+        Ok(Self { api, rest })
+    }
+
+    /// Returns `None` at the end of the list.
+    pub(crate) async fn next_block(&mut self) -> Result<Option<Vec<Row>>, ApiError> {
+        let block = match &mut self.rest {
+            None => return Ok(None),
+            Some(Rest::Text(text)) => text.next_block(self.api).await?,
+            Some(Rest::Workbook(rows)) => rows.next().await,
+        };
+        if block.is_none()
+            && let Some(Rest::Workbook(rows)) = self.rest.take()
+        {
+            rows.finish().await?;
+        }
+        Ok(block)
+    }
+}
+
+impl Text {
+    async fn next_block(&mut self, api: &ApiState) -> Result<Option<Vec<Row>>, ApiError> {
+        let (clock, mut block) = (api.engine.clock(), RowBlock::default());
+        if let Some(since) = self.busy_since {
+            self.reader.exclude_time(clock.mono().since(since));
+        }
+        // Before the first piece, the list has nothing to say about its rows.
+        let mut has_bytes = self.busy_since.is_some();
+        loop {
+            while has_bytes && let Some(row) = self.list.next_row()? {
+                if let Some(rows) = block.push(row) {
+                    self.busy_since = Some(clock.mono());
+                    return Ok(Some(rows));
+                }
+            }
+            if self.has_all_bytes {
+                self.busy_since = None;
+                return Ok(block.finish());
+            }
+            let piece = self.reader.next().await?;
+            self.list.push(piece.as_deref());
+            (has_bytes, self.has_all_bytes) = (true, piece.is_none());
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! What all requests about one address amount to.
+//!
+//! A [`Consent`] keeps only the latest request of each author and scope. Merging takes the later of
+//! two, so any order and any repetition of the same requests give the same result. That is why
+//! nodes need neither a lock nor a conditional write to agree.
+
+use serde::{Deserialize, Serialize};
+
+use super::OptOutScope;
+use super::request::{OptOutRequest, Wish};
+use crate::time::Timestamp;
+
+/// The person and the account opt out independently: neither can lift the entry of the other.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Consent {
+    pub person: Wishes,
+    pub account: Wishes,
+}
+
+/// The latest wishes of one author.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wishes {
+    all: Latest,
+    marketing: Latest,
+}
+
+/// Twice the time of a wish in microseconds, plus one for a stop. So of two wishes with the same
+/// time, the stop counts as the later.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Latest(u64);
+
+impl Consent {
+    pub fn of(request: &OptOutRequest) -> Self {
+        let (wishes, mut consent) = (Wishes::of(request.wish, request.at), Self::default());
+        if request.is_by_person() {
+            consent.person = wishes;
+        } else {
+            consent.account = wishes;
+        }
+        consent
+    }
+
+    pub fn of_all<'a>(requests: impl IntoIterator<Item = &'a OptOutRequest>) -> Self {
+        let consents = requests.into_iter().map(Self::of);
+        consents.fold(Self::default(), Self::merged)
+    }
+
+    #[must_use]
+    pub fn merged(self, other: Self) -> Self {
+        Self {
+            person: self.person.merged(other.person),
+            account: self.account.merged(other.account),
+        }
+    }
+
+    /// Returns the messages that the address does not get, if any.
+    pub fn scope(self) -> Option<OptOutScope> {
+        self.person.scope().max(self.account.scope())
+    }
+
+    /// Whether a request is a stop, and the latest wish of its author for its scope.
+    pub fn rests_on(self, request: &OptOutRequest) -> bool {
+        let Wish::Stop(scope) = request.wish else {
+            return false;
+        };
+        let wishes = if request.is_by_person() {
+            self.person
+        } else {
+            self.account
+        };
+        wishes.stopped_at(scope) == Some(Latest::new(request.at, true).at())
+    }
+}
+
+impl Wishes {
+    fn of(wish: Wish, at: Timestamp) -> Self {
+        let (none, stop, start) = (
+            Latest::default(),
+            Latest::new(at, true),
+            Latest::new(at, false),
+        );
+        let (all, marketing) = match wish {
+            Wish::Stop(OptOutScope::All) => (stop, none),
+            Wish::Stop(OptOutScope::Marketing) => (none, stop),
+            Wish::Start(OptOutScope::All) => (start, start),
+            Wish::Start(OptOutScope::Marketing) => (none, start),
+        };
+        Self { all, marketing }
+    }
+
+    fn merged(self, other: Self) -> Self {
+        Self {
+            all: self.all.max(other.all),
+            marketing: self.marketing.max(other.marketing),
+        }
+    }
+
+    /// Returns the widest scope that this author has stopped.
+    pub fn scope(self) -> Option<OptOutScope> {
+        let scopes = [OptOutScope::All, OptOutScope::Marketing];
+        let is_stopped = |scope: &OptOutScope| self.stopped_at(*scope).is_some();
+        scopes.into_iter().find(is_stopped)
+    }
+
+    /// Returns the time of the stop that is in force for exactly this scope.
+    pub fn stopped_at(self, scope: OptOutScope) -> Option<Timestamp> {
+        let latest = match scope {
+            OptOutScope::All => self.all,
+            OptOutScope::Marketing => self.marketing,
+        };
+        latest.is_stop().then(|| latest.at())
+    }
+
+    /// Returns the time for a new wish that must count as later than all of these, even if they
+    /// were made on a node whose clock is ahead of `now`.
+    pub fn next_time(self, now: Timestamp) -> Timestamp {
+        let latest = self.all.max(self.marketing).at();
+        now.max(Timestamp::from_micros(latest.as_micros().saturating_add(1)))
+    }
+}
+
+impl Latest {
+    fn new(at: Timestamp, is_stop: bool) -> Self {
+        Self(at.as_micros().max(0).unsigned_abs() << 1 | u64::from(is_stop))
+    }
+
+    const fn is_stop(self) -> bool {
+        self.0 & 1 == 1
+    }
+
+    const fn at(self) -> Timestamp {
+        Timestamp::from_micros((self.0 >> 1).cast_signed())
+    }
+}

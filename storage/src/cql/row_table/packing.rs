@@ -1,0 +1,69 @@
+//! Divides unconditional writes of rows into requests.
+//!
+//! The rows of a partition always share a request, so they are written together. Small partitions
+//! share one with others: a group of replies touches several partitions for each person.
+
+use crate::RowKey;
+
+/// Maximum number of partitions in a request. Cassandra logs a warning for a batch with more.
+const MAX_PARTITIONS: usize = 10;
+
+/// Maximum size of a request with several partitions. Cassandra logs a warning from 5 KiB on.
+const MAX_SHARED_BYTES: usize = 4_096;
+
+/// Upper limit for what the database adds to the size of a row.
+const ROW_OVERHEAD: usize = 48;
+
+/// A row and its new value, or `None` to delete it.
+pub(in crate::cql) type PlainWrite<'a> = (&'a RowKey, Option<&'a [u8]>);
+
+/// Divides rows that are sorted by table and partition.
+pub(in crate::cql) fn pack<'a, 'b>(rows: &'a [PlainWrite<'b>]) -> Vec<&'a [PlainWrite<'b>]> {
+    let is_same = |(one, _): &PlainWrite<'_>, (next, _): &PlainWrite<'_>| {
+        (one.table, &one.partition) == (next.table, &next.partition)
+    };
+    let (mut requests, mut begin, mut end) = (Vec::new(), 0, 0);
+    let (mut partitions, mut bytes) = (0, 0);
+    for partition in rows.chunk_by(is_same) {
+        let size: usize = partition.iter().map(size_of_write).sum();
+        if partitions == MAX_PARTITIONS || (partitions > 0 && bytes + size > MAX_SHARED_BYTES) {
+            requests.push(&rows[begin..end]);
+            (begin, partitions, bytes) = (end, 0, 0);
+        }
+        (end, partitions, bytes) = (end + partition.len(), partitions + 1, bytes + size);
+    }
+    requests.extend((partitions > 0).then(|| &rows[begin..end]));
+    requests
+}
+
+fn size_of_write((key, value): &PlainWrite<'_>) -> usize {
+    key.partition.len() + key.sort.len() + value.map_or(0, <[u8]>::len) + ROW_OVERHEAD
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Table;
+
+    /// Returns the number of rows in each request for partitions with these numbers of rows.
+    fn packed(partitions: &[u8]) -> Vec<usize> {
+        let rows_of = |(partition, count): (u8, &u8)| {
+            (0..*count).map(move |sort| RowKey::new(Table::People, [partition], [sort]))
+        };
+        let keys: Vec<_> = (0..).zip(partitions).flat_map(rows_of).collect();
+        let rows: Vec<_> = keys.iter().map(|key| (key, Some(&[0; 50][..]))).collect();
+        pack(&rows).iter().map(|request| request.len()).collect()
+    }
+
+    #[test]
+    fn small_partitions_share_requests() {
+        assert_eq!(packed(&[1; 25]), [10, 10, 5]);
+        assert_eq!(packed(&[15; 5]), [30, 30, 15]);
+        assert!(packed(&[]).is_empty());
+    }
+
+    #[test]
+    fn large_partition_has_a_request_of_its_own() {
+        assert_eq!(packed(&[1, 200, 1, 1]), [1, 200, 2]);
+    }
+}

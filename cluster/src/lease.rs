@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use zajil_model::lease::holder::{LeaseHolder, Renewal, RenewalStatus};
-use zajil_model::lease::{NodeId, RENEW_INTERVAL, RENEWAL_TIMEOUT};
+use zajil_model::lease::{NodeId, NodeState, RENEW_INTERVAL, RENEWAL_TIMEOUT};
 
 use crate::membership::PeerUpdate;
 use crate::metrics::RenewalOutcome;
@@ -71,10 +71,10 @@ pub(crate) async fn renew_until_lost(
         publish(shared, &holder);
         next = match outcome {
             RenewalOutcome::Renewed => {
-                shared
-                    .ports
-                    .membership
-                    .publish(PeerUpdate::LeaseSequence(holder.row().sequence));
+                let membership = &shared.ports.membership;
+                membership.publish(PeerUpdate::LeaseSequence(holder.row().sequence));
+                // Most peers read the row only if gossip reports a change.
+                membership.publish(PeerUpdate::Draining(shared.state() != NodeState::Alive));
                 // The lease is valid from the first request that tried to write this row. After an
                 // outage of the store, that request may be old. Then the next renewal is due at
                 // once.

@@ -2,12 +2,7 @@
 //! lease.
 //!
 //! Every node watches all others. If several declare the same peer dead, compare-and-set lets only
-//! the first one succeed. Gossip only decides how often a row is read: each second while the peer
-//! is silent, else every five seconds.
-//!
-//! Before a peer declares a node dead, it must have seen the same lease row for a fixed time. So if
-//! it reads the node's last renewal late, the takeover of the node's shards is late, too. To avoid
-//! this delay, a few peers of each node read its row soon after every renewal that gossip reports.
+//! the first one succeed. Gossip only decides [how often](peer) a row is read.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,26 +13,16 @@ use futures_util::stream;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use zajil_model::lease::{
-    Incarnation, LeaseMonitor, LeaseRow, NodeId, NodeState, RENEW_INTERVAL, RENEWAL_TIMEOUT,
-    expired_peers, is_primary_monitor,
+    LeaseRow, NodeId, NodeState, RENEWAL_TIMEOUT, expired_peers, is_primary_monitor,
 };
 use zajil_model::time::Mono;
 
 use crate::membership::MembershipView;
 use crate::ownership_store::CasResult;
 use crate::state::ClusterState;
+use peer::{MonitoredPeer, READ_INTERVAL, READ_SUSPECT_INTERVAL};
 
-/// Read interval for the member list, and for rows of peers whose renewals gossip reports.
-const READ_INTERVAL: Duration = Duration::from_secs(5);
-
-/// Read interval for rows of peers that may be dead.
-const READ_SUSPECT_INTERVAL: Duration = Duration::from_secs(1);
-
-/// Read interval for rows of dead nodes that send no gossip. Long, because there may be many.
-const READ_DEAD_INTERVAL: Duration = Duration::from_secs(30);
-
-/// A peer may be dead if gossip reports no renewal for this long: the peer has missed one.
-const SILENT_AFTER: Duration = RENEW_INTERVAL.saturating_add(Duration::from_secs(1));
+mod peer;
 
 /// Maximum number of concurrent reads. With this value, reading the rows of 100 nodes takes about
 /// as long as two reads in sequence.
@@ -74,20 +59,6 @@ struct PeerLeaseMonitor<'a> {
     shared: &'a ClusterState,
     peers: BTreeMap<NodeId, MonitoredPeer>,
     members_read: Option<Mono>,
-}
-
-#[derive(Debug, Default)]
-struct MonitoredPeer {
-    monitor: LeaseMonitor,
-    /// Last row that was read. Kept while the store does not respond.
-    row: Option<LeaseRow>,
-    read: Option<Mono>,
-    /// Last renewal that gossip reported.
-    last_renewal: Option<(Incarnation, u64)>,
-    /// When gossip last reported a new renewal.
-    heard_at: Option<Mono>,
-    /// Whether this node is one of the few that read the row soon after each renewal.
-    is_primary: bool,
 }
 
 impl<'a> PeerLeaseMonitor<'a> {
@@ -140,13 +111,7 @@ impl<'a> PeerLeaseMonitor<'a> {
     fn on_gossip(&mut self, view: &MembershipView) {
         let now = self.shared.mono();
         for (node, peer) in &mut self.peers {
-            let renewal = view
-                .get(*node)
-                .map(|peer| (peer.incarnation, peer.lease_sequence));
-            if renewal != peer.last_renewal {
-                peer.last_renewal = renewal;
-                peer.heard_at = renewal.map(|_| now);
-            }
+            peer.on_gossip(view.get(*node), now);
         }
         self.assign_monitors();
     }
@@ -160,6 +125,7 @@ impl<'a> PeerLeaseMonitor<'a> {
         living.insert(me);
         for (node, peer) in &mut self.peers {
             peer.is_primary = is_primary_monitor(me, *node, &living);
+            peer.nodes = living.len();
         }
     }
 
@@ -183,7 +149,7 @@ impl<'a> PeerLeaseMonitor<'a> {
             match answer {
                 Ok(Ok(Some(row))) => peer.observe(row, now),
                 Ok(Ok(None)) => {}
-                Ok(Err(_)) | Err(_) => peer.monitor.reset(),
+                Ok(Err(_)) | Err(_) => peer.on_read_failed(),
             }
         }
     }
@@ -277,64 +243,10 @@ impl<'a> PeerLeaseMonitor<'a> {
             .map_or(now + READ_SUSPECT_INTERVAL, |read| read + READ_INTERVAL);
         let checks = self.peers.values().flat_map(|peer| {
             let due = peer.monitor.next_check_at().filter(|due| *due > now);
-            let suspect_at = peer
-                .heard_at
-                .map(|at| at + SILENT_AFTER)
-                .filter(|suspect_at| *suspect_at > now);
+            let suspect_at = peer.silent_at().filter(|suspect_at| *suspect_at > now);
             [due, suspect_at, Some(peer.next_read(now))]
         });
         let next = checks.flatten().fold(members, Mono::min);
         next.since(now).max(MIN_PAUSE)
-    }
-}
-
-impl MonitoredPeer {
-    fn observe(&mut self, row: LeaseRow, now: Mono) {
-        self.monitor.observe(row, now);
-        self.row = Some(row);
-    }
-
-    fn next_read(&self, now: Mono) -> Mono {
-        // `renews` can be true although the row says that the node is dead: the node may have
-        // started a new incarnation, whose renewals gossip reports.
-        let renews = self.heard_at.is_some_and(|at| now.since(at) < SILENT_AFTER);
-        let is_alive = self.row.map(|row| row.state != NodeState::Dead);
-        let renewed_since_read = self.is_primary && self.heard_at > self.read;
-        // A draining node soon marks its row as dead. Read that row often, so that the status of
-        // this node soon shows the draining node as dead.
-        let is_draining = self.row.is_some_and(|row| row.state == NodeState::Draining);
-        let every = match (is_alive, renews) {
-            (Some(true), true) if renewed_since_read || is_draining => READ_SUSPECT_INTERVAL,
-            (Some(true), true) => READ_INTERVAL,
-            (Some(false), false) => READ_DEAD_INTERVAL,
-            (Some(true), false) | (Some(false), true) | (None, _) => READ_SUSPECT_INTERVAL,
-        };
-        self.read.map_or(Mono::default(), |read| read + every)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn row_of_a_draining_peer_is_read_every_second() {
-        let at = |seconds: u64| Mono::from_nanos(seconds * 1_000_000_000);
-        let next_read = |state| {
-            let row = LeaseRow {
-                state,
-                ..LeaseRow::next_incarnation(None)
-            };
-            let peer = MonitoredPeer {
-                row: Some(row),
-                read: Some(at(100)),
-                heard_at: Some(at(100)),
-                ..MonitoredPeer::default()
-            };
-            peer.next_read(at(100))
-        };
-
-        assert_eq!(next_read(NodeState::Alive), at(105));
-        assert_eq!(next_read(NodeState::Draining), at(101));
     }
 }

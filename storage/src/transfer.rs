@@ -70,8 +70,8 @@ pub(crate) const CEILING: &str = "ceiling";
 /// Name of the row with the random number that identifies an embedded store, big-endian.
 pub(crate) const STORE: &str = "store";
 
-/// Prefix of the partitions with the shards of an account's change feed. A single node does not keep
-/// them up to date, so a cluster finds them again after an import.
+/// Prefix of the partitions with the shards of an account's change feed. A single node does not
+/// keep them up to date, so a cluster finds them again after an import.
 pub const FEED_SHARDS: &str = "feed_shards";
 
 /// Returns the shard whose log gets an imported item of the change feed.

@@ -109,8 +109,8 @@ impl OwnerRequest for AdvanceLog {
 }
 
 impl Feed {
-    /// Sends a request of the feed to the owner of a shard. Returns `None` if that node runs version
-    /// 0.2. Readers then ask all nodes, and the later search finds the shard.
+    /// Sends a request of the feed to the owner of a shard. Returns `None` if that node runs
+    /// version 0.2. Readers then ask all nodes, and the later search finds the shard.
     async fn ask_owner<Q>(&self, shard: Shard, request: Q) -> Result<Option<Cursor>, StoreError>
     where
         Q: OwnerRequest<Owner = Self, Response = Result<Cursor, StoreError>> + Clone,

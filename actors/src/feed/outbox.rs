@@ -148,7 +148,7 @@ impl Feed {
             }
             for row in unsent.into_iter().filter_map(|one| one.row) {
                 if let Err(error) = node.store.write(vec![RowWrite::delete(row)]).await {
-                    tracing::warn!(%account, %error, "an event may appear again in the change feed");
+                    tracing::warn!(%account, %error, "an event may appear again in the feed");
                 }
             }
         }

@@ -109,6 +109,7 @@ impl OwnershipStore for Client {
     async fn read_lease(&self, node: NodeId) -> Result<Option<LeaseRow>, OwnershipStoreError> {
         let row = self
             .ask("read a lease", move |state| {
+                state.lease_reads += 1;
                 state.leases.get(&node).copied()
             })
             .await?;

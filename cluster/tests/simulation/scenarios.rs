@@ -55,6 +55,24 @@ async fn crashed_nodes_shards_are_taken_over_within_ten_seconds() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn large_cluster_reads_few_leases_and_replaces_dead_nodes() {
+    const NODES: usize = 30;
+    let mut cluster = Nemesis::quiet(NODES as u64).await;
+    cluster.pass(Duration::from_secs(10)).await;
+    let before = cluster.world.store.lease_reads();
+
+    cluster.pass(Duration::from_secs(30)).await;
+
+    // Three primary monitors read each renewal, and each node reads one more row a second.
+    let reads = cluster.world.store.lease_reads() - before;
+    assert!(reads <= NODES * 30 * 3, "{reads} reads in 30 s");
+    let (owner, _) = owners(&cluster.world)[&Shard::all().next().unwrap()];
+    cluster.world.nodes[&owner].kill.cancel();
+    let others = |world: &World| served_by_others(world, owner);
+    cluster.until(Duration::from_secs(11), others).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn quickly_restarted_node_keeps_its_shards() {
     let mut cluster = Nemesis::quiet(3).await;
     let before = serves(&cluster.world, FIRST);

@@ -54,6 +54,7 @@ pub(crate) struct Store {
 pub(crate) struct State {
     pub(crate) members: BTreeMap<NodeId, Member>,
     pub(crate) leases: BTreeMap<NodeId, LeaseRow>,
+    pub(crate) lease_reads: usize,
     pub(crate) shards: BTreeMap<Shard, ShardRow>,
     pub(crate) logs: BTreeMap<Shard, Log>,
     connections: BTreeMap<NodeId, Connection>,
@@ -127,6 +128,10 @@ impl Store {
         for (shard, valid) in logs {
             self.oracle.compare(shard, &valid);
         }
+    }
+
+    pub(crate) fn lease_reads(&self) -> usize {
+        self.state.lock().lease_reads
     }
 
     pub(crate) fn lease(&self, node: NodeId) -> Option<LeaseRow> {

@@ -16,8 +16,8 @@ use super::kv_table::CEILING_AHEAD;
 #[derive(Debug)]
 pub struct LogClock {
     shard: Shard,
-    /// Highest tick of an item of the change feed that a reader has asked for. No shard of this node
-    /// assigns it or a lower tick any more, so even a shard that is never idle passes it.
+    /// Highest tick of an item of the change feed that a reader has asked for. No shard of this
+    /// node assigns it or a lower tick any more, so even a shard that is never idle passes it.
     seen_tick: Arc<AtomicU64>,
     state: Mutex<LogClockState>,
 }

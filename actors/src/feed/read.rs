@@ -142,6 +142,10 @@ impl Feed {
             }
         }
         page.reached = page.next;
+        if !page.events.is_empty() {
+            // A page of only rows has the cursor that version 0.2 gives it.
+            page.next.log.take_if(|log| *log == Cursor::default());
+        }
         Ok(page)
     }
 }

@@ -87,7 +87,7 @@ impl FeedType {
             AccountEvent::OptedOut { .. } => Self::OptedOut,
             AccountEvent::Instance { .. } => Self::Instance,
             AccountEvent::Batch(_) => Self::Batch,
-            AccountEvent::EndpointDisabled { .. } => Self::Endpoint,
+            AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => Self::Endpoint,
         }
     }
 }

@@ -12,7 +12,6 @@
 //! the same id.
 
 use std::fmt;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -36,6 +35,7 @@ use shards::DueShards;
 
 mod actor;
 mod backlog;
+mod client;
 mod context;
 pub(crate) mod current_progress;
 mod deliveries;
@@ -43,12 +43,14 @@ mod delivery_log;
 mod disable;
 mod event;
 mod feed_reader;
+mod gap;
 mod input;
 mod kind;
 mod list;
 mod manage;
 mod metrics;
 mod new_events;
+mod parked;
 mod post;
 mod post_slots;
 mod progress;
@@ -67,6 +69,7 @@ mod view;
 mod work;
 
 pub use backlog::Backlog;
+pub use client::EndpointClient;
 pub use context::EndpointPorts;
 pub use delivery_log::{DeliveryRef, InvalidDeliveryRef, LoggedDelivery};
 pub use event::{EndpointEvent, EventDetails, EventFormat};
@@ -97,8 +100,7 @@ pub enum EndpointError {
     /// Nothing can be sent again to a disabled endpoint.
     #[error("the webhook is disabled")]
     Disabled,
-    /// A node still runs version 0.1. If it became the owner of the endpoint, it would post
-    /// no events.
+    /// A node runs a version that could not serve the endpoint if it became its owner.
     #[error("not all nodes have this version: upgrade the others first")]
     EarlierRelease,
     /// The endpoint is moving to another node or is overloaded.
@@ -173,7 +175,9 @@ impl Webhooks {
     /// Starts to post events. Later calls change nothing.
     pub fn start(&self, ports: EndpointPorts) {
         let context = &self.0.context;
+        let max_in_flight = ports.max_in_flight;
         if context.ports.set(ports).is_ok() {
+            context.slots.allow_bursts(max_in_flight);
             let stop = context.node.stop.clone();
             let watch = stop.run_until_cancelled_owned(self.clone().watch_shards());
             context.node.tasks.spawn(watch);
@@ -202,13 +206,11 @@ impl Webhooks {
 
     /// Updates the gauges before a scrape.
     pub(crate) fn observe_gauges(&self) {
-        let figures = self.0.actors.collect(|handle| {
-            let figures = &handle.figures;
-            let is_outage = figures.is_outage.load(Ordering::Relaxed);
-            Some((is_outage, figures.retries.load(Ordering::Relaxed)))
-        });
-        let outages = figures.iter().filter(|(is_outage, _)| *is_outage).count();
-        let retries = figures.iter().map(|(_, retries)| retries).sum();
-        self.0.context.metrics.observe(outages, retries);
+        let figures = self
+            .0
+            .actors
+            .collect(|handle| *handle.figures.gauges.lock());
+        let context = &self.0.context;
+        context.metrics.observe(&figures, context.now());
     }
 }

@@ -13,11 +13,11 @@ use crate::api_time::ApiTime;
 use crate::request::RequestUrl;
 use crate::routes::INTEGRATION;
 use data::{
-    BatchData, DisabledData, InstanceData, OptOutData, ReceivedData, StatusData, TestData,
+    BatchData, DisabledData, GapData, InstanceData, OptOutData, ReceivedData, StatusData, TestData,
     UnstoredInbound, UnstoredMessage,
 };
 
-mod data;
+pub(crate) mod data;
 mod example;
 
 /// Initial capacity of a body, in bytes. Few bodies are larger, so most need no second allocation.
@@ -80,6 +80,7 @@ impl EventFormat for ApiEventFormat {
                     url,
                     reason,
                 } => encode(event, DisabledData::new(*endpoint, url, *reason)),
+                AccountEvent::EndpointGap(gap) => encode(event, GapData::from(*gap)),
             },
         }
     }
@@ -89,6 +90,24 @@ impl EventFormat for ApiEventFormat {
             Some(event) => self.body(&event),
             None => to_json(kind, now, FeedCursor::default(), TestData::default()),
         }
+    }
+
+    fn list(&self, events: &[(String, Bytes)], now: Timestamp) -> Bytes {
+        let mut json = Vec::with_capacity(events.len() * USUAL_BYTES);
+        json.extend_from_slice(br#"{"type":"events","timestamp":"#);
+        serde_json::to_writer(&mut json, &ApiTime(now)).ok();
+        json.extend_from_slice(br#","data":{"events":["#);
+        for (index, (id, body)) in events.iter().enumerate() {
+            if index > 0 {
+                json.push(b',');
+            }
+            // Ids need no escaping, and a body is an object: `id` becomes its first field.
+            for part in [br#"{"id":""#.as_slice(), id.as_bytes(), b"\",", &body[1..]] {
+                json.extend_from_slice(part);
+            }
+        }
+        json.extend_from_slice(b"]}}");
+        json.into()
     }
 }
 
@@ -139,6 +158,25 @@ mod tests {
             let fields = event["data"].as_object().unwrap();
             assert!(fields.len() > 1, "{event}");
         }
+    }
+
+    #[test]
+    fn list_has_each_event_with_its_id() {
+        let kinds = [EventKind::MessageRead, EventKind::EndpointGap];
+        let events = kinds.map(|kind| (kind.label().to_owned(), format().example(kind, NOW)));
+
+        let list: Value = serde_json::from_slice(&format().list(&events, NOW)).unwrap();
+
+        let data = kinds.map(|kind| {
+            let mut event = example(kind);
+            event["id"] = json!(kind.label());
+            event
+        });
+        let timestamp = "2027-01-15T08:00:00.000000Z";
+        assert_eq!(
+            list,
+            json!({"type": "events", "timestamp": timestamp, "data": {"events": data}})
+        );
     }
 
     #[test]

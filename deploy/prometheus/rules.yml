@@ -114,6 +114,24 @@ groups:
           description: Receipts, replies and opt-outs do not arrive. Meta repeats them for some days.
           runbook_url: docs/OPERATIONS.md#zajilwebhooksrefused
 
+      # A campaign may outrun a receiver for some minutes.
+      - alert: ZajilWebhookBehind
+        expr: max(zajil_webhook_behind_seconds) > 900
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: The webhook of a customer is more than 15 minutes behind.
+          description: Its receiver is down or too slow. `zajil status` names the webhook.
+          runbook_url: docs/OPERATIONS.md#zajilwebhookbehind
+
+      - alert: ZajilWebhookGap
+        expr: sum(increase(zajil_webhook_gaps_total[2h])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: The webhook of a customer was more than 7 days behind, and may have missed events.
+          description: The log names the webhook, and `zajil webhook show ID` the period.
+          runbook_url: docs/OPERATIONS.md#zajilwebhookgap
+
       - alert: ZajilGraphVersionEnds
         expr: min(zajil_cloud_api_version_end_time_seconds) - time() < 90 * 86400
         labels: { severity: ticket }

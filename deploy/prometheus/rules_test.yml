@@ -230,6 +230,48 @@ tests:
     alert_rule_test:
       - { eval_time: 45m, alertname: ZajilWebhooksRefused, exp_alerts: [] }
 
+  - name: ZajilWebhookBehind fires when a webhook gets nothing
+    interval: 1m
+    input_series:
+      - { series: 'zajil_webhook_behind_seconds{instance="a"}', values: 0+60x30 }
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: ZajilWebhookBehind
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: The webhook of a customer is more than 15 minutes behind.
+              description: Its receiver is down or too slow. `zajil status` names the webhook.
+              runbook_url: docs/OPERATIONS.md#zajilwebhookbehind
+
+  - name: ZajilWebhookBehind ignores a backlog of ten minutes
+    interval: 1m
+    input_series:
+      - { series: 'zajil_webhook_behind_seconds{instance="a"}', values: 600x30 }
+    alert_rule_test:
+      - { eval_time: 25m, alertname: ZajilWebhookBehind, exp_alerts: [] }
+
+  - name: ZajilWebhookGap fires after a gap
+    interval: 1m
+    input_series:
+      - { series: 'zajil_webhook_gaps_total{instance="a"}', values: 0x5 1x10 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZajilWebhookGap
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: The webhook of a customer was more than 7 days behind, and may have missed events.
+              description: The log names the webhook, and `zajil webhook show ID` the period.
+              runbook_url: docs/OPERATIONS.md#zajilwebhookgap
+
+  - name: ZajilWebhookGap ends after two hours
+    interval: 1m
+    input_series:
+      - { series: 'zajil_webhook_gaps_total{instance="a"}', values: 0x5 1x180 }
+    alert_rule_test:
+      - { eval_time: 3h, alertname: ZajilWebhookGap, exp_alerts: [] }
+
   - name: ZajilGraphVersionEnds fires 90 days before the end
     interval: 1m
     input_series:

@@ -25,9 +25,9 @@ use crate::target::Target;
 /// at that moment is lost.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
 
-/// Maximum number of idle connections per host. A webhook receiver never gets more requests than
-/// this at a time.
-const MAX_IDLE: usize = 8;
+/// Maximum number of idle connections per host: as many as a webhook receiver may get at a time.
+/// Events come in bursts, and each burst would otherwise connect anew.
+const MAX_IDLE: usize = 2_048;
 
 /// Maximum size in bytes of the headers of a response. Normal responses are far smaller, because
 /// proxies refuse headers of more than 8 to 32 KiB.

@@ -80,6 +80,8 @@ pub struct Config {
     pub cloud: CloudConfig,
     /// Networks that webhooks of customers may reach in addition to public addresses.
     pub webhook_networks: Vec<AddressRange>,
+    /// Maximum number of concurrent posts to one webhook.
+    pub webhook_concurrency: usize,
     /// Maximum size of the files of an account together, in bytes.
     pub media_quota: u64,
     pub client: ClientConfig,
@@ -130,6 +132,7 @@ impl Config {
                 api_version: text("cloud.api_version").to_owned(),
             },
             webhook_networks: networks(layers, "webhooks.allow_networks"),
+            webhook_concurrency: count(layers, "webhooks.max_concurrency"),
             media_quota: size(layers, "media.account_quota"),
             client: ClientConfig {
                 url: layers.optional("client.url"),
@@ -220,6 +223,8 @@ mod tests {
         assert_eq!(config.retention, Duration::from_secs(90 * 86_400));
         assert_eq!(config.operator_token, None);
         assert_eq!(config.min_free, None);
+        let concurrency = zajil_model::webhook::DEFAULT_MAX_IN_FLIGHT;
+        assert_eq!(config.webhook_concurrency, concurrency);
     }
 
     #[test]

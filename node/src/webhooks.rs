@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use rustix::process::{Resource, getrlimit, setrlimit};
 use zajil_actors::engine::Engine;
 use zajil_actors::webhooks::EndpointPorts;
 use zajil_api::ApiEventFormat;
@@ -13,8 +14,22 @@ use crate::data_dir;
 
 /// Starts to deliver events for the shards that this node owns. `api` is the address of the API.
 pub(crate) fn start(config: &Config, engine: &Engine, egress: Egress, api: SocketAddr) {
-    let format = Arc::new(ApiEventFormat::new(origin(config, api)));
-    engine.webhooks().start(EndpointPorts { egress, format });
+    allow_more_files();
+    engine.webhooks().start(EndpointPorts {
+        client: Arc::new(egress),
+        format: Arc::new(ApiEventFormat::new(origin(config, api))),
+        max_in_flight: config.webhook_concurrency,
+    });
+}
+
+/// Raises the limit of open files to its maximum. Posts need a connection each, and the usual limit
+/// of 1,024 would let two busy webhooks take the files that the store needs.
+fn allow_more_files() {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, limit) {
+        tracing::warn!(%error, "cannot raise the limit of open files: raise it with ulimit -n");
+    }
 }
 
 /// Returns the base URL of the API, for links to files in events.

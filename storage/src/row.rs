@@ -85,9 +85,11 @@ pub enum Table {
     Endpoints = 30,
     /// Endpoints of a shard: partition = shard number, sort = endpoint id; value = account id.
     ShardEndpoints = 31,
-    /// Delivery progress of a webhook endpoint: partition = endpoint id, sort empty.
+    /// Delivery progress of a webhook endpoint: partition = endpoint id, sort empty. Also its parked
+    /// retries: partition = endpoint id and period, sort = due time and a random number.
     EndpointProgress = 32,
     /// Deliveries to an endpoint: partition = endpoint id and day, sort = time and a random number.
+    /// Those of a large write: partition = endpoint id and that sort key, sort = block number.
     Deliveries = 33,
     /// Uploaded and received files: partition = account id, sort = media id. The row with an empty
     /// sort key has the space that they use.

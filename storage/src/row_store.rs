@@ -53,6 +53,8 @@ const fn deleted_at_once(table: Table) -> usize {
     match table {
         // These rows are large: each has up to 100 deliveries, or a part of a file.
         Table::Deliveries | Table::MediaParts => 8,
+        // Each has up to 100 failed events.
+        Table::EndpointProgress => 100,
         _ => 1_000,
     }
 }

@@ -66,6 +66,7 @@ requests! {
     opt_outs::earlier::ApplySuppression,
     runtime::shard_router::routed_store::lists::ReadList,
     runtime::shard_router::routed_store::message::ReadMessage,
+    runtime::shard_router::routed_store::message::ReadMessages,
     runtime::shard_router::routed_store::recipients::ReadRecipients,
     runtime::shard_router::routed_store::totals::ReadTotals,
     runtime::stored_format::GetStoredFormat,

@@ -15,7 +15,7 @@ use zajil_model::id::{AccountId, BatchId, EndpointId, Epoch, InstanceId, Message
 use zajil_model::instance::CloseReason;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{DisabledReason, EventKind};
+use zajil_model::webhook::{DisabledReason, EventKind, Gap};
 use zajil_storage::{Blob, Cursor, Entry, LoggedEvent, StatusCounts, StoreError};
 
 use super::{FeedType, event_rows};
@@ -45,6 +45,9 @@ pub enum AccountEvent {
         url: Box<str>,
         reason: DisabledReason,
     },
+    /// A webhook endpoint may have missed events. Only that endpoint gets this event: it is never
+    /// written to the feed.
+    EndpointGap(Gap),
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -81,6 +84,7 @@ impl AccountEvent {
             },
             Self::Batch(report) => report.kind(),
             Self::EndpointDisabled { .. } => EventKind::EndpointDisabled,
+            Self::EndpointGap(_) => EventKind::EndpointGap,
         }
     }
 }

@@ -8,11 +8,12 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use futures_util::FutureExt as _;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::{Mutex, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{DeliveryQueue, QueuedEvent};
+use zajil_model::webhook::{DeliveryQueue, QueuedEvent, Recall};
 use zajil_storage::StoreError;
 
 use super::context::EndpointContext;
@@ -20,10 +21,13 @@ use super::current_progress::CurrentProgress;
 use super::deliveries::Attempt;
 use super::delivery_log;
 use super::event::EndpointEvent;
-use super::feed_reader::FeedReader;
+use super::feed_reader::{FeedReader, NextRead};
+use super::gap::ReportedGap;
 use super::kind::EndpointFigures;
+use super::metrics::EndpointGauges;
 use super::new_events::NewEvents;
-use super::post_slots::OwnSlot;
+use super::parked::{ParkingWork, RecalledBlocks};
+use super::post_slots::OwnSlots;
 use super::progress::{EndpointProgress, FailedAttempt};
 use super::receiver::Receiver;
 use super::record::EndpointRecord;
@@ -40,9 +44,13 @@ pub(super) enum EndpointMsg {
     /// Sent when there was no other message for a second.
     Tick,
     /// The next page of the change feed.
-    Read(Result<NewEvents, StoreError>),
+    Read(NextRead, Result<NewEvents, StoreError>),
     Attempted(Box<Attempt>),
     Saved(Result<(), StoreError>),
+    /// Parked retries that are due.
+    Recalled(Recall, RecalledBlocks),
+    /// Periods of parked retries that were deleted.
+    Deleted(Result<Vec<Timestamp>, StoreError>),
     GetProgress(oneshot::Sender<CurrentProgress>),
     /// Sends an event again. Replies whether the queue has room for it.
     Resend(Box<QueuedEvent<EndpointEvent>>, oneshot::Sender<bool>),
@@ -70,6 +78,7 @@ pub(super) struct EndpointState {
     pub(super) work: Arc<EndpointWork>,
     pub(super) queue: DeliveryQueue<EndpointEvent, FeedCursor>,
     pub(super) saver: ProgressSaver,
+    pub(super) parking: ParkingWork,
     pub(super) phase: Phase,
     /// Number of posts without a result.
     pub(super) in_flight: usize,
@@ -82,6 +91,7 @@ pub(super) struct EndpointState {
     /// The last failed attempt. Cleared by a successful attempt when no event waits to be posted
     /// again.
     pub(super) last_failure: Option<FailedAttempt>,
+    pub(super) last_gap: Option<ReportedGap>,
     _stop_at_end: DropGuard,
     figures: Arc<EndpointFigures>,
 }
@@ -113,21 +123,25 @@ impl Actor for EndpointActor {
         let stored = EndpointProgress::load(&*node.store, record.id).await?;
         let mut progress = stored.ok_or("the endpoint has no stored progress")?;
         progress.adapt(&record);
+        let cursor = progress.deliveries.cursor;
+        let reader = FeedReader::new(cursor, progress.cursor_time(&record));
+        let limits = context.limits(&record);
         let work = EndpointWork {
             ports: ports.clone(),
             receiver: Receiver::open(&record, &context.channels)?,
-            slot: OwnSlot::default(),
+            slots: OwnSlots::default(),
             context: Arc::clone(context),
             record,
             myself,
         };
         let stop = CancellationToken::new();
-        let reader = FeedReader::new(progress.deliveries.cursor, node.ownership.is_alone());
         let mut state = EndpointState {
-            queue: DeliveryQueue::restored(progress.deliveries, node.clock.now()),
+            queue: DeliveryQueue::restored(progress.deliveries, limits, node.clock.now()),
             reader,
             resending: progress.resend.map(Resending::new),
             last_failure: progress.last_failure,
+            last_gap: progress.last_gap,
+            parking: ParkingWork::default(),
             saver: ProgressSaver::new(node.clock.mono()),
             phase: Phase::Running,
             in_flight: 0,
@@ -159,14 +173,11 @@ impl EndpointState {
     fn on_message(&mut self, message: EndpointMsg) {
         match message {
             EndpointMsg::Tick => {}
-            EndpointMsg::Read(page) => self.on_read(page),
+            EndpointMsg::Read(read, page) => self.on_read(&read, page),
             EndpointMsg::Attempted(attempt) => self.on_attempted(*attempt),
-            EndpointMsg::Saved(saved) => {
-                if let Err(error) = &saved {
-                    tracing::warn!(endpoint = %self.work.record.id, %error, "cannot store the progress of a webhook endpoint yet");
-                }
-                self.saver.end(saved.is_ok());
-            }
+            EndpointMsg::Saved(saved) => self.on_saved(saved),
+            EndpointMsg::Recalled(recall, blocks) => self.on_recalled(recall, blocks),
+            EndpointMsg::Deleted(periods) => self.on_deleted(periods),
             EndpointMsg::GetProgress(reply) => {
                 // The caller may have stopped waiting.
                 reply.send(self.current_progress()).ok();
@@ -212,8 +223,11 @@ impl EndpointState {
             Phase::Running if !is_owner => {}
             Phase::Running if self.queue.health().must_disable(now) => self.disable(),
             Phase::Running => {
+                self.queue_gap(now);
                 self.send_again(now);
                 self.start_posts(now);
+                self.recall();
+                self.read_feed();
                 self.read_feed();
             }
             Phase::Disabling => {}
@@ -229,31 +243,56 @@ impl EndpointState {
             Phase::Left if self.saver.is_saving() => {}
             Phase::Left => self.work.myself.stop(None),
         }
-        if is_owner && self.phase != Phase::Left && self.saver.is_due(mono) {
+        if is_owner && self.phase != Phase::Left && self.saver.is_due(mono, self.must_park()) {
             self.save();
         }
-        let (figures, is_outage) = (&self.figures, self.queue.health().is_outage());
-        figures.is_outage.store(is_outage, Ordering::Relaxed);
-        let retries = self.queue.retries();
-        figures.retries.store(retries, Ordering::Relaxed);
+        *self.figures.gauges.lock() = Some(EndpointGauges {
+            is_outage: self.queue.health().is_outage(),
+            retries: self.queue.retry_count(),
+            posted_until: self.posted_until(),
+        });
     }
 
     /// Returns the progress to store.
     pub(super) fn progress(&self) -> EndpointProgress {
-        let resend = self.resending.as_ref().map(|it| it.job().clone());
-        let (deliveries, failure) = (self.queue.progress(), self.last_failure.clone());
-        EndpointProgress::new(&self.work.record, deliveries, resend, failure)
+        EndpointProgress {
+            enabled_at: self.work.record.enabled_at,
+            deliveries: self.queue.progress(),
+            posted_until: Some(self.posted_until()),
+            resend: self.resending.as_ref().map(|it| it.job().clone()),
+            last_failure: self.last_failure.clone(),
+            last_gap: self.last_gap,
+        }
     }
 
     fn save(&mut self) {
-        let (context, record) = (&self.work.context, &self.work.record);
-        let mut rows = vec![self.progress().put(record.id)];
-        let attempts = self.saver.begin(context.node.clock.mono());
-        rows.extend(delivery_log::put(record.id, attempts, context.now()));
-        let store = Arc::clone(&context.node.store);
-        let write = async move { EndpointMsg::Saved(store.write(rows).await.map(drop)) };
+        let blocks = self.park();
+        let (node, id) = (&self.work.context.node, self.work.record.id);
+        let mut rows = vec![self.progress().put(id)];
+        let attempts = self.saver.begin(node.clock.mono());
+        let (now, format) = (node.clock.now(), node.format());
+        rows.extend(delivery_log::put(id, attempts, now, format));
+        let store = Arc::clone(&node.store);
+        let write = async move {
+            // Two writes, because a database writes partitions in any order.
+            if !blocks.is_empty() {
+                store.write(blocks).await?;
+            }
+            store.write(rows).await.map(drop)
+        };
         let failed = || EndpointMsg::Saved(Err(StoreError::Closed));
-        self.work.run(&self.stop, write, failed);
+        self.work
+            .run(&self.stop, write.map(EndpointMsg::Saved), failed);
+    }
+
+    fn on_saved(&mut self, saved: Result<(), StoreError>) {
+        self.saver.end(saved.is_ok());
+        match saved {
+            Ok(()) => self.on_parked(),
+            Err(error) => {
+                tracing::warn!(endpoint = %self.work.record.id, %error, "cannot store the progress of a webhook endpoint yet");
+            }
+        }
     }
 
     fn on_stop(&mut self) {

@@ -4,9 +4,11 @@
 //! actor of the endpoint knows some of them, and the rest are counted in the change feed, up to a
 //! limit.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{DeliveryProgress, DeliveryQueue, EventKind, QueuedEvent};
+use zajil_model::webhook::{DeliveryQueue, EventKind, QueuedEvent};
 use zajil_storage::StoreError;
 
 use super::context::EndpointContext;
@@ -14,13 +16,13 @@ use super::current_progress::CurrentProgress;
 use super::event::EndpointEvent;
 use super::record::EndpointRecord;
 use super::saver::POSITION_INTERVAL;
-use crate::feed::{FeedCursor, FeedEvent, FeedType};
+use crate::feed::{FeedEvent, FeedType};
 
 #[cfg(test)]
 mod tests;
 
-/// Maximum number of events that are counted. People need no exact number above this limit. Without
-/// it, lists of webhooks would be slow, because they count the events of each webhook.
+/// Maximum number of events without an answer that are counted. Without this limit, lists of
+/// webhooks would be slow, because they count the events of each webhook.
 const MAX_COUNTED: usize = 1_000;
 
 /// Number of events of the feed that are read at a time: the maximum page size of the API.
@@ -38,6 +40,8 @@ pub struct Backlog {
     pub is_capped: bool,
     /// Time of the oldest event.
     pub oldest: Option<Timestamp>,
+    /// Age of the oldest event without an answer.
+    pub behind: Duration,
     /// Earliest time of the next attempt. `None` if no event waits, or the endpoint is disabled.
     pub next_attempt: Option<Timestamp>,
 }
@@ -70,18 +74,17 @@ impl EndpointContext {
                 ..current.unanswered.clone().unwrap_or_default()
             }
         });
-        let count = deliveries.retries.len() + unanswered.count;
         let retries = deliveries.retries.iter();
         let times = retries.map(|retry| retry.queued.event.event.at());
+        let oldest = unanswered.oldest;
+        let mut queue = DeliveryQueue::restored(deliveries.clone(), self.limits(record), now);
+        queue.push_page(&[], Vec::from_iter(unanswered.example), &deliveries.cursor);
         Backlog {
-            count: count.min(MAX_COUNTED),
-            is_capped: unanswered.is_capped || count > MAX_COUNTED,
-            oldest: times.chain(unanswered.oldest).min(),
-            next_attempt: if record.is_enabled() {
-                next_attempt(deliveries, unanswered.example, now)
-            } else {
-                None
-            },
+            count: deliveries.retry_count() + unanswered.count.min(MAX_COUNTED),
+            is_capped: unanswered.is_capped || unanswered.count > MAX_COUNTED,
+            oldest: times.chain(oldest).chain(deliveries.parking.oldest()).min(),
+            behind: now.since(oldest.unwrap_or(now)),
+            next_attempt: queue.next_wake().filter(|_| record.is_enabled()),
         }
     }
 
@@ -95,7 +98,9 @@ impl EndpointContext {
     ) -> Result<Unanswered, StoreError> {
         let deliveries = &current.progress.deliveries;
         let mut unanswered = match &current.unanswered {
-            Some(known) if !known.is_capped => return Ok(known.clone()),
+            Some(known) if !known.is_capped || known.count > MAX_COUNTED => {
+                return Ok(known.clone());
+            }
             Some(known) => Unanswered {
                 is_capped: false,
                 ..known.clone()
@@ -122,11 +127,11 @@ impl EndpointContext {
             }
             let (is_last, is_complete) = (page.total < PAGE, page.is_complete);
             after = page.after;
-            unanswered.add(self.of_instances(record, page.events).await?);
+            unanswered.add(&self.of_instances(record, page.events).await?);
             if is_last && is_complete {
                 return Ok(unanswered);
             }
-            if !is_complete || deliveries.retries.len() + unanswered.count > MAX_COUNTED {
+            if !is_complete || unanswered.count > MAX_COUNTED {
                 break;
             }
         }
@@ -158,7 +163,10 @@ impl EndpointContext {
 
 impl Unanswered {
     /// `has_more` says whether there may be more than these events.
-    pub(super) fn new(events: Vec<QueuedEvent<EndpointEvent>>, has_more: bool) -> Self {
+    pub(super) fn new<'a>(
+        events: impl Iterator<Item = &'a QueuedEvent<EndpointEvent>>,
+        has_more: bool,
+    ) -> Self {
         let mut unanswered = Self {
             is_capped: has_more,
             ..Self::default()
@@ -167,20 +175,12 @@ impl Unanswered {
         unanswered
     }
 
-    fn add(&mut self, events: Vec<QueuedEvent<EndpointEvent>>) {
-        self.count += events.len();
-        let times = events.iter().map(|queued| queued.event.event.at());
-        self.oldest = times.chain(self.oldest).min();
-        self.example = self.example.take().or(events.into_iter().next());
+    fn add<'a>(&mut self, events: impl IntoIterator<Item = &'a QueuedEvent<EndpointEvent>>) {
+        for queued in events {
+            self.count += 1;
+            let at = queued.event.event.at();
+            self.oldest = Some(self.oldest.map_or(at, |oldest| oldest.min(at)));
+            self.example.get_or_insert_with(|| queued.clone());
+        }
     }
-}
-
-fn next_attempt(
-    deliveries: &DeliveryProgress<EndpointEvent, FeedCursor>,
-    unanswered: Option<QueuedEvent<EndpointEvent>>,
-    now: Timestamp,
-) -> Option<Timestamp> {
-    let mut queue = DeliveryQueue::restored(deliveries.clone(), now);
-    queue.push_page(unanswered.into_iter().collect(), deliveries.cursor);
-    queue.next_wake()
 }

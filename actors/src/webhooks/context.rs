@@ -3,13 +3,15 @@
 
 use std::sync::{Arc, OnceLock};
 
-use zajil_egress::Egress;
+use bytes::Bytes;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::time::Timestamp;
+use zajil_model::webhook::{DEFAULT_MAX_IN_FLIGHT, DeliveryLimits};
 use zajil_storage::{MessageRecord, StoreError};
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::post_slots::PostSlots;
+use super::{EndpointClient, EndpointRecord};
 use crate::channel::Channels;
 use crate::directory::Directory;
 use crate::directory::DirectoryError;
@@ -21,11 +23,32 @@ use crate::media::{InboundFile, MediaError};
 use crate::runtime::context::NodeContext;
 use crate::webhooks::metrics::EndpointMetrics;
 
-/// HTTP client and body format for posting events.
+/// HTTP client, body format and limit for posting events.
 #[derive(Clone, Debug)]
 pub struct EndpointPorts {
-    pub egress: Egress,
+    pub client: Arc<dyn EndpointClient>,
     pub format: Arc<dyn EventFormat>,
+    /// Maximum number of concurrent posts to one endpoint, at least 3.
+    pub max_in_flight: usize,
+}
+
+impl EndpointPorts {
+    /// Returns the `webhook-id` and the body of a post, from those of its events.
+    pub(super) fn content(
+        &self,
+        record: &EndpointRecord,
+        mut events: Vec<(String, Bytes)>,
+        now: Timestamp,
+    ) -> (String, Bytes) {
+        if record.events_per_post == 1
+            && let Some(event) = events.pop()
+        {
+            return event;
+        }
+        // A repeated event comes with other events, so only its own id can stay the same.
+        let id = format!("events-{}-{:x}", now.as_micros(), rand::random::<u64>());
+        (id, self.format.list(&events, now))
+    }
 }
 
 pub(super) struct EndpointContext {
@@ -43,6 +66,14 @@ pub(super) struct EndpointContext {
 impl EndpointContext {
     pub(super) fn now(&self) -> Timestamp {
         self.node.clock.now()
+    }
+
+    pub(super) fn limits(&self, record: &EndpointRecord) -> DeliveryLimits {
+        let ports = self.ports.get();
+        DeliveryLimits {
+            in_flight: ports.map_or(DEFAULT_MAX_IN_FLIGHT, |ports| ports.max_in_flight),
+            events_per_post: record.events_per_post,
+        }
     }
 
     pub(super) async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
@@ -87,18 +118,39 @@ impl EndpointContext {
         }
     }
 
-    /// Reads the data for the body of an event. `delivered` is the position in the change feed up
+    /// Reads the data for the bodies of events. `delivered` is the position in the change feed up
     /// to which the endpoint got all events.
     pub(super) async fn details(
         &self,
         account: AccountId,
+        events: &[EndpointEvent],
+        delivered: FeedCursor,
+    ) -> Result<Vec<EventDetails>, StoreError> {
+        let message_id = |event: &EndpointEvent| match &event.event {
+            FeedEvent::Status(_, change) => Some(change.id),
+            FeedEvent::Account(..) => None,
+        };
+        let ids: Vec<MessageId> = events.iter().filter_map(message_id).collect();
+        let mut messages = self.messages(&ids).await?.into_iter();
+        let mut details = Vec::with_capacity(events.len());
+        for event in events {
+            let message = message_id(event).and_then(|_| messages.next()?);
+            details.push(self.details_of(account, event, message, delivered).await?);
+        }
+        Ok(details)
+    }
+
+    async fn details_of(
+        &self,
+        account: AccountId,
         event: &EndpointEvent,
+        message: Option<MessageRecord>,
         delivered: FeedCursor,
     ) -> Result<EventDetails, StoreError> {
         let mut details = EventDetails {
             kind: event.kind,
             event: event.event.clone(),
-            message: None,
+            message,
             wa_id: None,
             seq: None,
             inbound: None,
@@ -108,7 +160,6 @@ impl EndpointContext {
         };
         match &event.event {
             FeedEvent::Status(_, change) => {
-                details.message = self.message(change.id).await?;
                 details.wa_id = Some(self.node.wa_key.wa_id(change.id));
                 let state = details.message.as_ref().map(|message| &message.state);
                 details.seq = state.map(|state| state.seq(change.status));

@@ -8,6 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::EndpointId;
+use zajil_model::webhook::FeedPart;
 use zajil_storage::StoreError;
 
 use super::actor::{EndpointMsg, EndpointState};
@@ -27,6 +28,9 @@ pub struct CurrentProgress {
     /// Events before the position of `progress` that have no answer yet. `None` if the progress was
     /// read from the store: then all events without an answer are after its position.
     pub(super) unanswered: Option<Unanswered>,
+    /// Number of posts that may be in flight. `None` if the progress was read from the store.
+    #[serde(default)]
+    pub(super) concurrency: Option<usize>,
 }
 
 impl OwnerRequest for GetProgress {
@@ -56,11 +60,14 @@ impl EndpointState {
     pub(super) fn current_progress(&self) -> CurrentProgress {
         let mut progress = self.progress();
         progress.deliveries.cursor = self.reader.position();
-        let new_events = self.queue.new_events().cloned().collect();
-        let has_more = !self.queue.wants_page() || self.reader.is_behind();
+        let parts = FeedPart::ALL.into_iter();
+        let is_full = parts.clone().any(|part| self.queue.room(part) == 0);
+        let new_events = parts.flat_map(|part| self.queue.new_events(part));
+        let has_more = is_full || self.reader.is_behind();
         CurrentProgress {
             progress,
             unanswered: Some(Unanswered::new(new_events, has_more)),
+            concurrency: Some(self.queue.concurrency()),
         }
     }
 }
@@ -83,6 +90,7 @@ impl Webhooks {
             current = stored.map(|progress| CurrentProgress {
                 progress,
                 unanswered: None,
+                concurrency: None,
             });
         }
         if let Some(current) = &mut current {

@@ -5,36 +5,21 @@ use std::time::Duration;
 
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DisabledReason;
-use zajil_model::webhook::{Delivery, DeliveryOutcome, ReceiverResponse};
+use zajil_model::webhook::{Delivery, DeliveryOutcome};
 
 use super::actor::{EndpointMsg, EndpointState, Phase};
 use super::delivery_log::LoggedDelivery;
 use super::event::EndpointEvent;
-use super::post::ResponseSummary;
+use super::post::PostResult;
 use super::progress::FailedAttempt;
 
 /// Delay before another attempt to disable an endpoint.
 const DISABLE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// Result of an attempt to deliver an event.
+/// Result of a post.
 pub(super) struct Attempt {
     delivery: Delivery<EndpointEvent>,
-    summary: ResponseSummary,
-    response: ReceiverResponse,
-}
-
-impl Attempt {
-    fn message(
-        delivery: Delivery<EndpointEvent>,
-        summary: ResponseSummary,
-        response: ReceiverResponse,
-    ) -> EndpointMsg {
-        EndpointMsg::Attempted(Box::new(Self {
-            delivery,
-            summary,
-            response,
-        }))
-    }
+    result: PostResult,
 }
 
 impl EndpointState {
@@ -44,45 +29,40 @@ impl EndpointState {
             // After a restore, the data can contain old events. Do not post them to customers.
             return;
         }
-        let is_failing = self.queue.health().failing_since().is_some();
+        let is_failing = self.queue.health().is_unavailable();
+        let attempted =
+            |delivery, result| EndpointMsg::Attempted(Box::new(Attempt { delivery, result }));
         for delivery in self.queue.next(now, node.chance()) {
             self.in_flight += 1;
             let same = delivery.clone();
-            let failed = || {
-                let summary =
-                    ResponseSummary::none("the delivery failed within Zajil", Duration::ZERO);
-                Attempt::message(
-                    same,
-                    summary,
-                    ReceiverResponse::Failed { retry_after: None },
-                )
+            let failed = move || {
+                let result = PostResult::none("the delivery failed within Zajil", Duration::ZERO);
+                attempted(same, result)
             };
-            let (tasks, delivered) = (Arc::clone(work), *self.queue.cursor());
+            let (tasks, delivered) = (Arc::clone(work), self.queue.cursor());
             let post = async move {
-                let posted = tasks.deliver(&delivery, delivered, is_failing);
-                let (summary, response) = posted.await;
-                Attempt::message(delivery, summary, response)
+                let result = tasks.deliver(&delivery, delivered, is_failing).await;
+                attempted(delivery, result)
             };
             work.run(&self.posts, post, failed);
         }
     }
 
-    pub(super) fn on_attempted(&mut self, attempt: Attempt) {
-        let Attempt {
-            delivery: Delivery { id, event },
+    pub(super) fn on_attempted(&mut self, Attempt { delivery, result }: Attempt) {
+        let PostResult {
             mut summary,
             response,
-        } = attempt;
+            took,
+        } = result;
         self.in_flight = self.in_flight.saturating_sub(1);
         let context = &self.work.context;
         let (now, chance) = (context.now(), context.node.chance());
-        let Some(outcome) = self.queue.finish(id, response, now, chance) else {
-            return;
-        };
-        context.metrics.posted(outcome);
-        if outcome == DeliveryOutcome::Delivered {
+        let outcomes = self
+            .queue
+            .finish(delivery.id, (response, took), now, chance);
+        if outcomes.first() == Some(&DeliveryOutcome::Delivered) {
             summary.text = Box::default();
-            if self.queue.retries() == 0 {
+            if self.queue.retry_count() == 0 {
                 self.last_failure = None;
             }
         } else {
@@ -91,12 +71,15 @@ impl EndpointState {
                 response: summary.clone(),
             });
         }
-        self.saver.on_attempt(LoggedDelivery {
-            event,
-            at: now,
-            response: summary,
-            outcome,
-        });
+        for (event, outcome) in delivery.events.into_iter().zip(outcomes) {
+            context.metrics.posted(outcome);
+            self.saver.on_attempt(LoggedDelivery {
+                event,
+                at: now,
+                response: summary.clone(),
+                outcome,
+            });
+        }
     }
 
     /// Disables the endpoint. Then the actor ends.

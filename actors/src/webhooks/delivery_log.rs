@@ -2,7 +2,8 @@
 //! long as the change feed.
 //!
 //! An endpoint writes its latest attempts in blocks, together with its progress. A row for each
-//! attempt would cost more than the attempt.
+//! attempt would cost more than the attempt. The partition of a day has one row for each write. If
+//! the write has many attempts, that row is empty, and they have a partition of their own.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,20 +13,35 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::EndpointId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_model::webhook::DeliveryOutcome;
-use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, StoredFormat, Table};
 
 use super::event::EndpointEvent;
 use super::post::ResponseSummary;
 use crate::rows::{TypedRow, TypedTable, encode};
 
+#[cfg(test)]
+pub(super) mod tests;
+
 /// Maximum number of attempts in a block. With the longest responses, it has about 130 KB.
-pub(super) const BLOCK_SIZE: usize = 100;
+const BLOCK_SIZE: usize = 100;
+
+/// Maximum number of attempts that a write adds to the partition of its day. So that partition
+/// stays below 100 MB while the receiver accepts the events.
+const MAX_IN_DAY: usize = 32;
 
 /// Number of blocks that are read at a time: about a megabyte.
 const BLOCKS_AT_ONCE: usize = 8;
 
+/// Number of rows of a day that are read at a time before the day is deleted: usually below a
+/// megabyte.
+const DELETED_AT_ONCE: usize = 64;
+
 /// Blocks of attempts by their time and a random number.
 const BLOCKS: TypedTable<(EndpointId, Day), BlockKey, Vec<LoggedDelivery>> =
+    TypedTable::new(Table::Deliveries, "log of webhook deliveries");
+
+/// Attempts of a large write, by the key of its empty row and the number of their block.
+const LARGE: TypedTable<(EndpointId, BlockKey), u32, Vec<LoggedDelivery>> =
     TypedTable::new(Table::Deliveries, "log of webhook deliveries");
 
 type BlockKey = (Timestamp, u64);
@@ -47,7 +63,7 @@ pub struct DeliveryRef {
     block_at: Timestamp,
     /// Distinguishes blocks of the same time.
     serial: u64,
-    /// Index within the block.
+    /// Index within the block, or within the large write.
     index: u32,
 }
 
@@ -106,18 +122,23 @@ pub(super) fn put(
     endpoint: EndpointId,
     attempts: &[LoggedDelivery],
     now: Timestamp,
+    format: StoredFormat,
 ) -> Vec<RowWrite> {
     let blocks = (0..).zip(attempts.chunks(BLOCK_SIZE));
-    let put = blocks.map(|(turn, block)| {
-        let first = DeliveryRef {
-            block_at: now + Duration::from_micros(turn),
-            serial: rand::random(),
-            index: 0,
+    let day_row = |at: Timestamp, serial| BLOCKS.row((endpoint, at.day()), (at, serial));
+    let serial = rand::random();
+    // A slice is encoded like a `Vec`, and needs no copy of the attempts.
+    if attempts.len() <= MAX_IN_DAY || format < StoredFormat::V3 {
+        let put = |(number, block): (u32, _)| {
+            let at = now + Duration::from_micros(number.into());
+            day_row(at, serial).put_bytes(encode(&block))
         };
-        // A slice is encoded like a `Vec`, and needs no copy of the attempts.
-        first.row(endpoint).put_bytes(encode(&block))
-    });
-    put.collect()
+        return blocks.map(put).collect();
+    }
+    let large = (endpoint, (now, serial));
+    let blocks = blocks.map(|(number, block)| LARGE.row(large, number).put_bytes(encode(&block)));
+    let empty = day_row(now, serial).put(&Vec::new());
+    std::iter::once(empty).chain(blocks).collect()
 }
 
 pub(super) async fn find(
@@ -125,8 +146,12 @@ pub(super) async fn find(
     endpoint: EndpointId,
     id: DeliveryRef,
 ) -> Result<Option<LoggedDelivery>, StoreError> {
-    let attempts = id.row(endpoint).get(store).await?;
-    Ok(attempts.into_iter().flatten().nth(id.index as usize))
+    let (mut attempts, mut index) = (id.row(endpoint).get(store).await?, id.index as usize);
+    if attempts.as_ref().is_some_and(Vec::is_empty) {
+        let block = LARGE.row((endpoint, id.block()), id.index / BLOCK_SIZE as u32);
+        (attempts, index) = (block.get(store).await?, index % BLOCK_SIZE);
+    }
+    Ok(attempts.into_iter().flatten().nth(index))
 }
 
 /// Returns up to `limit` attempts before a position, newest first.
@@ -137,48 +162,38 @@ pub(super) async fn read(
     now: Timestamp,
     limit: usize,
 ) -> Result<Vec<(DeliveryRef, LoggedDelivery)>, StoreError> {
-    let mut deliveries = Vec::new();
+    let mut page = LogPage {
+        store,
+        endpoint,
+        limit,
+        deliveries: Vec::new(),
+    };
     if let Some(before) = before
-        && let Some(mut attempts) = before.row(endpoint).get(store).await?
+        && let Some(attempts) = before.row(endpoint).get(store).await?
     {
-        attempts.truncate(before.index as usize);
-        add(&mut deliveries, before.block(), attempts, limit);
+        page.add_row(before, attempts).await?;
     }
     let newest = before.map_or(now, |before| before.block_at).day();
     let oldest = (now - FEED_RETENTION).day();
     for day in (oldest.0..=newest.0).rev() {
         let scan = BLOCKS.scan((endpoint, Day(day))).reversed();
         let mut scan = scan.after(before.map(DeliveryRef::block));
-        while deliveries.len() < limit
+        while page.has_room()
             && let Some(rows) = scan.next(store, BLOCKS_AT_ONCE).await?
         {
             for row in rows {
-                if let Some(block) = row.sort() {
-                    add(&mut deliveries, block, row.value()?, limit);
+                if let Some((block_at, serial)) = row.sort() {
+                    let end = DeliveryRef {
+                        block_at,
+                        serial,
+                        index: u32::MAX,
+                    };
+                    page.add_row(end, row.value()?).await?;
                 }
             }
         }
     }
-    Ok(deliveries)
-}
-
-/// Adds the attempts of a block, newest first, until the list has `limit` attempts.
-fn add(
-    deliveries: &mut Vec<(DeliveryRef, LoggedDelivery)>,
-    (block_at, serial): BlockKey,
-    attempts: Vec<LoggedDelivery>,
-    limit: usize,
-) {
-    let attempts: Vec<_> = (0..).zip(attempts).collect();
-    let room = limit.saturating_sub(deliveries.len());
-    for (index, attempt) in attempts.into_iter().rev().take(room) {
-        let id = DeliveryRef {
-            block_at,
-            serial,
-            index,
-        };
-        deliveries.push((id, attempt));
-    }
+    Ok(page.deliveries)
 }
 
 /// Deletes the log of one day.
@@ -187,94 +202,61 @@ pub(super) async fn delete_day(
     endpoint: EndpointId,
     day: Day,
 ) -> Result<(), StoreError> {
-    BLOCKS.delete_partition(store, (endpoint, day)).await
+    let (mut scan, empty) = (BLOCKS.scan((endpoint, day)), encode(&Vec::<()>::new()));
+    while let Some(rows) = scan.next(store, DELETED_AT_ONCE).await? {
+        for row in rows {
+            if let Some(key) = row.sort().filter(|_| row.raw.value == empty) {
+                LARGE.delete_partition(store, (endpoint, key)).await?;
+            }
+        }
+    }
+    scan.delete_partition(store).await
 }
 
-#[cfg(test)]
-pub(super) mod tests {
-    use zajil_model::id::InstanceId;
-    use zajil_storage::MemoryStore;
+/// Attempts that [`read`] has found, newest first.
+struct LogPage<'a> {
+    store: &'a dyn RowStore,
+    endpoint: EndpointId,
+    limit: usize,
+    deliveries: Vec<(DeliveryRef, LoggedDelivery)>,
+}
 
-    use super::*;
-    use crate::feed::FeedEvent;
-    use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
-    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
-
-    const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
-
-    fn endpoint() -> EndpointId {
-        EndpointId::new(7).unwrap()
+impl LogPage<'_> {
+    const fn has_room(&self) -> bool {
+        self.deliveries.len() < self.limit
     }
 
-    pub(in crate::webhooks) fn attempt(serial: u64) -> LoggedDelivery {
-        let instance = InstanceId::new(1).unwrap();
-        let connected = AccountEvent::Instance {
-            instance,
-            event: InstanceEvent::Connected,
-        };
-        let event = FeedEvent::Account(
-            EventCursor {
-                serial,
-                ..EventCursor::at(NOW)
-            },
-            connected,
-        );
-        LoggedDelivery {
-            event: EndpointEvent {
-                kind: event.kind().unwrap(),
-                event,
-                instance: Some(instance),
-            },
-            at: NOW,
-            response: ResponseSummary::none("the server did not respond in time", Duration::ZERO),
-            outcome: DeliveryOutcome::GivenUp,
+    /// Adds the attempts of a row of a day that are before `end`.
+    async fn add_row(
+        &mut self,
+        end: DeliveryRef,
+        attempts: Vec<LoggedDelivery>,
+    ) -> Result<(), StoreError> {
+        if !attempts.is_empty() {
+            self.add_block(end, 0, attempts);
+            return Ok(());
         }
-    }
-
-    async fn write(store: &MemoryStore, attempts: &[LoggedDelivery], now: Timestamp) {
-        let rows = put(endpoint(), attempts, now);
-        store.write(rows).await.unwrap();
-    }
-
-    #[tokio::test]
-    async fn pages_return_every_attempt_once_newest_first() {
-        let store = MemoryStore::new();
-        let attempts: Vec<_> = (0..250).map(attempt).collect();
-        write(&store, &attempts[..30], NOW - Duration::from_secs(86_400)).await;
-        write(&store, &attempts[30..], NOW).await;
-
-        let (mut logged, mut before) = (Vec::new(), None);
-        loop {
-            let page = read(&store, endpoint(), before, NOW, 70).await.unwrap();
-            let Some((last, _)) = page.last() else { break };
-            before = Some(last.to_string().parse().unwrap());
-            logged.extend(page.into_iter().map(|(_, attempt)| attempt));
+        let size = BLOCK_SIZE as u32;
+        let scan = LARGE.scan((self.endpoint, end.block())).reversed();
+        let mut scan = scan.after(Some(end.index.div_ceil(size)));
+        while self.has_room()
+            && let Some(rows) = scan.next(self.store, BLOCKS_AT_ONCE).await?
+        {
+            for row in rows {
+                self.add_block(end, row.sort().unwrap_or(0) * size, row.value()?);
+            }
         }
-
-        logged.reverse();
-        assert_eq!(logged, attempts);
+        Ok(())
     }
 
-    #[tokio::test]
-    async fn attempt_is_found_until_its_day_is_deleted() {
-        let store = MemoryStore::new();
-        write(&store, &[attempt(1), attempt(2)], NOW).await;
-        let page = read(&store, endpoint(), None, NOW, 1).await.unwrap();
-        let [(id, _)] = page[..] else {
-            panic!("one attempt")
-        };
-        write(&store, &[attempt(3)], NOW).await;
-        let logged = find(&store, endpoint(), id).await.unwrap();
-        assert_eq!(logged, Some(attempt(2)), "a later one has another id");
-
-        delete_day(&store, endpoint(), NOW.day()).await.unwrap();
-
-        assert_eq!(find(&store, endpoint(), id).await, Ok(None));
-    }
-
-    #[test]
-    fn stored_keys_stay_the_same() {
-        let key = "2-3-0".parse::<DeliveryRef>().unwrap().row(id(1)).key;
-        assert_key(&key, Table::Deliveries, &[ONE, &[0; 4]], &[TWO, THREE]);
+    /// `first` is the index of the first of the attempts.
+    fn add_block(&mut self, end: DeliveryRef, first: u32, attempts: Vec<LoggedDelivery>) {
+        for (offset, attempt) in attempts.into_iter().enumerate().rev() {
+            let index = first + offset as u32;
+            if index < end.index && self.has_room() {
+                self.deliveries
+                    .push((DeliveryRef { index, ..end }, attempt));
+            }
+        }
     }
 }

@@ -9,7 +9,7 @@ use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
-use zajil_model::webhook::EventKind;
+use zajil_model::webhook::{EventKind, FeedItem, FeedPart, FeedPosition};
 use zajil_storage::MessageRecord;
 
 use crate::feed::events::AccountEvent;
@@ -24,6 +24,9 @@ pub trait EventFormat: Send + Sync + fmt::Debug {
 
     /// Returns the body of an event with made-up data.
     fn example(&self, kind: EventKind, now: Timestamp) -> Bytes;
+
+    /// Returns the body of a post with several events, from their ids and bodies.
+    fn list(&self, events: &[(String, Bytes)], now: Timestamp) -> Bytes;
 }
 
 /// An event, and what is known about its subject at the time of the attempt.
@@ -92,10 +95,33 @@ impl EndpointEvent {
                     ..delivered
                 }
             }
+            FeedEvent::Account(_, AccountEvent::EndpointGap(_)) => delivered,
             FeedEvent::Account(cursor, _) => FeedCursor {
                 events: Some(*cursor),
                 ..delivered
             },
+        }
+    }
+}
+
+impl FeedItem for EndpointEvent {
+    fn part(&self) -> FeedPart {
+        match self.event {
+            FeedEvent::Status(..) => FeedPart::Statuses,
+            FeedEvent::Account(..) => FeedPart::Others,
+        }
+    }
+
+    fn at(&self) -> Timestamp {
+        self.event.at()
+    }
+}
+
+impl FeedPosition for FeedCursor {
+    fn with_statuses_of(&self, other: &Self) -> Self {
+        Self {
+            statuses: other.statuses,
+            ..*self
         }
     }
 }

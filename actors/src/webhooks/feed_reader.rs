@@ -1,59 +1,76 @@
 //! Decides when a webhook endpoint reads the change feed, and from which position.
+//!
+//! While the endpoint keeps up, one read returns statuses and other events, merged by time. When it
+//! falls behind, each part has its own reads, so that a reply overtakes the statuses.
 
 use std::time::Duration;
 
-use zajil_model::webhook::PAGE_SIZE;
+use zajil_model::time::Timestamp;
+use zajil_model::webhook::{FeedPart, FeedPosition as _};
 
 use super::new_events::NewEvents;
 use crate::feed::{FeedCursor, FeedType};
+
+#[cfg(test)]
+mod tests;
 
 /// Wait before the next read after a page with events. The wait causes most of the delay of an
 /// event, and this delay must stay below a second on a busy node. With a shorter wait, fewer events
 /// would share the work of a read.
 const BUSY_WAIT: Duration = Duration::from_millis(400);
 
-/// Maximum wait of an endpoint without events on a single node.
+/// Maximum wait of an endpoint without events. Its reads call no other node.
 const MAX_WAIT: Duration = Duration::from_secs(1);
-
-/// Maximum wait of an endpoint without events in a cluster. It is longer, because each read calls
-/// all nodes.
-const MAX_WAIT_IN_CLUSTER: Duration = Duration::from_secs(2);
-
-/// Interval between reads that also include events other than statuses. While many events are
-/// unread, every read includes them. A shorter interval would help little, because the feed returns
-/// events other than statuses some seconds late anyway.
-const OTHERS_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) struct FeedReader {
     /// Position of the next read.
     after: FeedCursor,
+    parts: [PartReader; 2],
+}
+
+#[derive(Clone, Copy)]
+struct PartReader {
     wait: Duration,
-    /// Time since the last read of all event types, as the sum of the waits.
-    since_all: Duration,
-    max_wait: Duration,
     is_reading: bool,
+    /// Whether the last page was full.
+    is_behind: bool,
+    /// Time up to which all events were read.
+    read_until: Timestamp,
 }
 
 /// A read of the change feed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct NextRead {
     /// Wait before the read.
     pub(super) wait: Duration,
     pub(super) after: FeedCursor,
-    pub(super) types: &'static [FeedType],
+    pub(super) parts: &'static [FeedPart],
+    pub(super) limit: usize,
+}
+
+impl NextRead {
+    pub(super) fn types(&self) -> &'static [FeedType] {
+        let all: &[FeedType] = &FeedType::ALL;
+        match self.parts {
+            [FeedPart::Statuses] => &all[..1],
+            [FeedPart::Others] => &all[1..],
+            _ => all,
+        }
+    }
 }
 
 impl FeedReader {
-    pub(super) const fn new(after: FeedCursor, is_alone: bool) -> Self {
+    /// `read_until` is the time of the position `after`.
+    pub(super) const fn new(after: FeedCursor, read_until: Timestamp) -> Self {
+        let part = PartReader {
+            wait: Duration::ZERO,
+            is_reading: false,
+            is_behind: false,
+            read_until,
+        };
         Self {
             after,
-            wait: Duration::ZERO,
-            since_all: Duration::ZERO,
-            max_wait: if is_alone {
-                MAX_WAIT
-            } else {
-                MAX_WAIT_IN_CLUSTER
-            },
-            is_reading: false,
+            parts: [part; 2],
         }
     }
 
@@ -62,96 +79,75 @@ impl FeedReader {
         self.after
     }
 
-    /// Whether there may be many unread events, because the last page was full or no page was read
-    /// yet. Otherwise, the reader gets every event within a second or two.
-    pub(super) const fn is_behind(&self) -> bool {
-        self.wait.is_zero()
+    /// Returns the time up to which all events of a part were read.
+    pub(super) const fn read_until(&self, part: FeedPart) -> Timestamp {
+        self.parts[part as usize].read_until
     }
 
-    /// Begins a read. `None` if another one has not ended.
-    pub(super) fn begin(&mut self) -> Option<NextRead> {
-        if std::mem::replace(&mut self.is_reading, true) {
+    /// Whether there may be many unread events, because the last page was full or no page was read
+    /// yet. Otherwise, the reader gets every event within a second or two.
+    pub(super) fn is_behind(&self) -> bool {
+        self.parts.iter().any(|part| part.wait.is_zero())
+    }
+
+    /// Begins a read, if one is possible. `room` has the maximum page size of each part. `is_down`
+    /// says that the receiver takes nothing anyway.
+    pub(super) fn begin(&mut self, room: [usize; 2], is_down: bool) -> Option<NextRead> {
+        let is_free = |part: &FeedPart| !self.parts[*part as usize].is_reading;
+        let keeps_up = !room.contains(&0) && !self.parts.iter().any(|part| part.is_behind);
+        let parts: &'static [FeedPart] = if keeps_up {
+            &FeedPart::ALL
+        } else if is_free(&FeedPart::Others) && room[FeedPart::Others as usize] > 0 {
+            &[FeedPart::Others]
+        } else {
+            &[FeedPart::Statuses]
+        };
+        let limit = parts.iter().map(|part| room[*part as usize]).min()?;
+        if limit == 0 || !parts.iter().all(is_free) {
             return None;
         }
-        self.since_all += self.wait;
-        let reads_all = self.wait.is_zero() || self.since_all >= OTHERS_INTERVAL;
-        if reads_all {
-            self.since_all = Duration::ZERO;
+        // An endpoint that is behind is not idle: a campaign brings replies.
+        let mut wait = if keeps_up || is_down {
+            MAX_WAIT
+        } else {
+            BUSY_WAIT
+        };
+        for part in parts {
+            let part = &mut self.parts[*part as usize];
+            part.is_reading = true;
+            wait = wait.min(part.wait);
         }
+        let after = self.after;
         Some(NextRead {
-            wait: self.wait,
-            after: self.after,
-            types: if reads_all {
-                &FeedType::ALL
-            } else {
-                &[FeedType::Status]
-            },
+            wait,
+            after,
+            parts,
+            limit,
         })
     }
 
     /// Ends a read. `None` means that it failed.
-    pub(super) fn end(&mut self, page: Option<&NewEvents>) {
-        self.is_reading = false;
-        self.wait = match page.map(|page| page.total) {
-            None => self.max_wait,
-            Some(0) => (self.wait * 2).clamp(BUSY_WAIT, self.max_wait),
-            Some(total) if total >= PAGE_SIZE => Duration::ZERO,
-            Some(_) => BUSY_WAIT,
-        };
-        self.after = page.map_or(self.after, |page| page.after);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn page(total: usize) -> NewEvents {
-        NewEvents {
-            events: Vec::new(),
-            total,
-            oldest: None,
-            after: FeedCursor::default(),
-            is_complete: true,
+    pub(super) fn end(&mut self, read: &NextRead, page: Option<&NewEvents>, now: Timestamp) {
+        for part in read.parts {
+            let reader = &mut self.parts[*part as usize];
+            reader.is_reading = false;
+            let Some(page) = page else {
+                reader.wait = MAX_WAIT;
+                continue;
+            };
+            reader.is_behind = page.total >= read.limit;
+            reader.wait = match page.total {
+                0 => (read.wait * 2).clamp(BUSY_WAIT, MAX_WAIT),
+                _ if reader.is_behind => Duration::ZERO,
+                _ => BUSY_WAIT,
+            };
+            if page.is_complete {
+                reader.read_until = page.oldest.filter(|_| reader.is_behind).unwrap_or(now);
+            }
+            self.after = match part {
+                FeedPart::Others => page.after.with_statuses_of(&self.after),
+                FeedPart::Statuses => self.after.with_statuses_of(&page.after),
+            };
         }
-    }
-
-    /// Returns the wait after a page with this number of events.
-    fn wait_after(reader: &mut FeedReader, total: usize) -> u128 {
-        reader.begin();
-        reader.end(Some(&page(total)));
-        reader.wait.as_millis()
-    }
-
-    #[test]
-    fn quiet_feed_is_read_less_often() {
-        let mut reader = FeedReader::new(FeedCursor::default(), true);
-
-        let waits = [100, 1, 0, 0, 0, 1].map(|total| wait_after(&mut reader, total));
-
-        assert_eq!(waits, [0, 400, 800, 1_000, 1_000, 400]);
-    }
-
-    #[test]
-    fn one_page_is_read_at_a_time() {
-        let mut reader = FeedReader::new(FeedCursor::default(), true);
-
-        assert!(reader.begin().is_some() && reader.begin().is_none());
-        reader.end(None);
-        assert_eq!(reader.begin().map(|read| read.wait), Some(MAX_WAIT));
-    }
-
-    #[test]
-    fn events_without_a_status_are_read_once_a_second() {
-        let mut reader = FeedReader::new(FeedCursor::default(), true);
-
-        let reads_all = [(); 7].map(|()| {
-            let types = reader.begin().map(|read| read.types.len());
-            reader.end(Some(&page(1)));
-            types == Some(FeedType::ALL.len())
-        });
-
-        let (yes, no) = (true, false);
-        assert_eq!(reads_all, [yes, no, no, yes, no, no, yes]);
     }
 }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use zajil_egress::Target;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::webhook::{EventKind, Selection, StatusEvents};
+use zajil_storage::StoredFormat;
 use zajil_transport::Secrets;
 
 use super::receiver::read_header;
@@ -41,6 +42,8 @@ const SIGNED_PREFIX: &str = "webhook-";
 pub struct NewEndpoint {
     pub url: Target,
     pub selection: Selection,
+    /// From 1 to [`MAX_EVENTS_PER_POST`](zajil_model::webhook::MAX_EVENTS_PER_POST).
+    pub events_per_post: usize,
     /// Headers that each post gets, by name.
     pub headers: Secrets,
     /// Whether the new endpoint is enabled at once. If a user enables it later, it gets all events
@@ -57,6 +60,7 @@ pub struct EndpointChange {
     /// Empty means all.
     pub instances: Option<BTreeSet<InstanceId>>,
     pub statuses: Option<StatusEvents>,
+    pub events_per_post: Option<usize>,
     /// Replaces all headers.
     pub headers: Option<Secrets>,
     /// If an endpoint is enabled again, it gets all events since it was disabled, but none that are
@@ -123,8 +127,21 @@ impl Webhooks {
     /// # Errors
     /// `Field` if the URL is not allowed, `Unavailable` while the node is starting.
     pub async fn check_url(&self, url: &Target) -> Result<(), EndpointError> {
-        let checked = self.ports()?.egress.check(url).await;
+        let checked = self.ports()?.client.check(url).await;
         checked.map_err(|error| invalid("url", format!("The url field cannot be used: {error}.")))
+    }
+
+    /// Refuses settings that a node of version 0.2 does not know, while there may be one.
+    pub(super) fn check_format(
+        &self,
+        events_per_post: usize,
+        events: &BTreeSet<EventKind>,
+    ) -> Result<(), EndpointError> {
+        let is_new = events_per_post > 1 || events.contains(&EventKind::EndpointGap);
+        if is_new && self.0.context.node.format() < StoredFormat::V3 {
+            return Err(EndpointError::EarlierRelease);
+        }
+        Ok(())
     }
 
     pub(super) async fn check_instances(

@@ -1,14 +1,16 @@
 //! Lifecycle of the actors of webhook endpoints: start, regular ticks and stop.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use ractor::{ActorCell, ActorProcessingErr, ActorRef};
 use zajil_model::id::{EndpointId, Shard};
 
 use super::actor::{EndpointActor, EndpointMsg};
 use super::context::EndpointContext;
+use super::metrics::EndpointGauges;
 use super::record::EndpointRecord;
 use crate::runtime::owned_actors::{
     ActorKind, AfterEnd, OwnedActors, ShardSupervisor, Started, spawn,
@@ -32,8 +34,8 @@ pub(super) struct EndpointHandle {
 pub(super) struct EndpointFigures {
     /// Whether the actor has had another message since the last tick.
     pub(super) is_awake: AtomicBool,
-    pub(super) is_outage: AtomicBool,
-    pub(super) retries: AtomicUsize,
+    /// `None` until the actor has started.
+    pub(super) gauges: Mutex<Option<EndpointGauges>>,
 }
 
 impl ActorKind for EndpointKind {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Day;
-use zajil_model::webhook::DeliveryProgress;
 use zajil_model::webhook::DisabledReason;
 use zajil_storage::{Condition, FEED_RETENTION, StoreError, WriteResult};
 
@@ -15,7 +14,7 @@ use super::progress::{EndpointProgress, PROGRESS};
 use super::record::{BY_SHARD, ENDPOINTS, FormerSecret};
 use super::{
     EndpointChange, EndpointError, EndpointRecord, EndpointSecret, NewEndpoint, Webhooks,
-    delivery_log,
+    delivery_log, parked,
 };
 use crate::rows::MAX_UPDATE_ATTEMPTS;
 
@@ -37,6 +36,7 @@ impl Webhooks {
         if !self.0.context.node.all_have_webhooks().await {
             return Err(EndpointError::EarlierRelease);
         }
+        self.check_format(new.events_per_post, &new.selection.events)?;
         let headers = read_headers(&new.headers)?;
         let instances = &new.selection.instances;
         self.check_instances(account, instances).await?;
@@ -49,6 +49,7 @@ impl Webhooks {
             account,
             url: new.url,
             selection: new.selection,
+            events_per_post: new.events_per_post,
             header_names: headers.iter().map(|(name, _)| name.to_owned()).collect(),
             headers: channels.seal(id.get(), &headers)?,
             secret: channels.seal(id.get(), &secret.secrets())?,
@@ -58,7 +59,7 @@ impl Webhooks {
             created_at: now,
         };
         let end = self.0.context.feed.end(account).await?;
-        let progress = EndpointProgress::new(&record, DeliveryProgress::new(end), None, None);
+        let progress = EndpointProgress::new(&record, end);
         self.add(&record, &progress).await?;
         self.notify_owner(account, id).await;
         Ok((record, secret))
@@ -97,6 +98,8 @@ impl Webhooks {
         id: EndpointId,
         change: EndpointChange,
     ) -> Result<EndpointRecord, EndpointError> {
+        let events = change.events.clone().unwrap_or_default();
+        self.check_format(change.events_per_post.unwrap_or(1), &events)?;
         if let Some(url) = &change.url {
             self.check_url(url).await?;
         }
@@ -116,6 +119,7 @@ impl Webhooks {
         let now = self.0.context.now();
         self.update(account, id, move |record| {
             change.apply_selection(record);
+            record.events_per_post = change.events_per_post.unwrap_or(record.events_per_post);
             if let Some(headers) = &headers {
                 (record.header_names, record.headers) = headers.clone();
             }
@@ -237,9 +241,13 @@ impl Webhooks {
         })
     }
 
-    /// Deletes the progress and the log of a deleted endpoint.
+    /// Deletes the progress, the parked retries and the log of a deleted endpoint.
     async fn delete_progress(&self, id: EndpointId) -> Result<(), StoreError> {
         let (store, now) = (&*self.0.context.node.store, self.0.context.now());
+        if let Some(progress) = PROGRESS.row(id, ()).get_if_intact(store).await? {
+            let periods: Vec<_> = progress.deliveries.parking.stored_periods().collect();
+            parked::delete_periods(store, id, &periods).await?;
+        }
         let oldest = (now - FEED_RETENTION).day();
         for day in (oldest.0..=now.day().0).map(Day) {
             delivery_log::delete_day(store, id, day).await?;

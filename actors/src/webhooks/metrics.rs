@@ -6,8 +6,11 @@ use metrics::{
     Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram,
     gauge, histogram,
 };
+use zajil_model::time::Timestamp;
 use zajil_model::webhook::DeliveryOutcome;
 
+const BEHIND: &str = "zajil_webhook_behind_seconds";
+const GAPS: &str = "zajil_webhook_gaps_total";
 const DELIVERIES: &str = "zajil_webhook_deliveries_total";
 const DELAY: &str = "zajil_webhook_delay_seconds";
 const OUTAGES: &str = "zajil_webhook_endpoints_in_outage";
@@ -20,6 +23,17 @@ pub(crate) struct EndpointMetrics {
     delay: Histogram,
     outages: Gauge,
     retries: Gauge,
+    behind: Gauge,
+    gaps: Counter,
+}
+
+/// Figures of one endpoint.
+#[derive(Clone, Copy)]
+pub(super) struct EndpointGauges {
+    pub(super) is_outage: bool,
+    pub(super) retries: usize,
+    /// Time up to which all events were posted at least once.
+    pub(super) posted_until: Timestamp,
 }
 
 impl EndpointMetrics {
@@ -27,7 +41,7 @@ impl EndpointMetrics {
         describe_counter!(
             DELIVERIES,
             Unit::Count,
-            "posts to webhook endpoints of customers, by result"
+            "attempts to post an event to a webhook endpoint of a customer, by result"
         );
         describe_histogram!(
             DELAY,
@@ -40,7 +54,19 @@ impl EndpointMetrics {
             "webhook endpoints that currently accept no events"
         );
         describe_gauge!(RETRIES, Unit::Count, "events that wait to be posted again");
+        describe_gauge!(
+            BEHIND,
+            Unit::Seconds,
+            "time by which the slowest webhook endpoint is behind its events"
+        );
+        describe_counter!(
+            GAPS,
+            Unit::Count,
+            "times that a webhook endpoint was so far behind that it may have missed events"
+        );
         Self {
+            behind: gauge!(BEHIND),
+            gaps: counter!(GAPS),
             deliveries: RESULTS.map(|result| counter!(DELIVERIES, "result" => result)),
             delay: histogram!(DELAY),
             outages: gauge!(OUTAGES),
@@ -63,8 +89,16 @@ impl EndpointMetrics {
         self.delay.record(delay);
     }
 
-    pub(crate) fn observe(&self, outages: usize, retries: usize) {
+    pub(super) fn gap(&self) {
+        self.gaps.increment(1);
+    }
+
+    pub(super) fn observe(&self, endpoints: &[EndpointGauges], now: Timestamp) {
+        let outages = endpoints.iter().filter(|it| it.is_outage).count();
+        let retries: usize = endpoints.iter().map(|it| it.retries).sum();
+        let behind = endpoints.iter().map(|it| now.since(it.posted_until)).max();
         self.outages.set(outages as f64);
         self.retries.set(retries as f64);
+        self.behind.set(behind.unwrap_or_default());
     }
 }

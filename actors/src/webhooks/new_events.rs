@@ -154,7 +154,9 @@ impl EndpointContext {
             }
             AccountEvent::OptedOut { recipient, .. } => (None, Some(recipient.clone())),
             AccountEvent::Instance { instance, .. } => (Some(*instance), None),
-            AccountEvent::Batch(_) | AccountEvent::EndpointDisabled { .. } => (None, None),
+            AccountEvent::Batch(_)
+            | AccountEvent::EndpointDisabled { .. }
+            | AccountEvent::EndpointGap(_) => (None, None),
         };
         Ok(Subject { instance, person })
     }

@@ -6,10 +6,11 @@ use bytes::Bytes;
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
-use zajil_egress::{Egress, Limits, PostResponse};
+use zajil_egress::{Limits, PostResponse};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_model::webhook::ReceiverResponse;
 
+use super::EndpointClient;
 use super::receiver::Receiver;
 
 /// Time limit of a post. The specification of Standard Webhooks recommends 15 to 30 s.
@@ -32,46 +33,53 @@ pub struct ResponseSummary {
     pub duration_ms: u32,
 }
 
-impl ResponseSummary {
+pub(super) struct PostResult {
+    pub(super) summary: ResponseSummary,
+    pub(super) response: ReceiverResponse,
+    pub(super) took: Duration,
+}
+
+impl PostResult {
     /// Creates the result of a post that got no response. `reason` says why.
-    pub(super) fn none(reason: &str, duration: Duration) -> Self {
+    pub(super) fn none(reason: &str, took: Duration) -> Self {
         Self {
-            status: None,
-            text: reason.into(),
-            duration_ms: millis(duration),
+            summary: ResponseSummary {
+                status: None,
+                text: reason.into(),
+                duration_ms: millis(took),
+            },
+            response: ReceiverResponse::Unavailable { retry_after: None },
+            took,
         }
     }
 }
 
-/// Posts a body. `id` is the same for every attempt.
+/// Posts a body under a `webhook-id`.
 pub(super) async fn post(
-    egress: &Egress,
+    client: &dyn EndpointClient,
     clock: &dyn Clock,
     receiver: &Receiver,
-    id: &str,
-    body: Bytes,
-) -> (ResponseSummary, ReceiverResponse) {
+    (id, body): (String, Bytes),
+) -> PostResult {
     let (now, begun) = (clock.now(), clock.mono());
-    let headers = receiver.headers(id, now, &body);
+    let headers = receiver.headers(&id, now, &body);
     let limits = Limits {
         timeout: TIMEOUT,
         max_response_bytes: MAX_RESPONSE_BYTES,
     };
-    let posted = egress.post(&receiver.url, headers, body, limits).await;
-    let duration = clock.mono().since(begun);
+    let posted = client.post(&receiver.url, headers, body, limits).await;
+    let took = clock.mono().since(begun);
     match posted {
-        Ok(response) => {
-            let summary = ResponseSummary {
+        Ok(response) => PostResult {
+            summary: ResponseSummary {
                 status: Some(response.status.as_u16()),
                 text: String::from_utf8_lossy(&response.body).into(),
-                duration_ms: millis(duration),
-            };
-            (summary, classify(&response, clock.now()))
-        }
-        Err(error) => {
-            let summary = ResponseSummary::none(&error.to_string(), duration);
-            (summary, ReceiverResponse::Failed { retry_after: None })
-        }
+                duration_ms: millis(took),
+            },
+            response: classify(&response, clock.now()),
+            took,
+        },
+        Err(error) => PostResult::none(&error.to_string(), took),
     }
 }
 
@@ -86,9 +94,13 @@ fn classify(response: &PostResponse, now: Timestamp) -> ReceiverResponse {
         StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => {
             retry_after(&response.headers, now)
         }
-        _ => None,
+        // Gateways report with 502, 504 and codes of their own that the receiver is down.
+        status if status >= StatusCode::BAD_GATEWAY || status == StatusCode::REQUEST_TIMEOUT => {
+            None
+        }
+        _ => return ReceiverResponse::Refused,
     };
-    ReceiverResponse::Failed { retry_after }
+    ReceiverResponse::Unavailable { retry_after }
 }
 
 /// Reads the header `Retry-After`: a number of seconds, or a date.
@@ -123,29 +135,32 @@ mod tests {
         classify(&response, NOW)
     }
 
-    const fn failed(seconds: Option<u64>) -> ReceiverResponse {
+    const fn unavailable(seconds: Option<u64>) -> ReceiverResponse {
         let retry_after = match seconds {
             Some(seconds) => Some(Duration::from_secs(seconds)),
             None => None,
         };
-        ReceiverResponse::Failed { retry_after }
+        ReceiverResponse::Unavailable { retry_after }
     }
 
     #[test]
     fn only_success_counts_and_only_410_ends() {
         assert_eq!(classified(204, None), ReceiverResponse::Delivered);
         assert_eq!(classified(410, None), ReceiverResponse::Gone);
-        for status in [301, 400, 404, 429, 500, 503] {
-            assert_eq!(classified(status, None), failed(None), "{status}");
+        for status in [301, 400, 404, 500] {
+            assert_eq!(classified(status, None), ReceiverResponse::Refused);
+        }
+        for status in [408, 429, 502, 503, 504, 521] {
+            assert_eq!(classified(status, None), unavailable(None), "{status}");
         }
     }
 
     #[test]
     fn throttling_endpoint_names_seconds_or_a_date() {
-        assert_eq!(classified(429, Some("30")), failed(Some(30)));
+        assert_eq!(classified(429, Some("30")), unavailable(Some(30)));
         let date = "Fri, 15 Jan 2027 08:01:00 GMT";
-        assert_eq!(classified(503, Some(date)), failed(Some(60)));
-        assert_eq!(classified(503, Some("soon")), failed(None));
-        assert_eq!(classified(500, Some("30")), failed(None));
+        assert_eq!(classified(503, Some(date)), unavailable(Some(60)));
+        assert_eq!(classified(503, Some("soon")), unavailable(None));
+        assert_eq!(classified(502, Some("30")), unavailable(None));
     }
 }

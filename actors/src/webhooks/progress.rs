@@ -3,7 +3,8 @@
 //!
 //! Only the owner of the endpoint writes the progress, but a write of a former owner may arrive
 //! late. Some events are then posted again after the next restart, but none is lost. Every event
-//! before a stored cursor was delivered or given up, or is in the stored retries.
+//! before a stored cursor was delivered or given up, or is among the stored or parked
+//! retries.
 
 use serde::{Deserialize, Serialize};
 use zajil_model::id::EndpointId;
@@ -12,6 +13,7 @@ use zajil_model::webhook::DeliveryProgress;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::event::EndpointEvent;
+use super::gap::ReportedGap;
 use super::post::ResponseSummary;
 use super::record::EndpointRecord;
 use super::resend_job::ResendJob;
@@ -33,29 +35,39 @@ pub struct FailedAttempt {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct EndpointProgress {
     /// [`EndpointRecord::enabled_at`] when the progress was written.
-    enabled_at: Timestamp,
+    pub(super) enabled_at: Timestamp,
     pub(super) deliveries: DeliveryProgress<EndpointEvent, FeedCursor>,
+    /// Time up to which all events were posted at least once. `None` before the first start, and
+    /// if version 0.2 wrote the progress.
+    #[serde(default)]
+    pub(super) posted_until: Option<Timestamp>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) resend: Option<ResendJob>,
     /// The last failed attempt. Cleared by a successful attempt when no event waits to be posted
     /// again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) last_failure: Option<FailedAttempt>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) last_gap: Option<ReportedGap>,
 }
 
 impl EndpointProgress {
-    pub(super) fn new(
-        record: &EndpointRecord,
-        deliveries: DeliveryProgress<EndpointEvent, FeedCursor>,
-        resend: Option<ResendJob>,
-        last_failure: Option<FailedAttempt>,
-    ) -> Self {
+    /// Creates the progress of an endpoint that gets the events after `cursor`.
+    pub(super) fn new(record: &EndpointRecord, cursor: FeedCursor) -> Self {
         Self {
             enabled_at: record.enabled_at,
-            deliveries,
-            resend,
-            last_failure,
+            deliveries: DeliveryProgress::new(cursor),
+            posted_until: None,
+            resend: None,
+            last_failure: None,
+            last_gap: None,
         }
+    }
+
+    /// Returns the time of the position in the change feed, as far as it is known.
+    pub(super) fn cursor_time(&self, record: &EndpointRecord) -> Timestamp {
+        let written_at = self.deliveries.at.max(record.created_at);
+        self.posted_until.unwrap_or(written_at)
     }
 
     pub(super) fn put(&self, id: EndpointId) -> RowWrite {
@@ -87,17 +99,21 @@ mod tests {
     use std::collections::BTreeSet;
     use std::time::Duration;
 
+    use serde_json::Value;
     use zajil_model::batch::BatchState;
     use zajil_model::id::{BatchId, MessageId};
     use zajil_model::lifecycle::Status;
-    use zajil_model::webhook::{DeliveryQueue, EventKind, QueuedEvent, Selection};
+    use zajil_model::webhook::{EventKind, QueuedEvent, Selection};
     use zajil_storage::{Cursor, StatusChange};
 
     use super::*;
     use crate::feed::FeedEvent;
     use crate::feed::events::{AccountEvent, BatchReport, EventCursor};
+    use crate::rows::encode;
     use crate::rows::testing::{ONE, assert_key, id};
+    use crate::webhooks::post::PostResult;
     use crate::webhooks::record::example;
+    use crate::webhooks::test_engine::empty_queue;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 
@@ -116,7 +132,7 @@ mod tests {
             counts: Some([1; Status::COUNT]),
         };
         let finished = AccountEvent::Batch(Box::new(report));
-        let mut queue = DeliveryQueue::restored(DeliveryProgress::new(FeedCursor::default()), NOW);
+        let mut queue = empty_queue(NOW);
         for event in [
             FeedEvent::Status(Cursor::default(), change),
             FeedEvent::Account(EventCursor::default(), finished),
@@ -131,9 +147,14 @@ mod tests {
         let resend = ResendJob::new(NOW - Duration::from_secs(60), NOW);
         let failure = FailedAttempt {
             at: NOW,
-            response: ResponseSummary::none("the server did not respond in time", Duration::ZERO),
+            response: PostResult::none("no response in time", Duration::ZERO).summary,
         };
-        EndpointProgress::new(record, queue.progress(), Some(resend), Some(failure))
+        EndpointProgress {
+            deliveries: queue.progress(),
+            resend: Some(resend),
+            last_failure: Some(failure),
+            ..EndpointProgress::new(record, FeedCursor::default())
+        }
     }
 
     #[test]
@@ -145,6 +166,36 @@ mod tests {
             .unwrap();
 
         assert_eq!(stored, progress);
+    }
+
+    /// Removes what version 0.2 does not store.
+    fn as_released(value: &mut Value) {
+        match value {
+            Value::Array(items) => items.iter_mut().for_each(as_released),
+            Value::Object(fields) => {
+                let is_retry = fields.contains_key("queued");
+                fields.retain(|name, _| match name.as_str() {
+                    "posted_until" | "parking" | "is_refusing" => false,
+                    name => name != "since" || !is_retry,
+                });
+                fields.values_mut().for_each(as_released);
+            }
+            _ => {}
+        }
+    }
+
+    #[test]
+    fn progress_of_version_0_2_is_continued() {
+        let record = example(Selection::default());
+        let mut released = serde_json::to_value(progress(&record)).unwrap();
+        as_released(&mut released);
+
+        let stored = PROGRESS.decode(&encode(&released)).unwrap();
+
+        assert_eq!(stored.deliveries.retry_count(), 2);
+        assert_eq!(stored.cursor_time(&record), NOW);
+        let health = &released["deliveries"]["health"];
+        assert_eq!(health["successes_after_pause"], 0, "version 0.2 needs it");
     }
 
     #[test]

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::PAGE_SIZE;
-use zajil_storage::StoreError;
+use zajil_model::webhook::FeedPart;
+use zajil_storage::{FEED_RETENTION, StoreError};
 
 use super::actor::{EndpointMsg, EndpointState};
 use super::feed_reader::NextRead;
@@ -16,27 +16,42 @@ use crate::feed::{FeedEvent, FeedType};
 
 impl EndpointState {
     pub(super) fn read_feed(&mut self) {
-        if !self.queue.wants_page() {
-            return;
+        let room = FeedPart::ALL.map(|part| self.queue.room(part));
+        let health = self.queue.health();
+        let is_down = health.is_outage() && health.is_unavailable();
+        while let Some(next) = self.reader.begin(room, is_down) {
+            let work = Arc::clone(&self.work);
+            let read = async move {
+                tokio::time::sleep(next.wait).await;
+                let (context, from) = (&work.context, (next.after, next.types()));
+                let page = context.read_events(&work.record, from, next.limit, |_| true);
+                EndpointMsg::Read(next, page.await)
+            };
+            let failed = move || EndpointMsg::Read(next, Err(StoreError::Closed));
+            self.work.run(&self.stop, read, failed);
         }
-        let Some(NextRead { wait, after, types }) = self.reader.begin() else {
-            return;
-        };
-        let work = Arc::clone(&self.work);
-        let read = async move {
-            tokio::time::sleep(wait).await;
-            let (context, record) = (&work.context, &work.record);
-            let page = context.read_events(record, (after, types), PAGE_SIZE, |_| true);
-            EndpointMsg::Read(page.await)
-        };
-        let failed = || EndpointMsg::Read(Err(StoreError::Closed));
-        self.work.run(&self.stop, read, failed);
     }
 
-    pub(super) fn on_read(&mut self, page: Result<NewEvents, StoreError>) {
-        self.reader.end(page.as_ref().ok());
+    /// Returns the time up to which all events were posted at least once.
+    pub(super) fn posted_until(&self) -> Timestamp {
+        let [others, statuses] = FeedPart::ALL.map(|part| {
+            let first = self.queue.new_events(part).next();
+            first.map_or(self.reader.read_until(part), |it| it.event.event.at())
+        });
+        others.min(statuses)
+    }
+
+    pub(super) fn on_read(&mut self, read: &NextRead, page: Result<NewEvents, StoreError>) {
+        let now = self.work.context.now();
+        let times = read.parts.iter().map(|part| self.reader.read_until(*part));
+        let read_until = times.fold(now, Timestamp::min);
+        self.reader.end(read, page.as_ref().ok(), now);
         match page {
-            Ok(page) => self.queue.push_page(page.events, page.after),
+            Ok(page) => {
+                // The feed continues with its oldest event if a position is older.
+                self.report_gap(read_until, now - FEED_RETENTION);
+                self.queue.push_page(read.parts, page.events, &page.after);
+            }
             Err(error) => {
                 tracing::warn!(endpoint = %self.work.record.id, %error, "cannot read the events of a webhook endpoint yet");
             }

@@ -25,6 +25,9 @@ pub struct EndpointRecord {
     pub url: Target,
     #[serde(default)]
     pub selection: Selection,
+    /// Maximum number of events in a post. With more than one, every body is a list of events.
+    #[serde(default = "one")]
+    pub events_per_post: usize,
     /// Names of the headers that the account added. Their values are secret.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub header_names: Vec<String>,
@@ -60,6 +63,10 @@ impl EndpointRecord {
     }
 }
 
+const fn one() -> usize {
+    1
+}
+
 #[cfg(test)]
 pub(super) fn example(selection: Selection) -> EndpointRecord {
     EndpointRecord {
@@ -67,6 +74,7 @@ pub(super) fn example(selection: Selection) -> EndpointRecord {
         account: AccountId::new(1).unwrap(),
         url: "https://example.com/hook".parse().unwrap(),
         selection,
+        events_per_post: 1,
         header_names: Vec::new(),
         headers: SealedSecrets::default(),
         secret: SealedSecrets::default(),

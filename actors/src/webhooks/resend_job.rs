@@ -8,16 +8,16 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{DeliveryQueue, QueuedEvent, RESEND_LIMIT};
+use zajil_model::webhook::{DeliveryQueue, MAX_PAGE, QueuedEvent};
 
 use super::event::EndpointEvent;
 use super::new_events::NewEvents;
 use crate::feed::events::EventCursor;
 use crate::feed::{FeedCursor, FeedEvent};
 
-/// Number of events that are read at a time: as many as can wait among the retries. Statuses have
-/// no index by time, so the job also reads those before the period, and skips them.
-pub(super) const RESEND_PAGE: usize = RESEND_LIMIT;
+/// Number of events that are read at a time. Statuses have no index by time, so the job also reads
+/// those before the period, and skips them.
+pub(super) const RESEND_PAGE: usize = MAX_PAGE;
 
 /// The period, and the position in the change feed before which all events were added to the
 /// retries.
@@ -94,7 +94,7 @@ impl Resending {
         now: Timestamp,
     ) -> ResendStep {
         while let Some(event) = self.waiting.front() {
-            if !queue.resend(event.clone(), now) {
+            if !queue.wants_due_retries() || !queue.resend(event.clone(), now) {
                 return ResendStep::Wait;
             }
             self.waiting.pop_front();
@@ -125,16 +125,15 @@ impl Resending {
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::webhook::DeliveryProgress;
-
     use super::*;
+    use crate::webhooks::test_engine::empty_queue;
 
     const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
 
     #[test]
     fn job_continues_after_a_shard_had_no_owner() {
         let start = FeedCursor::default();
-        let mut queue = DeliveryQueue::restored(DeliveryProgress::new(start), NOW);
+        let mut queue = empty_queue(NOW);
         let mut resending = Resending::new(ResendJob::new(NOW, NOW));
 
         let steps = [false, true].map(|is_complete| {

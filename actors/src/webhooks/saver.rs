@@ -6,9 +6,10 @@ use std::time::Duration;
 use zajil_model::time::Mono;
 use zajil_model::webhook::DeliveryOutcome;
 
-use super::delivery_log::{BLOCK_SIZE, LoggedDelivery};
+use super::delivery_log::LoggedDelivery;
 
-/// Minimum interval between two writes, unless a block of the log is full.
+/// Minimum interval between two writes, unless [`MAX_WRITTEN`] attempts wait, or retries must be
+/// parked.
 const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Minimum interval while all attempts succeed. It is longer, so that more attempts share a write.
@@ -19,9 +20,13 @@ const SUCCESS_INTERVAL: Duration = Duration::from_secs(5);
 /// the events of this interval are read again.
 pub(super) const POSITION_INTERVAL: Duration = Duration::from_secs(60);
 
+/// Maximum number of attempts in a write: about a second of a fast campaign. With the longest
+/// responses, they have 3 MB.
+const MAX_WRITTEN: usize = 2_500;
+
 /// Maximum number of attempts that wait to be written. It is reached only if the store is slow.
 /// Further attempts are then missing in the log.
-const MAX_UNWRITTEN: usize = 10 * BLOCK_SIZE;
+const MAX_UNWRITTEN: usize = 4 * MAX_WRITTEN;
 
 pub(super) struct ProgressSaver {
     log: Vec<LoggedDelivery>,
@@ -29,6 +34,7 @@ pub(super) struct ProgressSaver {
     being_saved: Vec<LoggedDelivery>,
     unsaved: Unsaved,
     is_saving: bool,
+    has_failed: bool,
     saved_at: Mono,
 }
 
@@ -59,6 +65,7 @@ impl ProgressSaver {
             being_saved: Vec::new(),
             unsaved: Unsaved::Position,
             is_saving: false,
+            has_failed: false,
             saved_at: now,
         }
     }
@@ -83,20 +90,28 @@ impl ProgressSaver {
         self.is_saving
     }
 
-    pub(super) fn is_due(&self, now: Mono) -> bool {
+    /// `is_urgent` asks for a write before the interval has passed.
+    pub(super) fn is_due(&self, now: Mono, is_urgent: bool) -> bool {
         let is_old = now.since(self.saved_at) >= self.unsaved.interval();
-        (is_old || self.log.len() >= BLOCK_SIZE) && !self.is_saving
+        let is_urgent = (is_urgent || self.log.len() >= MAX_WRITTEN) && !self.has_failed;
+        (is_old || is_urgent) && !self.is_saving
     }
 
     /// Begins a write. Returns the attempts for the log.
     pub(super) fn begin(&mut self, now: Mono) -> &[LoggedDelivery] {
-        (self.unsaved, self.is_saving, self.saved_at) = (Unsaved::Position, true, now);
-        self.being_saved = std::mem::take(&mut self.log);
+        let rest = self.log.split_off(self.log.len().min(MAX_WRITTEN));
+        self.unsaved = if rest.is_empty() {
+            Unsaved::Position
+        } else {
+            Unsaved::Others
+        };
+        (self.is_saving, self.saved_at) = (true, now);
+        self.being_saved = std::mem::replace(&mut self.log, rest);
         &self.being_saved
     }
 
     pub(super) fn end(&mut self, is_saved: bool) {
-        self.is_saving = false;
+        (self.is_saving, self.has_failed) = (false, !is_saved);
         let mut attempts = std::mem::take(&mut self.being_saved);
         if !is_saved {
             self.unsaved = Unsaved::Others;
@@ -123,7 +138,7 @@ mod tests {
                 ..attempt(1)
             });
         }
-        (0..=60).find(|seconds| saver.is_due(Mono::from_nanos(seconds * 1_000_000_000)))
+        (0..=60).find(|seconds| saver.is_due(Mono::from_nanos(seconds * 1_000_000_000), false))
     }
 
     #[test]
@@ -136,6 +151,7 @@ mod tests {
 
         saver.end(false);
 
+        assert!(!saver.is_due(now, true), "a failing store gets a rest");
         assert_eq!(saver.begin(now), [attempt(1), attempt(2)]);
         saver.end(true);
         assert_eq!(saver.begin(now), []);
@@ -147,8 +163,8 @@ mod tests {
         let retry = DeliveryOutcome::RetryAt(Timestamp::default());
 
         assert_eq!(wait(&[]), Some(60));
-        assert_eq!(wait(&[delivered; 99]), Some(5));
-        assert_eq!(wait(&[delivered; 100]), Some(0), "a full block");
+        assert_eq!(wait(&[delivered; MAX_WRITTEN - 1]), Some(5));
+        assert_eq!(wait(&[delivered; MAX_WRITTEN]), Some(0));
         assert_eq!(wait(&[retry, delivered]), Some(1));
     }
 }

@@ -153,6 +153,7 @@ mod tests {
         let new = NewEndpoint {
             url: url.parse().unwrap(),
             selection: Selection::default(),
+            events_per_post: 1,
             headers: Secrets::default(),
             enabled: true,
         };

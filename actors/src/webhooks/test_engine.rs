@@ -6,12 +6,15 @@ use bytes::Bytes;
 use tokio::time::Instant;
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::time::{Clock, Mono, Timestamp};
-use zajil_model::webhook::EventKind;
+use zajil_model::webhook::{
+    DEFAULT_MAX_IN_FLIGHT, DeliveryLimits, DeliveryProgress, DeliveryQueue, EventKind,
+};
 use zajil_storage::MemoryStore;
 use zajil_transport::secrets::{KEY_BYTES, SecretKeys};
 
-use super::{EndpointPorts, EventDetails, EventFormat};
+use super::{EndpointEvent, EndpointPorts, EventDetails, EventFormat};
 use crate::engine::{Engine, EnginePorts};
+use crate::feed::FeedCursor;
 use crate::runtime::shard_router::ClusterAccess;
 
 /// Clock that follows Tokio's timers, which tests pause and advance.
@@ -39,6 +42,18 @@ impl EventFormat for EmptyFormat {
     fn example(&self, _kind: EventKind, _now: Timestamp) -> Bytes {
         Bytes::new()
     }
+
+    fn list(&self, _events: &[(String, Bytes)], _now: Timestamp) -> Bytes {
+        Bytes::new()
+    }
+}
+
+pub(super) fn empty_queue(now: Timestamp) -> DeliveryQueue<EndpointEvent, FeedCursor> {
+    let limits = DeliveryLimits {
+        in_flight: DEFAULT_MAX_IN_FLIGHT,
+        events_per_post: 1,
+    };
+    DeliveryQueue::restored(DeliveryProgress::new(FeedCursor::default()), limits, now)
 }
 
 /// Starts an engine that may post to loopback.
@@ -57,7 +72,8 @@ pub(super) async fn engine() -> Engine {
         own_listeners: Vec::new(),
     };
     engine.webhooks().start(EndpointPorts {
-        egress: Egress::new(config, Arc::new(SystemResolver::default())).unwrap(),
+        client: Arc::new(Egress::new(config, Arc::new(SystemResolver::default())).unwrap()),
+        max_in_flight: DEFAULT_MAX_IN_FLIGHT,
         format: Arc::new(EmptyFormat),
     });
     engine

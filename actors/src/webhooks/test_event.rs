@@ -23,11 +23,11 @@ impl Webhooks {
         let record = self.record(account, id).await?;
         let receiver = Receiver::open(&record, &context.channels)?;
         let (now, clock) = (context.now(), &*context.node.clock);
-        let body = ports.format.example(kind, now);
         let webhook_id = format!("test-{}-{:x}", now.as_micros(), rand::random::<u32>());
-        // The receiver may not work yet, so use a slot for failing endpoints.
-        let _slot = context.slots.wait_shared(true).await;
-        let (response, _) = post(&ports.egress, clock, &receiver, &webhook_id, body).await;
-        Ok(response)
+        let example = (webhook_id.clone(), ports.format.example(kind, now));
+        let (_, body) = ports.content(&record, vec![example], now);
+        let _slot = context.slots.wait_for_test().await;
+        let posted = post(&*ports.client, clock, &receiver, (webhook_id, body));
+        Ok(posted.await.summary)
     }
 }

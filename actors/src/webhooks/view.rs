@@ -3,7 +3,7 @@
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::id::{AccountId, EndpointId};
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{DeliveryOutcome, DeliveryQueue};
+use zajil_model::webhook::{DeliveryOutcome, DeliveryQueue, Gap};
 use zajil_storage::StoreError;
 
 use super::list::EndpointList;
@@ -30,6 +30,9 @@ pub struct EndpointView {
     /// The last failed attempt. Cleared by a successful attempt when no event waits to be posted
     /// again.
     pub last_failure: Option<FailedAttempt>,
+    pub last_gap: Option<Gap>,
+    /// Number of posts that may be in flight now. `None` if the endpoint is not running.
+    pub concurrency: Option<usize>,
 }
 
 /// An attempt to deliver an event.
@@ -50,6 +53,8 @@ impl EndpointView {
             retries: 0,
             backlog: Backlog::default(),
             last_failure: None,
+            last_gap: None,
+            concurrency: None,
         }
     }
 }
@@ -108,15 +113,16 @@ impl Webhooks {
         let attempts = delivery_log::read(store, id, before, now, limit).await?;
         let current = self.current_progress(&record).await?;
         let current = current.filter(|_| record.is_enabled());
-        let now = self.0.context.now();
-        let queue = current.map(|it| DeliveryQueue::restored(it.progress.deliveries, now));
+        let (now, limits) = (self.0.context.now(), self.0.context.limits(&record));
+        let queue = current.map(|it| DeliveryQueue::restored(it.progress.deliveries, limits, now));
         // Calculate the time of the next attempt again. The logged time is outdated if other events
         // have failed or succeeded since.
         let next_attempt = |LoggedDelivery { event, outcome, .. }: &LoggedDelivery| {
-            let has_failed = matches!(outcome, DeliveryOutcome::RetryAt(_));
-            let is_repeated = has_failed && record.wants(event);
-            let queue = queue.as_ref().filter(|_| is_repeated);
-            queue.map(|queue| queue.next_attempt(event))
+            let DeliveryOutcome::RetryAt(planned) = *outcome else {
+                return None;
+            };
+            let queue = queue.as_ref().filter(|_| record.wants(event));
+            queue.map(|queue| queue.next_attempt(event, planned))
         };
         let view = |(id, attempt)| DeliveryView {
             id,
@@ -143,9 +149,11 @@ impl Webhooks {
         let progress = current.progress;
         Ok(EndpointView {
             failing_since: progress.deliveries.health.failing_since(),
-            retries: progress.deliveries.retries.len(),
+            retries: progress.deliveries.retry_count(),
             backlog,
             last_failure: progress.last_failure,
+            last_gap: progress.last_gap.map(|last| last.gap),
+            concurrency: current.concurrency,
             record,
         })
     }

@@ -4,16 +4,17 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::FutureExt as _;
 use ractor::ActorRef;
 use tokio_util::sync::CancellationToken;
-use zajil_model::webhook::{Delivery, ReceiverResponse};
+use zajil_model::webhook::Delivery;
 
 use super::actor::EndpointMsg;
 use super::context::{EndpointContext, EndpointPorts};
 use super::event::EndpointEvent;
-use super::post::{ResponseSummary, post};
-use super::post_slots::OwnSlot;
+use super::post::{PostResult, post};
+use super::post_slots::OwnSlots;
 use super::receiver::Receiver;
 use super::record::EndpointRecord;
 use crate::feed::FeedCursor;
@@ -29,8 +30,7 @@ pub(super) struct EndpointWork {
     pub(super) ports: EndpointPorts,
     pub(super) record: Arc<EndpointRecord>,
     pub(super) receiver: Receiver,
-    /// Lets one post begin even if all shared slots are in use.
-    pub(super) slot: OwnSlot,
+    pub(super) slots: OwnSlots,
     pub(super) myself: ActorRef<EndpointMsg>,
 }
 
@@ -61,21 +61,45 @@ impl EndpointWork {
         });
     }
 
-    /// Posts an event. `delivered` is the position in the change feed up to which the endpoint got
-    /// all events. `is_failing` says whether the last post failed.
+    /// Posts events. `delivered` is the position in the change feed up to which the endpoint got
+    /// all events. `is_failing` says whether the last post found the receiver unavailable.
     pub(super) async fn deliver(
         &self,
         delivery: &Delivery<EndpointEvent>,
         delivered: FeedCursor,
         is_failing: bool,
-    ) -> (ResponseSummary, ReceiverResponse) {
-        let (context, event) = (&self.context, &delivery.event);
-        let body = loop {
-            let details = context.details(self.record.account, event, delivered);
+    ) -> PostResult {
+        let (context, clock) = (&self.context, &*self.context.node.clock);
+        let bodies = self.bodies(&delivery.events, delivered).await;
+        let content = self.ports.content(&self.record, bodies, clock.now());
+        let begun = clock.mono();
+        let _slot = context.slots.wait(&self.slots, is_failing).await;
+        if delivery.is_new {
+            let now = clock.now();
+            let delays = delivery.events.iter().map(|it| now.since(it.event.at()));
+            delays.for_each(|delay| context.metrics.first_attempt(delay));
+        }
+        let result = post(&*self.ports.client, clock, &self.receiver, content).await;
+        // Include the wait for a slot, so that an endpoint starts no more posts than it gets slots.
+        let took = clock.mono().since(begun);
+        PostResult { took, ..result }
+    }
+
+    /// Returns the id and the body of each event. Only these are kept while waiting for the
+    /// receiver: a message would keep its whole chunk in memory.
+    async fn bodies(
+        &self,
+        events: &[EndpointEvent],
+        delivered: FeedCursor,
+    ) -> Vec<(String, Bytes)> {
+        loop {
+            let details = self.context.details(self.record.account, events, delivered);
             match details.await {
-                // Keep only the body while waiting for the receiver. The message would keep its
-                // whole chunk (messages that were accepted together) in memory.
-                Ok(details) => break self.ports.format.body(&details),
+                Ok(details) => {
+                    let bodies = details.iter().map(|it| self.ports.format.body(it));
+                    let ids = events.iter().map(EndpointEvent::webhook_id);
+                    return ids.zip(bodies).collect();
+                }
                 Err(error) => {
                     // The endpoint did not cause this error, so the delivery waits instead of
                     // failing.
@@ -83,13 +107,6 @@ impl EndpointWork {
                     tokio::time::sleep(READ_RETRY_DELAY).await;
                 }
             }
-        };
-        let _slot = context.slots.wait(&self.slot, is_failing).await;
-        if delivery.id.is_new() {
-            let delay = context.now().since(event.event.at());
-            context.metrics.first_attempt(delay);
         }
-        let (egress, clock) = (&self.ports.egress, &*context.node.clock);
-        post(egress, clock, &self.receiver, &event.webhook_id(), body).await
     }
 }

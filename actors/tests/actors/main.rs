@@ -32,4 +32,5 @@ mod sessions;
 mod settling;
 mod status_reports;
 mod support;
+mod webhook_backlogs;
 mod webhooks;

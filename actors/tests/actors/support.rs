@@ -20,6 +20,8 @@ pub(crate) mod batches;
 pub(crate) mod people;
 pub(crate) mod receiver;
 
+pub(crate) mod simulated_receiver;
+
 use std::sync::Arc;
 use std::time::Duration;
 

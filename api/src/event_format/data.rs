@@ -1,6 +1,7 @@
 //! Types for the field `data` of webhook events: one for each group of event types.
 
 use serde::Serialize;
+use utoipa::ToSchema;
 use zajil_actors::engine::StatusChange;
 use zajil_actors::feed::events::{BatchReport, InstanceEvent};
 use zajil_actors::webhooks::EventDetails;
@@ -8,8 +9,9 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, EndpointId, InstanceId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::suppression::OptOutScope;
-use zajil_model::webhook::DisabledReason;
+use zajil_model::webhook::{DisabledReason, Gap};
 
+use crate::api_time::ApiTime;
 use crate::integration::inbound::{Inbound, InboundFile};
 use crate::integration::instances::{HoldShown, InstanceName};
 use crate::integration::message_views::{InstanceNames, MessageStatus};
@@ -199,6 +201,27 @@ impl DisabledData {
             id: id.get(),
             url: url.into(),
             reason: reason.label(),
+        }
+    }
+}
+
+/// A period whose events the webhook may not have got, because they were older than 7 days.
+#[derive(Debug, Serialize, ToSchema)]
+#[schema(as = WebhookGap)]
+pub(crate) struct GapData {
+    /// Start of the period.
+    #[schema(value_type = String, format = DateTime)]
+    since: ApiTime,
+    /// End of the period.
+    #[schema(value_type = String, format = DateTime)]
+    until: ApiTime,
+}
+
+impl From<Gap> for GapData {
+    fn from(gap: Gap) -> Self {
+        Self {
+            since: ApiTime(gap.since),
+            until: ApiTime(gap.until),
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Example events with made-up data, with which users test their webhooks.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use zajil_actors::engine::{Cursor, MessageRecord, StatusChange};
 use zajil_actors::feed::events::{AccountEvent, BatchReport, EventCursor, InstanceEvent};
@@ -26,8 +27,7 @@ use zajil_model::refusal::{Failure, Reason};
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaIdKey;
-use zajil_model::webhook::DisabledReason;
-use zajil_model::webhook::EventKind;
+use zajil_model::webhook::{DisabledReason, EventKind, Gap};
 
 /// The first of the example ids. They are as long as real ones.
 const ID: u64 = 417_295_023_104;
@@ -38,6 +38,8 @@ const BATCH: BatchId = BatchId::new(ID + 2).expect("below 2^53");
 const ENDPOINT: EndpointId = EndpointId::new(ID + 3).expect("below 2^53");
 const MEDIA: MediaId = MediaId::new(ID + 4).expect("below 2^53");
 const ACCOUNT: AccountId = AccountId::new(ID + 5).expect("below 2^53");
+
+const DAY: Duration = Duration::from_secs(86_400);
 
 const PHONE: Phone = Phone::from_number(966_501_234_567).expect("a valid number");
 
@@ -69,6 +71,10 @@ pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
             url: "https://example.com/hook".into(),
             reason: DisabledReason::Failing,
         },
+        EventKind::EndpointGap => AccountEvent::EndpointGap(Gap {
+            since: now - DAY * 9,
+            until: now - DAY * 7,
+        }),
         EventKind::EndpointTest => return None,
         status => return status_details(status, now),
     };

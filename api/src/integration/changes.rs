@@ -110,9 +110,9 @@ impl Change {
                     ..Self::default()
                 }
             }
-            // Not reached: no value of the parameter `types` selects this event.
-            AccountEvent::EndpointDisabled { .. } => Self {
-                r#type: "endpoint.disabled",
+            // Not reached: no value of the parameter `types` selects these events.
+            AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => Self {
+                r#type: event.kind().label(),
                 at,
                 ..Self::default()
             },

@@ -15,6 +15,7 @@ use crate::api_time::{ApiTime, optional_time};
 use crate::auth::{Authorized, EndpointsGrant};
 use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
+use crate::event_format::data::GapData;
 use crate::page::{self, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl};
 use crate::state::ApiState;
@@ -51,6 +52,8 @@ pub(crate) struct ShownEndpoint {
     /// Statuses of messages that the URL gets: `each`, `final` (all but `sent`) or `none`.
     #[schema(format = "StatusEvents")]
     statuses: &'static str,
+    /// Maximum number of events in a post.
+    events_per_post: u64,
     /// Whether events are sent now.
     enabled: bool,
     /// Why the webhook is disabled: `requested`, `gone` (the URL answered with status 410) or
@@ -66,13 +69,21 @@ pub(crate) struct ShownEndpoint {
     failing_since: Option<ApiTime>,
     /// Number of events that failed and wait to be sent again.
     waiting: u64,
-    /// Number of events that the URL has not accepted yet, tried or not. Counted up to 1,000.
+    /// Number of events that the URL has not accepted yet, tried or not. Those that were not tried
+    /// are counted up to 1,000.
     undelivered: u64,
     /// Whether there may be more events than `undelivered`.
     undelivered_capped: bool,
     /// Time of the oldest event that the URL has not accepted yet.
     #[schema(value_type = Option<String>, format = DateTime)]
     oldest_undelivered_at: Option<ApiTime>,
+    /// Age in seconds of the oldest event that waits for its first answer. 0 if there is none.
+    behind_seconds: u64,
+    /// Number of posts that the URL may get at the same time now. It follows the response time.
+    /// `null` if the webhook is not running.
+    concurrency: Option<u64>,
+    /// Last period whose events the URL may have missed. `null` if there was none.
+    last_gap: Option<GapData>,
     /// Last attempt that failed. `null` once every event that failed is delivered.
     last_failure: Option<DeliveryAttempt>,
     /// Earliest time of the next attempt. `null` if no event waits.
@@ -95,6 +106,7 @@ impl ShownEndpoint {
             instances: selection.instances.iter().map(|id| id.get()).collect(),
             headers: headers.map(|name| (name.clone(), HIDDEN)).collect(),
             statuses: selection.statuses.label(),
+            events_per_post: record.events_per_post as u64,
             enabled: record.is_enabled(),
             disabled_reason: record.disabled_reason.map(|reason| reason.label()),
             secret: None,
@@ -103,6 +115,9 @@ impl ShownEndpoint {
             undelivered: view.backlog.count as u64,
             undelivered_capped: view.backlog.is_capped,
             oldest_undelivered_at: optional_time(view.backlog.oldest),
+            behind_seconds: view.backlog.behind.as_secs(),
+            concurrency: view.concurrency.map(|posts| posts as u64),
+            last_gap: view.last_gap.map(GapData::from),
             last_failure: view.last_failure.clone().map(DeliveryAttempt::from),
             next_attempt_at: optional_time(view.backlog.next_attempt),
             created_at: ApiTime(record.created_at),
@@ -181,7 +196,7 @@ impl From<EndpointError> for ApiError {
                 Self::WrongState("The webhook is disabled. Enable it first.".into())
             }
             EndpointError::EarlierRelease => Self::WrongState(
-                "Webhooks need this version on all nodes. Upgrade the others first.".into(),
+                "This webhook needs this version on all nodes. Upgrade the others first.".into(),
             ),
             EndpointError::Unavailable(why) => Self::unavailable(why),
             EndpointError::Secrets(error) => {

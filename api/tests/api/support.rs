@@ -224,7 +224,8 @@ impl TestServer {
             own_listeners: Vec::new(),
         };
         self.engine.webhooks().start(EndpointPorts {
-            egress: Egress::new(config, Arc::new(LoopbackResolver)).unwrap(),
+            client: Arc::new(Egress::new(config, Arc::new(LoopbackResolver)).unwrap()),
+            max_in_flight: 8,
             format: Arc::new(ApiEventFormat::new("http://api.test".to_owned())),
         });
     }

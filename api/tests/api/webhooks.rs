@@ -145,6 +145,33 @@ async fn event_has_the_data_of_the_message_and_is_logged() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn webhook_with_many_events_per_post_gets_lists() {
+    let (server, receiver) = start().await;
+    let webhook = receiver
+        .register(&server, json!({"events": ["message.sent"]}))
+        .await;
+    let path = format!("/webhooks/{}", webhook["id"]);
+    let changed = server
+        .call("PATCH", &path, json!({"events_per_post": 50}))
+        .await;
+
+    let id = server.post("/messages/send", text("Hello")).await.data()["message_id"].clone();
+    let (headers, body) = receiver.post().await;
+    server.post(&format!("{path}/test"), Value::Null).await;
+
+    assert_eq!(webhook["events_per_post"], 1);
+    assert_eq!(changed.data()["events_per_post"], 50);
+    assert!(headers["webhook-id"].as_bytes().starts_with(b"events-"));
+    assert_eq!(
+        body["data"]["events"][0]["id"],
+        format!("message-{id}-sent")
+    );
+    assert_eq!(body["data"]["events"][0]["data"]["message_id"], id);
+    let (_, test) = receiver.posts.all.lock()[1].clone();
+    assert_eq!(test["data"]["events"][0]["type"], "endpoint.test");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn test_shows_what_the_receiver_answered() {
     let (server, receiver) = start().await;
     let webhook = receiver.register(&server, json!({"enabled": false})).await;
@@ -190,6 +217,7 @@ async fn failing_webhook_shows_its_backlog_and_the_last_answer() {
     let repaired = with_backlog(0).await;
 
     assert_eq!(webhook["undelivered"], 0);
+    assert_eq!(failing["concurrency"], 2);
     assert_eq!(failing["last_failure"]["status"], 500);
     assert_eq!(failing["last_failure"]["response"], "It is 500.");
     for time in ["failing_since", "oldest_undelivered_at", "next_attempt_at"] {
@@ -276,12 +304,19 @@ async fn all_errors_of_a_webhook_are_reported() {
     let server = TestServer::new().await;
     let body = json!({
         "url": "ftp://example.com", "events": ["message.seen"], "instances": ["nobody"],
-        "headers": {"Host": "example.com"}, "statuses": "some",
+        "headers": {"Host": "example.com"}, "statuses": "some", "events_per_post": 101,
     });
 
     let answer = server.post("/webhooks", body).await;
 
-    let expected = ["events.0", "headers", "instances.0", "statuses", "url"];
+    let expected = [
+        "events.0",
+        "events_per_post",
+        "headers",
+        "instances.0",
+        "statuses",
+        "url",
+    ];
     assert_eq!(answer.invalid_fields(), expected, "{}", answer.text);
     assert_eq!(
         server.post("/webhooks", json!({})).await.invalid_fields(),

@@ -1,4 +1,4 @@
-//! Webhook delivery: one attempt to send an event to an endpoint, and its outcome.
+//! Webhook delivery: one attempt to send events to an endpoint, and its outcome.
 
 use std::time::Duration;
 
@@ -6,43 +6,33 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
-/// An attempt to send an event. The caller must always end it with [`DeliveryQueue::finish`].
-/// Otherwise, later events of the same chat are never sent.
+/// A post. The caller must always end it with [`DeliveryQueue::finish`]. Otherwise, later events of
+/// the same chats are never sent.
 ///
 /// [`DeliveryQueue::finish`]: super::DeliveryQueue::finish
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Delivery<E> {
     pub id: DeliveryId,
-    pub event: E,
+    /// At least one. Those of a chat are in order.
+    pub events: Vec<E>,
+    /// Whether the events come from the feed. If so, this is the first attempt to send them, unless
+    /// the node was restarted.
+    pub is_new: bool,
 }
 
 /// Identifies a delivery until it is finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct DeliveryId(pub(super) Source);
-
-impl DeliveryId {
-    /// Returns whether the event comes from the feed. If so, this is the first attempt to send it,
-    /// unless the node was restarted.
-    pub const fn is_new(self) -> bool {
-        matches!(self.0, Source::Feed(_))
-    }
-}
-
-/// Location of an event in the queue: the list that contains it (new events of the feed, or
-/// retries), and its number in that list.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub(super) enum Source {
-    Feed(u64),
-    Retry(u64),
-}
+pub struct DeliveryId(pub(super) u64);
 
 /// Response of the receiver.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReceiverResponse {
     /// Status 2xx.
     Delivered,
-    /// Another status, or no response at all.
-    Failed {
+    /// The receiver runs, but does not accept this post. It may accept others.
+    Refused,
+    /// No response, or one which says that the receiver is down or overloaded.
+    Unavailable {
         /// Value of the header `Retry-After`, for status 429 and 503 only.
         retry_after: Option<Duration>,
     },

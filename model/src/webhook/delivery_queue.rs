@@ -1,11 +1,13 @@
-//! Delivery queue of a webhook endpoint: decides which event is sent next, and when.
+//! Delivery queue of a webhook endpoint: decides which events are sent next, and when.
 //!
-//! - **Order.** The events of a chat are sent one after the other, in the order of the feed.
+//! - **Order.** The events of a chat are sent one after the other, in the order in which they were
+//!   read. Chats with replies or opt-outs come before those with nothing but statuses.
 //! - **Failures.** A failed event becomes a retry. While it waits, later events are sent. As soon
-//!   as one of them succeeds, the retries follow.
-//! - **Outages.** While nothing succeeds, single deliveries probe the endpoint. A failed probe does
-//!   not count as a failure of its event. So no event is given up because the receiver was down,
-//!   even if that lasted for days.
+//!   as one of them succeeds, the retries follow. Retries beyond a limit are parked in the store.
+//! - **Outages.** While nothing succeeds, single deliveries probe the endpoint. A failure then does
+//!   not count for its event. So no event is given up because the receiver was down, even if that
+//!   lasted for days. A receiver that runs and refuses still gets each new event once, because it
+//!   may accept the next one.
 //! - **Restarts.** [`DeliveryQueue::progress`] returns the state to store: a position in the feed,
 //!   and the retries. Events after that position are read and sent again.
 
@@ -13,44 +15,68 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::delivery::Source;
+use super::chats::{Chats, Place};
+use super::concurrency::Concurrency;
 use super::feed_window::FeedWindow;
+use super::retries::Retries;
 use super::{
-    Delivery, DeliveryId, DeliveryOutcome, EndpointHealth, QueuedEvent, ReceiverResponse, Retry,
+    DeliveryId, EndpointHealth, FeedItem, FeedPart, FeedPosition, Parking, QueuedEvent, Retry,
 };
-use crate::address::Address;
 use crate::time::Timestamp;
 
 mod choice;
-mod failure;
+mod finish;
+mod parked;
+mod start;
 
-/// Maximum number of retries. All retries are stored together, up to once a second, so their total
-/// size must stay far below a megabyte. When the maximum is reached, new events wait.
-pub const MAX_RETRIES: usize = 1_000;
+/// Number of retries in memory at which new statuses wait. Parking keeps the number far lower,
+/// unless the store is slow or cannot park yet. These retries are stored together, so they must
+/// stay below a megabyte.
+pub const MAX_RETRIES: usize = 4_000;
 
-/// If there are this many retries, [`DeliveryQueue::resend`] refuses more events. The other half of
-/// [`MAX_RETRIES`] is reserved for failed events.
-pub const RESEND_LIMIT: usize = MAX_RETRIES / 2;
+/// Maximum number of events in a post. 100 statuses have about 50 kB, and Express accepts 100 kB.
+pub const MAX_EVENTS_PER_POST: usize = 100;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct DeliveryLimits {
+    /// Maximum number of concurrent posts, at least 3.
+    pub in_flight: usize,
+    /// At least 1.
+    pub events_per_post: usize,
+}
 
 /// The state of a [`DeliveryQueue`] that survives a restart.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DeliveryProgress<E, C> {
     /// Position in the feed. All earlier events were delivered or given up, or are retries.
     pub cursor: C,
+    /// The retries that are not parked.
     pub retries: Vec<Retry<E>>,
+    #[serde(default)]
+    pub parking: Parking,
     pub health: EndpointHealth,
     /// Latest time that the queue knew, to detect a clock that was set back.
-    at: Timestamp,
+    pub at: Timestamp,
 }
 
-/// The events of one endpoint. `E` is an event, `C` a cursor of the feed. If two values of `E` are
-/// equal, the queue treats them as the same event.
+/// The events of one endpoint. `E` is an event, `C` a cursor of the feed.
 #[derive(Debug)]
 pub struct DeliveryQueue<E, C> {
-    feed: FeedWindow<E, C>,
-    retries: BTreeMap<u64, Retry<E>>,
-    next_retry: u64,
-    in_flight: BTreeMap<Source, InFlight>,
+    /// New events of each part of the feed.
+    windows: [FeedWindow<E, C>; 2],
+    retries: Retries<E>,
+    /// Number of retries at the start.
+    restored: usize,
+    parking: Parking,
+    chats: Chats,
+    in_flight: BTreeMap<DeliveryId, InFlight>,
+    /// Number of posts in flight with retries.
+    retries_in_flight: usize,
+    /// Number of posts in flight with the urgency [`FeedPart::Others`].
+    urgent_in_flight: usize,
+    next_delivery: u64,
+    concurrency: Concurrency,
+    events_per_post: usize,
     health: EndpointHealth,
     /// Earliest time of the next *early* attempt. If the endpoint accepts another event, a retry
     /// gets an early attempt before its wait has ended.
@@ -58,12 +84,23 @@ pub struct DeliveryQueue<E, C> {
     now: Timestamp,
 }
 
+/// Location of an event in the queue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Source {
+    Feed(Place),
+    Retry(u64),
+}
+
 /// A delivery without a response.
 #[derive(Debug)]
 struct InFlight {
-    chat: Option<Address>,
+    sources: Vec<Source>,
+    is_new: bool,
+    urgency: FeedPart,
     /// Number of successful deliveries to the endpoint when this delivery began.
     successes: u64,
+    /// Round of [`Concurrency`] in which it began.
+    round: u64,
 }
 
 impl<E, C> DeliveryProgress<E, C> {
@@ -72,9 +109,16 @@ impl<E, C> DeliveryProgress<E, C> {
         Self {
             cursor,
             retries: Vec::new(),
+            parking: Parking::default(),
             health: EndpointHealth::default(),
             at: Timestamp::default(),
         }
+    }
+
+    /// Returns the number of events that will be sent again, because they failed or because a
+    /// client requested it.
+    pub fn retry_count(&self) -> usize {
+        self.retries.len() + self.parking.count()
     }
 
     /// Deletes all records of failures. Call this when a disabled endpoint is enabled again.
@@ -84,20 +128,32 @@ impl<E, C> DeliveryProgress<E, C> {
     }
 }
 
-impl<E: Clone + PartialEq, C: Clone> DeliveryQueue<E, C> {
+impl<E: FeedItem, C: FeedPosition> DeliveryQueue<E, C> {
     /// Continues from stored progress. The next page to add is the one after the stored cursor.
-    pub fn restored(progress: DeliveryProgress<E, C>, now: Timestamp) -> Self {
+    pub fn restored(
+        progress: DeliveryProgress<E, C>,
+        limits: DeliveryLimits,
+        now: Timestamp,
+    ) -> Self {
         let mut queue = Self {
-            feed: FeedWindow::new(progress.cursor),
-            retries: BTreeMap::new(),
-            next_retry: 0,
+            windows: FeedPart::ALL.map(|_| FeedWindow::new(progress.cursor.clone())),
+            retries: Retries::new(),
+            restored: progress.retries.len(),
+            parking: progress.parking,
+            chats: Chats::default(),
             in_flight: BTreeMap::new(),
+            retries_in_flight: 0,
+            urgent_in_flight: 0,
+            next_delivery: 0,
+            // One post is reserved for urgent events.
+            concurrency: Concurrency::new(limits.in_flight.saturating_sub(1)),
+            events_per_post: limits.events_per_post,
             health: progress.health,
             early_from: Timestamp::default(),
             now: progress.at,
         };
         for retry in progress.retries {
-            queue.add_retry(retry);
+            queue.retries.add(retry);
         }
         queue.set_now(now);
         queue
@@ -105,9 +161,11 @@ impl<E: Clone + PartialEq, C: Clone> DeliveryQueue<E, C> {
 
     /// Returns the state to store.
     pub fn progress(&self) -> DeliveryProgress<E, C> {
+        let retries = self.retries.iter().map(|(_, retry)| retry.clone());
         DeliveryProgress {
-            cursor: self.feed.cursor().clone(),
-            retries: self.retries.values().cloned().collect(),
+            cursor: self.cursor(),
+            retries: retries.collect(),
+            parking: self.parking.clone(),
             health: self.health.clone(),
             at: self.now,
         }
@@ -117,155 +175,84 @@ impl<E: Clone + PartialEq, C: Clone> DeliveryQueue<E, C> {
         &self.health
     }
 
+    /// Returns how many posts may be in flight now, beside one for urgent events.
+    pub const fn concurrency(&self) -> usize {
+        self.concurrency.limit()
+    }
+
     /// Returns a position in the feed. All earlier events were delivered or given up, or are
     /// retries.
-    pub fn cursor(&self) -> &C {
-        self.feed.cursor()
+    pub fn cursor(&self) -> C {
+        let [others, statuses] = &self.windows;
+        others.cursor().with_statuses_of(statuses.cursor())
     }
 
-    /// Returns the number of events that will be sent again, because they failed or because a
-    /// client requested it.
-    pub fn retries(&self) -> usize {
-        self.retries.len()
+    /// Like [`DeliveryProgress::retry_count`].
+    pub fn retry_count(&self) -> usize {
+        self.retries.len() + self.parking.count()
     }
 
-    /// Returns the new events that wait or are in flight, in the order of the feed.
-    pub fn new_events(&self) -> impl Iterator<Item = &QueuedEvent<E>> {
-        self.feed.iter().map(|(_, queued)| queued)
+    /// Returns the new events of a part that wait or are in flight, in the order of the feed.
+    pub fn new_events(&self, part: FeedPart) -> impl Iterator<Item = &QueuedEvent<E>> {
+        let window = &self.windows[part as usize];
+        window.iter().map(|(_, queued)| queued)
     }
 
-    /// Returns whether there is room for another page of the feed.
-    pub fn wants_page(&self) -> bool {
-        self.feed.has_room()
+    /// Returns the size of the next page to read from a part of the feed; 0 if it has to wait.
+    pub fn room(&self, part: FeedPart) -> usize {
+        self.windows[part as usize].room(self.concurrency.limit() * self.events_per_post)
     }
 
-    /// Adds the next page of the feed: up to [`PAGE_SIZE`](super::PAGE_SIZE) events, or none.
-    /// `after` is the cursor after this page.
-    pub fn push_page(&mut self, mut events: Vec<QueuedEvent<E>>, after: C) {
-        // After a restart, the feed repeats events that are retries already.
-        events.retain(|event| !self.retries.values().any(|retry| retry.queued == *event));
-        self.feed.push_page(events, after);
+    /// Adds the next page of these parts of the feed. `after` is the cursor after this page.
+    pub fn push_page(&mut self, parts: &[FeedPart], events: Vec<QueuedEvent<E>>, after: &C) {
+        for event in events {
+            // After a restart, the feed repeats events that are retries already.
+            if !self.retries.is_among_first(self.restored, &event) {
+                let (part, chat) = (event.event.part(), event.chat.clone());
+                let number = self.windows[part as usize].push(event);
+                self.chats.push(chat.as_ref(), Place { part, number });
+            }
+        }
+        for part in parts {
+            self.windows[*part as usize].end_page(after.clone());
+        }
     }
 
     /// Schedules an event to be sent again now, as a retry. Returns `false` and changes nothing if
-    /// the event is not a retry yet and there are already [`RESEND_LIMIT`] retries.
+    /// the event is not a retry yet and there are already [`MAX_RETRIES`] retries.
     pub fn resend(&mut self, event: QueuedEvent<E>, now: Timestamp) -> bool {
         self.set_now(now);
-        let mut retries = self.retries.values_mut();
-        if let Some(retry) = retries.find(|retry| retry.queued == event) {
-            *retry = Retry::new(event, now);
-            return true;
+        let is_same = |retry: &Retry<E>| retry.queued == event;
+        let renew = |retry: &mut Retry<E>| *retry = Retry::new(event.clone(), now);
+        if self.retries.change(&mut self.chats, is_same, renew) == 0 {
+            if self.retries.len() >= MAX_RETRIES {
+                return false;
+            }
+            self.retries.add(Retry::new(event, now));
         }
-        let has_room = self.retries.len() < RESEND_LIMIT;
-        if has_room {
-            self.add_retry(Retry::new(event, now));
-        }
-        has_room
-    }
-
-    /// Returns the deliveries to start now. `chance` is a random number in 0..1.
-    pub fn next(&mut self, now: Timestamp, chance: f64) -> Vec<Delivery<E>> {
         self.set_now(now);
-        let mut started = Vec::new();
-        if self.health.must_disable(now) || now < self.health.paused_until() {
-            return started;
-        }
-        while let Some(source) = self.choose(now, chance)
-            && let Some(QueuedEvent { chat, event }) = self.event(source).cloned()
-        {
-            let successes = self.health.successes();
-            self.in_flight.insert(source, InFlight { chat, successes });
-            let id = DeliveryId(source);
-            started.push(Delivery { id, event });
-        }
-        started
+        true
     }
 
-    /// Returns when to call [`Self::next`] again, unless a page, a resend or a response comes
-    /// earlier. `None` if only these can start a delivery.
-    pub fn next_wake(&self) -> Option<Timestamp> {
-        if self.health.must_disable(self.now) {
-            return None;
-        }
-        let start = self.now.max(self.health.paused_until());
-        if self.choose(start, 0.0).is_some() {
-            return Some(start);
-        }
-        let times = self.retries.values().map(|retry| self.due_at(retry));
-        times.filter(|at| *at > start).min()
-    }
-
-    /// Returns the earliest time of the next attempt to deliver an event that failed.
-    pub fn next_attempt(&self, event: &E) -> Timestamp {
-        let start = self.now.max(self.health.paused_until());
-        let mut retries = self.retries.values();
-        match retries.find(|retry| retry.queued.event == *event) {
-            Some(retry) if !self.health.is_outage() => start.max(self.due_at(retry)),
-            // During an outage, any retry can be the next probe, whatever its own wait is. If the
-            // event has no retry, there was no room for one when it failed. It then stayed in the
-            // feed, from which it can be sent at any time.
-            Some(_) | None => start,
-        }
-    }
-
-    /// Ends a delivery. Returns `None` if it was not in flight. `chance` is a random number in
-    /// 0..1.
-    pub fn finish(
-        &mut self,
-        id: DeliveryId,
-        response: ReceiverResponse,
-        now: Timestamp,
-        chance: f64,
-    ) -> Option<DeliveryOutcome> {
-        self.set_now(now);
-        let InFlight { successes, .. } = self.in_flight.remove(&id.0)?;
-        match response {
-            ReceiverResponse::Delivered => {
-                if self.health.is_outage() {
-                    let retries = self.retries.values_mut();
-                    retries.for_each(|retry| retry.on_outage_end(now));
-                }
-                self.health.on_success();
-                self.take(id.0).map(|_| DeliveryOutcome::Delivered)
-            }
-            ReceiverResponse::Failed { retry_after } => {
-                self.fail(id.0, successes, retry_after, chance)
-            }
-            ReceiverResponse::Gone => {
-                self.health.on_gone();
-                Some(DeliveryOutcome::Gone)
-            }
-        }
-    }
-}
-
-impl<E, C> DeliveryQueue<E, C> {
-    /// Removes an event from the feed or from the retries.
-    fn take(&mut self, source: Source) -> Option<Retry<E>> {
+    fn event(&self, source: Source) -> Option<&QueuedEvent<E>> {
         match source {
-            Source::Feed(number) => {
-                let event = self.feed.remove(number)?;
-                Some(Retry::new(event, self.now))
-            }
-            Source::Retry(number) => self.retries.remove(&number),
+            Source::Feed(place) => self.windows[place.part as usize].get(place.number),
+            Source::Retry(number) => self.retries.get(number).map(|retry| &retry.queued),
         }
     }
 
-    fn add_retry(&mut self, retry: Retry<E>) {
-        self.retries.insert(self.next_retry, retry);
-        self.next_retry += 1;
-    }
-
-    /// Sets the current time. If the clock was set back, all planned times move back with it, so
-    /// that every wait keeps its length.
+    /// Sets the current time, and makes retries due. If the clock was set back, all planned times
+    /// move back with it, so that every wait keeps its length.
     fn set_now(&mut self, now: Timestamp) {
         let back = self.now.since(now);
         if !back.is_zero() {
             self.health.on_clock_set_back(back, now);
             self.early_from = self.early_from - back;
-            let retries = self.retries.values_mut();
-            retries.for_each(|retry| retry.on_clock_set_back(back));
+            self.parking.on_clock_set_back(back);
+            let move_back = |retry: &mut Retry<E>| retry.on_clock_set_back(back);
+            self.retries.change(&mut self.chats, |_| true, move_back);
         }
         self.now = now;
+        self.retries.advance(now, &mut self.chats);
     }
 }

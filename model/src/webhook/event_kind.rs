@@ -28,10 +28,12 @@ pub enum EventKind {
     EndpointTest,
     /// Another endpoint of the account was disabled.
     EndpointDisabled,
+    /// This endpoint may have missed events.
+    EndpointGap,
 }
 
 impl EventKind {
-    pub const ALL: [Self; 18] = [
+    pub const ALL: [Self; 19] = [
         Self::MessageSent,
         Self::MessageDelivered,
         Self::MessageRead,
@@ -50,6 +52,7 @@ impl EventKind {
         Self::RecipientOptedOut,
         Self::EndpointTest,
         Self::EndpointDisabled,
+        Self::EndpointGap,
     ];
 
     /// Value in the API, and the `type` of the event.
@@ -73,6 +76,7 @@ impl EventKind {
             Self::RecipientOptedOut => "recipient.opted_out",
             Self::EndpointTest => "endpoint.test",
             Self::EndpointDisabled => "endpoint.disabled",
+            Self::EndpointGap => "endpoint.gap",
         }
     }
 

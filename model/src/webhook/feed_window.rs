@@ -1,4 +1,5 @@
-//! Buffer with the new events of a webhook endpoint, and with the feed cursors between them.
+//! Buffer with the new events of a webhook endpoint from one part of the feed, and with the cursors
+//! between them.
 
 use std::collections::BTreeMap;
 
@@ -6,12 +7,20 @@ use serde::{Deserialize, Serialize};
 
 use crate::address::Address;
 
-/// Maximum number of events in a page of the feed.
-pub const PAGE_SIZE: usize = 100;
+/// Maximum number of events in a page of the feed. A campaign at 1,000 messages a second fills three
+/// pages a second.
+pub const MAX_PAGE: usize = 1_000;
 
-/// Maximum number of new events in memory. With four pages, the next events can be loaded while
-/// earlier ones are still in flight, and one slow chat does not take all the room.
-pub const MAX_NEW_EVENTS: usize = 4 * PAGE_SIZE;
+/// A window holds this many times the events that may be in flight. So the next page is read while
+/// earlier events are sent, and events that wait for others of their chat do not take all the room.
+const WINDOW_FACTOR: usize = 8;
+
+/// Size of the smallest window. It is that of an endpoint that is down, of which a node may have
+/// thousands.
+const MIN_NEW_EVENTS: usize = 400;
+
+/// Size of the largest window: about two megabytes.
+pub const MAX_NEW_EVENTS: usize = 8_000;
 
 /// An event that waits to be sent to an endpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -42,17 +51,27 @@ impl<E, C> FeedWindow<E, C> {
         }
     }
 
-    pub(super) fn has_room(&self) -> bool {
-        self.events.len() + PAGE_SIZE <= MAX_NEW_EVENTS
+    /// Returns the size of the next page if this many events may be in flight. It is 0 until a
+    /// quarter of the window is free, because small pages cost more for each event.
+    pub(super) fn room(&self, in_flight: usize) -> usize {
+        let size = (in_flight * WINDOW_FACTOR).clamp(MIN_NEW_EVENTS, MAX_NEW_EVENTS);
+        let free = size.saturating_sub(self.events.len());
+        if free < size / 4 {
+            0
+        } else {
+            free.min(MAX_PAGE)
+        }
     }
 
-    /// Adds the next events of the feed. `after` is the cursor after these events.
-    pub(super) fn push_page(&mut self, events: Vec<QueuedEvent<E>>, after: C) {
-        for event in events {
-            self.events.insert(self.next_number, event);
-            self.next_number += 1;
-        }
-        // Replaces the last cursor if the page is empty.
+    /// Adds the next event of the feed, and returns its number.
+    pub(super) fn push(&mut self, event: QueuedEvent<E>) -> u64 {
+        self.events.insert(self.next_number, event);
+        self.next_number += 1;
+        self.next_number - 1
+    }
+
+    /// Adds the cursor after the events of a page. Replaces the last cursor if the page is empty.
+    pub(super) fn end_page(&mut self, after: C) {
         self.cursors.insert(self.next_number, after);
     }
 
@@ -92,19 +111,20 @@ impl<E, C> FeedWindow<E, C> {
 mod tests {
     use super::*;
 
-    fn page(events: &[u8]) -> Vec<QueuedEvent<u8>> {
-        let queued = |event: &u8| QueuedEvent {
-            chat: None,
-            event: *event,
-        };
-        events.iter().map(queued).collect()
+    impl<C> FeedWindow<u8, C> {
+        fn push_page(&mut self, events: &[u8], after: C) {
+            for &event in events {
+                self.push(QueuedEvent { chat: None, event });
+            }
+            self.end_page(after);
+        }
     }
 
     #[test]
     fn cursor_moves_when_every_earlier_event_has_left() {
         let mut window = FeedWindow::new("start");
-        window.push_page(page(&[10, 11]), "first");
-        window.push_page(page(&[12]), "second");
+        window.push_page(&[10, 11], "first");
+        window.push_page(&[12], "second");
 
         assert_eq!(window.remove(2).map(|queued| queued.event), Some(12));
         window.remove(0);
@@ -117,11 +137,11 @@ mod tests {
     #[test]
     fn empty_page_moves_the_cursor() {
         let mut window = FeedWindow::new("start");
-        window.push_page(page(&[]), "first");
+        window.push_page(&[], "first");
         assert_eq!(*window.cursor(), "first");
 
-        window.push_page(page(&[10]), "second");
-        window.push_page(page(&[]), "third");
+        window.push_page(&[10], "second");
+        window.push_page(&[], "third");
         assert_eq!(*window.cursor(), "first");
         window.remove(0);
         assert_eq!(*window.cursor(), "third");
@@ -130,13 +150,13 @@ mod tests {
     #[test]
     fn one_slow_event_causes_no_pile_of_cursors() {
         let mut window = FeedWindow::new(0);
-        window.push_page(page(&[0]), 1);
+        window.push_page(&[0], 1);
         for number in 1..1_000 {
-            window.push_page(page(&[1]), number + 1);
+            window.push_page(&[1], number + 1);
             window.remove(number);
         }
 
-        assert!(window.has_room());
+        assert_eq!(window.room(2), 399);
         assert_eq!(window.cursors.len(), 2);
         window.remove(0);
         assert_eq!(*window.cursor(), 1_000);

@@ -1,7 +1,8 @@
-//! Health of a webhook endpoint: outages, pauses, and how many deliveries may be in flight.
+//! Health of a webhook endpoint: outages and pauses.
 //!
 //! After some failures without a success between them, an *outage* is assumed. During an outage,
-//! single deliveries probe the endpoint until one succeeds.
+//! single deliveries probe the endpoint until one succeeds. If the receiver runs and refuses, it
+//! also gets the new events.
 
 use std::time::Duration;
 
@@ -37,18 +38,6 @@ pub const DISABLED_AFTER: Duration = Duration::from_secs(5 * 86_400);
 /// failures. If there are fewer, the clock jumped, or this node itself was down.
 const MIN_FAILURES_TO_DISABLE: u32 = 100;
 
-/// Maximum number of deliveries in flight. It allows 80 deliveries per second to a receiver that
-/// answers after 100 ms.
-pub const MAX_IN_FLIGHT: usize = 8;
-
-/// Maximum number of deliveries in flight right after a pause: a new event and a retry, so that
-/// neither waits for the other.
-pub const MIN_IN_FLIGHT: usize = 2;
-
-/// Number of successes after which one more delivery may be in flight. This makes the load grow
-/// slowly, so that a receiver with a rate limit refuses only few requests.
-const SUCCESSES_PER_STEP: u32 = 20;
-
 /// Successes and failures of one endpoint.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EndpointHealth {
@@ -59,8 +48,11 @@ pub struct EndpointHealth {
     /// Time of the first failure that counts in `failures`.
     failing_since: Option<Timestamp>,
     paused_until: Timestamp,
-    /// Successes since the last pause.
+    /// Unused, but a node of version 0.2 cannot read the progress without it.
     successes_after_pause: u32,
+    /// Whether the last post was refused. During a pause that the receiver needs, it stays `false`.
+    #[serde(default)]
+    is_refusing: bool,
     /// The endpoint answered that it no longer exists.
     gone: bool,
 }
@@ -73,6 +65,12 @@ impl EndpointHealth {
 
     pub const fn is_outage(&self) -> bool {
         self.failures >= OUTAGE_AFTER
+    }
+
+    /// Returns whether the last post got no response, or one which says that the receiver is down
+    /// or overloaded.
+    pub const fn is_unavailable(&self) -> bool {
+        self.failing_since.is_some() && !self.is_refusing
     }
 
     /// Whether the endpoint answered that it no longer exists.
@@ -95,32 +93,44 @@ impl EndpointHealth {
         self.failures
     }
 
-    /// Returns the time before which nothing may be sent.
+    pub(super) const fn is_refusing(&self) -> bool {
+        self.is_refusing
+    }
+
+    /// Returns the time before which nothing may be sent, except new events to a receiver that
+    /// refuses.
     pub(super) const fn paused_until(&self) -> Timestamp {
         self.paused_until
     }
 
-    /// Returns how many deliveries may be in flight while there is no outage.
-    pub(super) fn max_in_flight(&self) -> usize {
-        let steps = (self.successes_after_pause / SUCCESSES_PER_STEP) as usize;
-        (MIN_IN_FLIGHT + steps).min(MAX_IN_FLIGHT)
-    }
-
     pub(super) fn on_success(&mut self) {
         self.successes += 1;
-        self.successes_after_pause = self.successes_after_pause.saturating_add(1);
         self.failures = 0;
         self.failing_since = None;
+        if std::mem::take(&mut self.is_refusing) {
+            // The pause was only the wait for the next probe.
+            self.paused_until = Timestamp::default();
+        }
     }
 
-    /// Records a failure. `is_suspect` means that the event itself probably caused it.
+    /// `is_suspect` means that the event itself probably caused the failure.
+    pub(super) fn on_refusal(&mut self, is_suspect: bool, now: Timestamp) {
+        self.is_refusing |= self.paused_until <= now;
+        self.on_failure(is_suspect, None, now);
+    }
+
     /// `retry_after` is the wait that the receiver asked for.
-    pub(super) fn on_failure(
+    pub(super) fn on_unavailable(
         &mut self,
         is_suspect: bool,
         retry_after: Option<Duration>,
         now: Timestamp,
     ) {
+        self.is_refusing = false;
+        self.on_failure(is_suspect, retry_after, now);
+    }
+
+    fn on_failure(&mut self, is_suspect: bool, retry_after: Option<Duration>, now: Timestamp) {
         if !is_suspect || self.is_outage() {
             self.failures = self.failures.saturating_add(1);
             self.failing_since.get_or_insert(now);
@@ -129,7 +139,6 @@ impl EndpointHealth {
         let wait = retry_after.max(self.probe_wait(now));
         if !wait.is_zero() {
             self.paused_until = self.paused_until.max(now + wait);
-            self.successes_after_pause = 0;
         }
     }
 
@@ -185,7 +194,6 @@ mod tests {
 
         assert!(!health.is_outage());
         assert_eq!(health.failing_since(), None);
-        assert_eq!(health.max_in_flight(), MIN_IN_FLIGHT);
     }
 
     #[test]
@@ -229,14 +237,14 @@ mod tests {
     }
 
     #[test]
-    fn successes_allow_more_deliveries_in_flight() {
+    fn late_refusal_does_not_end_a_requested_pause() {
         let mut health = EndpointHealth::default();
-        let allowed = [0, 19, 1, 1_000].map(|successes| {
-            (0..successes).for_each(|_| health.on_success());
-            health.max_in_flight()
-        });
+        health.on_unavailable(false, Some(MIN_PROBE_WAIT), NOW);
 
-        assert_eq!(allowed, [2, 2, 3, MAX_IN_FLIGHT]);
+        health.on_refusal(false, NOW);
+        health.on_success();
+
+        assert_eq!(health.paused_until(), NOW + MIN_PROBE_WAIT);
     }
 
     #[test]

@@ -32,14 +32,13 @@ const LONGEST_WAIT: Duration = Duration::from_secs(10 * 3_600);
 /// repeated together.
 const WAIT_JITTER: f64 = 0.2;
 
-/// Number of failures after which an event is given up. The waits between them add up to 68 hours.
-/// One more wait would exceed three days.
-pub const MAX_FAILURES: u32 = 12;
+/// Minimum time from the first failure of an event until it is given up: a weekend, and a day to
+/// repair the receiver.
+pub const KEPT_FOR: Duration = Duration::from_secs(3 * 86_400);
 
-/// Number of failures after which an event is given up if there is no room for other failed events.
-/// The waits between them add up to two and a half hours, in which most receivers are repaired.
-/// Without this limit, events that can never succeed would delay all others for days.
-pub const MAX_FAILURES_IF_FULL: u32 = 5;
+/// Minimum number of failures before an event is given up. The waits between them add up to 68
+/// hours. If there are fewer after [`KEPT_FOR`], the clock jumped, or the receiver was down.
+const MIN_FAILURES: u32 = 12;
 
 /// A failed event that is tried again.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,14 +59,12 @@ pub struct Retry<E> {
     /// first failure.
     #[serde(default)]
     early_at: Timestamp,
+    /// Time of the first failure. Version 0.2 did not store it.
+    #[serde(default)]
+    since: Timestamp,
 }
 
-/// Returns the wait after the n-th failure (from 1) of an event: 5 s, 5 min, 30 min, 2 h, 5 h, then
-/// 10 h each. `None` means to give up. `chance` is in 0..1.
-pub fn retry_wait(failures: u32, chance: f64) -> Option<Duration> {
-    (failures < MAX_FAILURES).then(|| jittered(wait_after(failures), WAIT_JITTER, chance))
-}
-
+/// Returns the wait after the n-th failure (from 1) of an event.
 fn wait_after(failures: u32) -> Duration {
     let earlier = failures.saturating_sub(1) as usize;
     FIRST_WAITS.get(earlier).copied().unwrap_or(LONGEST_WAIT)
@@ -83,6 +80,7 @@ impl<E> Retry<E> {
             successes: 0,
             own_failures: 0,
             early_at: now,
+            since: now,
         }
     }
 
@@ -95,12 +93,23 @@ impl<E> Retry<E> {
     /// Returns the earliest time of the next attempt. Early attempts are not made before
     /// `early_from`.
     pub(super) fn due_at(&self, health: &EndpointHealth, early_from: Timestamp) -> Timestamp {
-        // The wait after the first failure is short, so no early attempt is needed.
-        if self.failures > 1 && self.is_suspect(health) {
-            self.next_at.min(self.early_at.max(early_from))
-        } else {
-            self.next_at
-        }
+        let early = self.early_at().filter(|_| self.is_suspect(health));
+        early.map_or(self.next_at, |at| self.next_at.min(at.max(early_from)))
+    }
+
+    /// Returns the earliest time of an early attempt. `None` until the second failure, because the
+    /// wait after the first one is short.
+    pub(super) fn early_at(&self) -> Option<Timestamp> {
+        (self.failures > 1).then_some(self.early_at)
+    }
+
+    pub(super) const fn has_own_failures(&self) -> bool {
+        self.own_failures > 0
+    }
+
+    /// Returns whether the event has failed often and long enough to be given up.
+    pub(super) fn is_hopeless(&self, now: Timestamp) -> bool {
+        self.failures >= MIN_FAILURES && now.since(self.since) >= KEPT_FOR
     }
 
     /// Returns the key by which due retries are sorted: the time of the first failure, or a later
@@ -130,7 +139,7 @@ impl<E> Retry<E> {
         }
         if !self.is_early(now) {
             self.failures = self.failures.saturating_add(1);
-            self.next_at = now + retry_wait(self.failures, chance).unwrap_or(LONGEST_WAIT);
+            self.next_at = now + jittered(wait_after(self.failures), WAIT_JITTER, chance);
         }
         self.successes = successes;
     }
@@ -154,6 +163,7 @@ impl<E> Retry<E> {
     pub(super) fn on_clock_set_back(&mut self, back: Duration) {
         self.next_at = self.next_at - back;
         self.early_at = self.early_at - back;
+        self.since = self.since - back;
     }
 }
 
@@ -161,23 +171,30 @@ impl<E> Retry<E> {
 mod tests {
     use super::*;
 
-    #[test]
-    fn waits_grow_to_ten_hours_and_end_within_three_days() {
-        let waits: Vec<u64> = (1..)
-            .map_while(|failures| retry_wait(failures, 0.5))
-            .map(|wait| wait.as_secs())
-            .collect();
+    /// Returns the waits in seconds until an event that always fails is given up.
+    fn waits(chance: f64) -> Vec<u64> {
+        let (mut now, chat) = (Timestamp::default(), None);
+        let mut retry = Retry::new(QueuedEvent { chat, event: () }, now);
+        let mut waits = Vec::new();
+        loop {
+            retry.on_failure(false, 0, now, chance);
+            if retry.is_hopeless(now) {
+                return waits;
+            }
+            waits.push(retry.next_at.since(now).as_secs());
+            now = retry.next_at;
+        }
+    }
 
-        assert_eq!(waits[..6], [5, 300, 1_800, 7_200, 18_000, 36_000]);
-        let (sum, days) = (waits.iter().sum::<u64>(), 3 * 86_400);
-        assert!(sum < days && sum + 36_000 > days, "{sum}");
-        assert_eq!(retry_wait(u32::MAX, 0.5), None);
+    #[test]
+    fn waits_grow_to_ten_hours_and_last_three_days() {
+        assert_eq!(waits(0.5)[..6], [5, 300, 1_800, 7_200, 18_000, 36_000]);
+        let hours = [0.0, 0.5, 1.0].map(|chance| waits(chance).iter().sum::<u64>() / 3_600);
+        assert_eq!(hours, [78, 77, 81]);
     }
 
     #[test]
     fn wait_varies_by_a_fifth() {
-        let waits = [0.0, 1.0].map(|chance| retry_wait(2, chance));
-
-        assert_eq!(waits, [240, 360].map(|s| Some(Duration::from_secs(s))));
+        assert_eq!([waits(0.0)[1], waits(1.0)[1]], [240, 360]);
     }
 }

@@ -118,7 +118,7 @@ mod tests {
             selected_kinds(&selection).len()
         };
 
-        assert_eq!(StatusEvents::ALL.map(count), [18, 17, 10]);
+        assert_eq!(StatusEvents::ALL.map(count), [19, 18, 11]);
         for choice in StatusEvents::ALL {
             assert_eq!(StatusEvents::parse(choice.label()), Some(choice));
         }

@@ -19,18 +19,19 @@ pub(super) mod screen;
 mod test;
 mod update;
 
-const LIST_COLUMNS: [Column; 6] = [
+const LIST_COLUMNS: [Column; 7] = [
     ("id", "/id"),
     ("URL", "/url"),
     ("enabled", "/enabled"),
     ("failing since", "/failing_since"),
     ("undelivered", "/undelivered"),
+    ("behind", "/behind"),
     ("last failure", "/last_failure"),
 ];
 
 const SECRET: [Column; 2] = [("webhook", "/id"), ("secret", "/secret")];
 
-const DETAIL_COLUMNS: [Column; 16] = [
+const DETAIL_COLUMNS: [Column; 20] = [
     ("id", "/id"),
     ("URL", "/url"),
     ("enabled", "/enabled"),
@@ -38,10 +39,14 @@ const DETAIL_COLUMNS: [Column; 16] = [
     ("events", "/events"),
     ("instances", "/instances"),
     ("statuses", "/statuses"),
+    ("events per post", "/events_per_post"),
     ("headers", "/headers"),
     ("failing since", "/failing_since"),
     ("undelivered", "/undelivered"),
     ("oldest undelivered", "/oldest_undelivered_at"),
+    ("behind", "/behind"),
+    ("concurrent posts", "/concurrency"),
+    ("may have missed", "/last_gap"),
     ("waiting", "/waiting"),
     ("last failure", "/last_failure"),
     ("next attempt", "/next_attempt_at"),

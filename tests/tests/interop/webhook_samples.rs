@@ -6,8 +6,10 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use anyhow::{Context, Result};
+use http::Method;
 use serde_json::{Value, json};
 use zajil_tests::customer::{TextMessage, ids};
+use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
 use zajil_tests::node::NodeOptions;
 use zajil_tests::packages::{node_modules, python_with};
@@ -80,6 +82,15 @@ async fn check_sample(language: &str, program: &Path, modules: &Path) -> Result<
     let id = ids(&sent.expect_status(201))[0].to_string();
     until("the receiver prints the event", seconds(60), async || {
         receiver.log().contains(&id).then_some(())
+    })
+    .await;
+
+    let lists = RequestOptions::json(&json!({"events_per_post": 100}));
+    let changed = scenario.customer.call(Method::PATCH, &webhook, lists);
+    changed.await?.expect_status(200);
+    assert_eq!(test(&scenario, &webhook).await, 204);
+    until("the receiver prints the list", seconds(60), async || {
+        (receiver.log().matches("endpoint.test").count() >= 2).then_some(())
     })
     .await;
 

@@ -16,7 +16,7 @@ use zajil_tests::wait::seconds;
 const MAX_CONCURRENT_TASKS: usize = 16;
 
 /// Metrics that operators rely on. All of them exist before the first event.
-const FAMILIES: [&str; 71] = [
+const FAMILIES: [&str; 73] = [
     "process_cpu_seconds_total counter",
     "process_open_fds gauge",
     "process_resident_memory_bytes gauge",
@@ -75,10 +75,12 @@ const FAMILIES: [&str; 71] = [
     "zajil_transport_frames_total counter",
     "zajil_unknown_ids_total counter",
     "zajil_wake_ups_waiting gauge",
+    "zajil_webhook_behind_seconds gauge",
     "zajil_webhook_delay_seconds histogram",
     "zajil_webhook_deliveries_total counter",
     "zajil_webhook_endpoints_in_outage gauge",
     "zajil_webhook_events_unrouted_total counter",
+    "zajil_webhook_gaps_total counter",
     "zajil_webhook_posts_refused_total counter",
     "zajil_webhook_retries_waiting gauge",
     "zajil_window_bytes gauge",

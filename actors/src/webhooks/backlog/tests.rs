@@ -1,7 +1,5 @@
 //! Tests of the backlog of disabled endpoints, and of endpoints whose receiver never answers.
 
-use std::time::Duration;
-
 use tokio::net::TcpListener;
 use tokio::time::sleep;
 use zajil_model::id::{AccountId, MessageId};
@@ -12,6 +10,7 @@ use zajil_transport::Secrets;
 
 use super::*;
 use crate::engine::Engine;
+use crate::feed::FeedCursor;
 use crate::feed::events::{self, AccountEvent, EventCursor};
 use crate::webhooks::NewEndpoint;
 use crate::webhooks::progress::EndpointProgress;
@@ -44,6 +43,7 @@ async fn endpoint(
     let new = NewEndpoint {
         url: url.parse().unwrap(),
         selection,
+        events_per_post: 1,
         headers: Secrets::default(),
         enabled,
     };
@@ -72,6 +72,7 @@ async fn events_that_were_never_tried_are_counted() {
         count: 3,
         is_capped: false,
         oldest: Some(first),
+        behind: backlog.behind,
         next_attempt: None,
     };
     assert_eq!(backlog, expected);
@@ -141,12 +142,14 @@ async fn statuses_for_a_slow_receiver_are_counted() {
         statuses: None,
         events: Some(EventCursor::at(now)),
     };
-    let progress = EndpointProgress::new(&record, DeliveryProgress::new(position), None, None);
+    let progress = EndpointProgress::new(&record, position);
     let stored = CurrentProgress {
         progress,
         unanswered: None,
+        concurrency: None,
     };
     let backlog = context.backlog(&record, &stored).await;
 
     assert_eq!((backlog.count, backlog.oldest), (1, Some(change.at)));
+    assert_eq!(backlog.behind, POSITION_INTERVAL * 3);
 }

@@ -8,7 +8,7 @@ use tokio::sync::oneshot;
 use tokio::time::sleep;
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
-use zajil_model::webhook::{DeliveryProgress, DeliveryQueue, QueuedEvent, Selection};
+use zajil_model::webhook::{FeedPart, QueuedEvent, Selection};
 use zajil_transport::Secrets;
 
 use super::*;
@@ -16,8 +16,7 @@ use crate::engine::Engine;
 use crate::feed::FeedEvent;
 use crate::feed::events::{AccountEvent, EventCursor, InstanceEvent};
 use crate::webhooks::NewEndpoint;
-use crate::webhooks::post_slots::MAX_SHARED;
-use crate::webhooks::test_engine::engine;
+use crate::webhooks::test_engine::{empty_queue, engine};
 
 /// Time until the shared slots are free.
 const BUSY: Duration = Duration::from_secs(5);
@@ -28,6 +27,7 @@ async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
     let new = NewEndpoint {
         url: format!("http://{receiver}/").parse().unwrap(),
         selection: Selection::default(),
+        events_per_post: 1,
         headers: Secrets::default(),
         enabled: true,
     };
@@ -38,7 +38,7 @@ async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
     EndpointWork {
         ports: context.ports.get().unwrap().clone(),
         receiver: Receiver::open(&record, &context.channels).unwrap(),
-        slot: OwnSlot::default(),
+        slots: OwnSlots::default(),
         record: Arc::new(record),
         myself: actor.unwrap(),
         context,
@@ -58,8 +58,8 @@ fn first_attempt(now: Timestamp) -> Delivery<EndpointEvent> {
         instance: None,
     };
     let (start, chat) = (FeedCursor::default(), None);
-    let mut queue = DeliveryQueue::restored(DeliveryProgress::new(start), now);
-    queue.push_page(vec![QueuedEvent { chat, event }], start);
+    let mut queue = empty_queue(now);
+    queue.push_page(&FeedPart::ALL, vec![QueuedEvent { chat, event }], &start);
     queue.next(now, 0.0).remove(0)
 }
 
@@ -71,13 +71,10 @@ async fn recorded_delay(in_flight: usize) -> Duration {
     let engine = engine().await;
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let work = endpoint(&engine, silent.local_addr().unwrap()).await;
-    let (slots, other) = (&work.context.slots, OwnSlot::default());
-    let mut posts = Vec::new();
+    let slots = &work.context.slots;
+    let mut posts = vec![slots.take_all()];
     for _ in 0..in_flight {
-        posts.push(slots.wait(&work.slot, false).await);
-    }
-    for _ in 0..=MAX_SHARED {
-        posts.push(slots.wait(&other, false).await);
+        posts.push(slots.wait(&work.slots, false).await);
     }
 
     let delivery = first_attempt(work.context.now());

@@ -122,6 +122,7 @@ impl Receiver {
                 events: events.iter().copied().collect(),
                 ..Selection::default()
             },
+            events_per_post: 1,
             headers: Secrets::default(),
             enabled: true,
         };
@@ -150,9 +151,10 @@ async fn read_request(stream: &mut TcpStream, read: &mut Vec<u8>) -> Option<(Str
     }
 }
 
-/// Event format for tests. It contains only the kind and the `seq` of an event.
+/// Event format for tests. It contains only the kind and the `seq` of an event. A list has the ids
+/// of its events, one on each line.
 #[derive(Debug)]
-struct ShortFormat;
+pub(super) struct ShortFormat;
 
 impl EventFormat for ShortFormat {
     fn body(&self, event: &EventDetails) -> Bytes {
@@ -161,6 +163,11 @@ impl EventFormat for ShortFormat {
 
     fn example(&self, kind: EventKind, _now: Timestamp) -> Bytes {
         format!("example of {}", kind.label()).into()
+    }
+
+    fn list(&self, events: &[(String, Bytes)], _now: Timestamp) -> Bytes {
+        let ids: Vec<&str> = events.iter().map(|(id, _)| id.as_str()).collect();
+        ids.join("\n").into()
     }
 }
 
@@ -171,7 +178,8 @@ pub(crate) fn start_posting(engine: &Engine) {
         own_listeners: Vec::new(),
     };
     engine.webhooks().start(EndpointPorts {
-        egress: Egress::new(config, Arc::new(SystemResolver::default())).unwrap(),
+        client: Arc::new(Egress::new(config, Arc::new(SystemResolver::default())).unwrap()),
+        max_in_flight: 8,
         format: Arc::new(ShortFormat),
     });
 }

@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 use zajil_actors::webhooks::{EndpointView, NewEndpoint};
 use zajil_model::webhook::{EventKind, Selection, StatusEvents};
 
-use super::fields::{Headers, ReceiverUrl};
+use super::fields::{EventsPerPost, Headers, ReceiverUrl};
 use super::{ShownEndpoint, secret};
 use crate::auth::{Authorized, EndpointsGrant};
 use crate::body::MAX_BODY;
@@ -46,6 +46,10 @@ request_body! {
         /// Statuses of messages that are sent: `each` (default), `final` (all but `sent`) or `none`.
         #[schema(value_type = Option<String>, format = "StatusEvents", example = "each")]
         statuses: Option<StatusEvents>,
+        /// Maximum number of events in a post, from 1 to 100. Default: 1. With more than 1, every
+        /// body has the type `events`, and `data.events` is a list of events.
+        #[schema(value_type = Option<u64>, minimum = 1, maximum = 100)]
+        events_per_post: Option<EventsPerPost>,
         /// Whether events are sent now. Default: `true`. A webhook that is enabled later also gets
         /// what has happened since its creation, up to 7 days.
         enabled: Option<bool>,
@@ -83,6 +87,7 @@ pub(crate) async fn create_webhook(
             instances,
             statuses: body.statuses.unwrap_or_default(),
         },
+        events_per_post: body.events_per_post.map_or(1, |count| count.0),
         headers,
         enabled: body.enabled.unwrap_or(true),
     };

@@ -2,7 +2,7 @@
 
 use zajil_actors::media::Target;
 use zajil_actors::webhooks::{DeliveryRef, EndpointError, read_headers};
-use zajil_model::webhook::{EventKind, StatusEvents};
+use zajil_model::webhook::{EventKind, MAX_EVENTS_PER_POST, StatusEvents};
 use zajil_transport::Secrets;
 
 use crate::json::JsonValue;
@@ -26,6 +26,10 @@ pub(crate) struct ReceiverUrl(pub(crate) Target);
 /// Headers of a webhook by name.
 #[derive(Debug, Default)]
 pub(crate) struct Headers(Secrets);
+
+/// Maximum number of events in a post.
+#[derive(Debug)]
+pub(crate) struct EventsPerPost(pub(crate) usize);
 
 impl ReceiverUrl {
     /// If `report` already has errors, also checks whether this node may post to the URL, so that
@@ -58,6 +62,13 @@ impl Headers {
 impl FromValue for ReceiverUrl {
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
         field::url("https://example.com/hook")(value).map(Self)
+    }
+}
+
+impl FromValue for EventsPerPost {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let count = field::whole(1, MAX_EVENTS_PER_POST as i64)(value)?;
+        Ok(Self(count as usize))
     }
 }
 

@@ -5,7 +5,7 @@ use utoipa::ToSchema;
 use zajil_actors::webhooks::EndpointChange;
 use zajil_model::webhook::{EventKind, StatusEvents};
 
-use super::fields::{Headers, ReceiverUrl};
+use super::fields::{EventsPerPost, Headers, ReceiverUrl};
 use super::{ShownEndpoint, endpoint_id};
 use crate::auth::{Authorized, EndpointsGrant};
 use crate::body::MAX_BODY;
@@ -37,6 +37,10 @@ request_body! {
         /// Statuses of messages that are sent: `each`, `final` (all but `sent`) or `none`.
         #[schema(value_type = Option<String>, format = "StatusEvents")]
         statuses: Option<StatusEvents>,
+        /// Maximum number of events in a post, from 1 to 100. With more than 1, every
+        /// body has the type `events`, and `data.events` is a list of events.
+        #[schema(value_type = Option<u64>, minimum = 1, maximum = 100)]
+        events_per_post: Option<EventsPerPost>,
         /// `false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all
         /// later events.
         enabled: Option<bool>,
@@ -75,6 +79,7 @@ pub(crate) async fn update_webhook(
         events: body.events.map(|events| events.0.into_iter().collect()),
         instances,
         statuses: body.statuses,
+        events_per_post: body.events_per_post.map(|count| count.0),
         headers,
         enabled: body.enabled,
     };

@@ -1,37 +1,66 @@
 //! Chooses the next event for a webhook endpoint: a due retry, a new event, or a probe during an
 //! outage.
 
-use rustc_hash::FxHashSet;
-
-use super::{DeliveryQueue, InFlight, MAX_RETRIES};
-use crate::address::Address;
+use super::{DeliveryQueue, MAX_RETRIES, Source};
 use crate::time::Timestamp;
-use crate::webhook::delivery::Source;
-use crate::webhook::{MAX_FAILURES_IF_FULL, QueuedEvent, Retry};
+use crate::webhook::chats::Place;
+use crate::webhook::{FeedItem, FeedPart, FeedPosition, Retry};
 
-impl<E, C> DeliveryQueue<E, C> {
-    /// Returns the event to send next, if one may be sent at this time. Does not check whether the
-    /// endpoint is paused.
-    pub(super) fn choose(&self, now: Timestamp, chance: f64) -> Option<Source> {
-        if self.health.is_outage() {
-            let may_probe = self.in_flight.is_empty();
-            return may_probe.then(|| self.probe(chance)).flatten();
-        }
-        if self.in_flight.len() >= self.health.max_in_flight() {
+/// Number of retries in memory at which new events other than statuses wait, too.
+const MAX_RETRIES_IF_URGENT: usize = MAX_RETRIES + 500;
+
+/// The first event of a post, and its urgency.
+pub(super) type Choice = (Source, FeedPart);
+
+impl<E: FeedItem, C: FeedPosition> DeliveryQueue<E, C> {
+    /// Returns when to call [`Self::next`] again, unless a page, a resend or a response comes
+    /// earlier. `None` if only these can start a delivery.
+    pub fn next_wake(&self) -> Option<Timestamp> {
+        if self.health.must_disable(self.now) {
             return None;
         }
-        self.due_retry(now).or_else(|| self.new_event(now))
+        let start = self.now.max(self.health.paused_until());
+        let mut soonest = [self.now, start].into_iter();
+        soonest
+            .find(|at| self.choose(*at, 0.0).is_some())
+            .or_else(|| {
+                let times = self.retries.iter().map(|(_, retry)| self.due_at(retry));
+                let parked = self.parking.next_due().filter(|_| self.wants_due_retries());
+                let times = times.filter(|at| *at > self.now).chain(parked);
+                times.min().map(|at| at.max(start))
+            })
     }
 
-    pub(super) fn event(&self, source: Source) -> Option<&QueuedEvent<E>> {
-        match source {
-            Source::Feed(number) => self.feed.get(number),
-            Source::Retry(number) => self.retries.get(&number).map(|retry| &retry.queued),
+    /// Returns the earliest time of the next attempt to deliver an event that failed. `planned` is
+    /// the time that was planned when it failed.
+    pub fn next_attempt(&self, event: &E, planned: Timestamp) -> Timestamp {
+        let start = self.now.max(self.health.paused_until());
+        let mut retries = self.retries.iter();
+        match retries.find(|(_, retry)| retry.queued.event == *event) {
+            // During an outage, any retry can be the next probe, whatever its own wait is.
+            Some(_) if self.health.is_outage() => start,
+            Some((_, retry)) => start.max(self.due_at(retry)),
+            None => start.max(planned),
         }
     }
 
-    pub(super) fn is_full(&self) -> bool {
-        self.retries.len() >= MAX_RETRIES
+    /// Returns the event to send next, if one may be sent at this time.
+    pub(super) fn choose(&self, now: Timestamp, chance: f64) -> Option<Choice> {
+        let is_paused = now < self.health.paused_until();
+        let new = self.new_event();
+        let new = new.filter(|(_, urgency)| self.has_slot(*urgency));
+        if self.health.is_outage() {
+            let may_probe = !is_paused && self.in_flight.is_empty();
+            let probe = || may_probe.then(|| self.probe(chance)).flatten();
+            return new.filter(|_| self.health.is_refusing()).or_else(probe);
+        }
+        // Retries use at most half of the posts. So new events continue even if every retry ends
+        // in a timeout.
+        let may_retry = self.retries_in_flight < self.concurrency.limit() / 2;
+        let retry = may_retry.then(|| self.due_retry(now)).flatten();
+        let retry = retry.filter(|(_, urgency)| self.has_slot(*urgency));
+        let choices = retry.into_iter().chain(new).filter(|_| !is_paused);
+        choices.min_by_key(|(_, urgency)| *urgency)
     }
 
     /// Returns the earliest time of the next attempt, without regard to pauses and outages.
@@ -39,74 +68,64 @@ impl<E, C> DeliveryQueue<E, C> {
         retry.due_at(&self.health, self.early_from)
     }
 
-    /// Returns the due retry that failed first. Retries use at most half of the deliveries in
-    /// flight. So new events continue even if every retry ends in a timeout.
-    fn due_retry(&self, now: Timestamp) -> Option<Source> {
-        let in_flight = self.in_flight.keys();
-        let retries = in_flight.filter(|source| matches!(source, Source::Retry(_)));
-        if retries.count() >= self.health.max_in_flight() / 2 {
-            return None;
-        }
-        let free = self.retries.iter().filter(|(number, retry)| {
-            self.is_due(retry, now) && self.is_free(Source::Retry(**number), &retry.queued)
-        });
-        let (number, _) = free.min_by_key(|(_, retry)| retry.rank())?;
-        Some(Source::Retry(*number))
+    /// Returns the most urgent due retry that failed first, and whose chat has no post in flight.
+    pub(super) fn due_retry(&self, now: Timestamp) -> Option<Choice> {
+        let is_free = |retry: &Retry<E>| !self.chats.is_busy(retry.queued.chat.as_ref());
+        let regular = self.retries.due().find(|(_, retry)| is_free(retry));
+        let mut early = self.retries.early(now);
+        let is_due = |retry: &Retry<E>| self.due_at(retry) <= now && is_free(retry);
+        let early = (self.early_from <= now).then(|| early.find(|(_, retry)| is_due(retry)));
+        let both = regular.into_iter().chain(early.flatten());
+        let (number, retry) = both.min_by_key(|(_, it)| (it.queued.event.part(), it.rank()))?;
+        Some((Source::Retry(number), retry.queued.event.part()))
     }
 
-    /// Returns whether a retry is due. If there is no room for more retries, a retry with at least
-    /// [`MAX_FAILURES_IF_FULL`] failures gets its last attempt now, so that new events can
-    /// continue.
-    fn is_due(&self, retry: &Retry<E>, now: Timestamp) -> bool {
-        let is_last = retry.failures >= MAX_FAILURES_IF_FULL && retry.is_suspect(&self.health);
-        self.due_at(retry) <= now || (is_last && self.is_full())
+    /// Returns the first new event whose chat has no post in flight.
+    pub(super) fn new_event(&self) -> Option<Choice> {
+        let turn = self.chats.first_turn()?;
+        let max_retries = match turn.urgency {
+            FeedPart::Others => MAX_RETRIES_IF_URGENT,
+            FeedPart::Statuses => MAX_RETRIES,
+        };
+        // During an outage, retries are not sent, so waiting for them is in vain.
+        let is_held = turn.is_held && !self.health.is_outage();
+        let may_start = !is_held && self.retries.len() < max_retries;
+        may_start.then_some((Source::Feed(turn.place), turn.urgency))
     }
 
-    /// Returns the first new event whose chat has no due retry and no delivery in flight.
-    fn new_event(&self, now: Timestamp) -> Option<Source> {
-        if self.is_full() {
-            return None;
-        }
-        let retries = self.retries.values();
-        let due = retries.filter(|retry| self.due_at(retry) <= now);
-        let chats: FxHashSet<&Address> = due.filter_map(|it| it.queued.chat.as_ref()).collect();
-        let mut events = self.feed.iter();
-        let first = events.find(|(number, event)| {
-            let has_retry = event.chat.as_ref().is_some_and(|chat| chats.contains(chat));
-            !has_retry && self.is_free(Source::Feed(*number), event)
-        });
-        first.map(|(number, _)| Source::Feed(number))
-    }
-
-    /// Returns true if this event can be sent without breaking the order of its chat: neither the
-    /// event itself nor another event of the chat is in flight.
-    fn is_free(&self, source: Source, event: &QueuedEvent<E>) -> bool {
-        let same_chat = |other: &InFlight| other.chat.is_some() && other.chat == event.chat;
-        !self.in_flight.contains_key(&source) && !self.in_flight.values().any(same_chat)
+    /// One urgent post may exceed the limit, so that a reply does not wait for statuses that hang.
+    fn has_slot(&self, urgency: FeedPart) -> bool {
+        let is_reserved = urgency == FeedPart::Others && self.urgent_in_flight == 0;
+        is_reserved || self.in_flight.len() < self.concurrency.limit()
     }
 
     /// Returns the event that tests whether an outage has ended: alternately a random new event and
     /// a random retry. With a fixed choice, a few events that always fail could hide that all
     /// others succeed.
-    fn probe(&self, chance: f64) -> Option<Source> {
+    fn probe(&self, chance: f64) -> Option<Choice> {
         let retry = || {
-            let number = self.retries.keys().nth(pick(chance, self.retries.len()));
-            number.map(|number| Source::Retry(*number))
+            let (number, retry) = self.retries.iter().nth(pick(chance, self.retries.len()))?;
+            Some((Source::Retry(number), retry.queued.event.part()))
+        };
+        let new = || {
+            let mut parts = FeedPart::ALL.into_iter();
+            parts.find_map(|part| self.random_event(part, chance))
         };
         if self.health.failures().is_multiple_of(2) {
-            self.random_event(chance).or_else(retry)
+            new().or_else(retry)
         } else {
-            retry().or_else(|| self.random_event(chance))
+            retry().or_else(new)
         }
     }
 
     /// Picks a random new event, and returns the oldest new event of its chat, because the events
     /// of a chat are sent in order.
-    fn random_event(&self, chance: f64) -> Option<Source> {
-        let (number, picked) = self.feed.iter().nth(pick(chance, self.feed.len()))?;
-        let mut events = self.feed.iter();
-        let oldest = events.find(|(_, event)| event.chat.is_some() && event.chat == picked.chat);
-        Some(Source::Feed(oldest.map_or(number, |(oldest, _)| oldest)))
+    fn random_event(&self, part: FeedPart, chance: f64) -> Option<Choice> {
+        let window = &self.windows[part as usize];
+        let (number, picked) = window.iter().nth(pick(chance, window.len()))?;
+        let oldest = self.chats.first_of(picked.chat.as_ref());
+        let place = oldest.unwrap_or(Place { part, number });
+        Some((Source::Feed(place), part))
     }
 }
 

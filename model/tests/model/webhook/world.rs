@@ -1,34 +1,52 @@
-//! Simulated environment of webhook deliveries: an event feed, a receiver with outages, and a
-//! sender that crashes.
+//! Simulated environment of webhook deliveries: an event feed, a receiver with outages, a store,
+//! and a sender that crashes.
 
-use std::collections::BTreeSet;
-use std::mem;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use zajil_model::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{
-    Delivery, DeliveryId, DeliveryOutcome, DeliveryProgress, DeliveryQueue, MAX_IN_FLIGHT,
-    MAX_NEW_EVENTS, MAX_RETRIES, PAGE_SIZE, QueuedEvent, ReceiverResponse,
+    BlockKey, DEFAULT_MAX_IN_FLIGHT, Delivery, DeliveryLimits, DeliveryOutcome, DeliveryProgress,
+    DeliveryQueue, FeedItem, FeedPart, FeedPosition, MAX_NEW_EVENTS, MAX_RETRIES, ParkedBlock,
+    QueuedEvent, RECALLED_BLOCKS, ReceiverResponse,
 };
 
-/// One hour in milliseconds. All times in this file are in milliseconds.
-pub(crate) const HOUR: u64 = 3_600_000;
+/// One second in milliseconds. All times in this file are in milliseconds.
+pub(crate) const SECOND: u64 = 1_000;
+pub(crate) const HOUR: u64 = 3_600 * SECOND;
 pub(crate) const DAY: u64 = 24 * HOUR;
 
-/// Interval at which the sender stores its progress.
-const STORE_INTERVAL: u64 = 1_000;
+pub(crate) const LIMITS: DeliveryLimits = DeliveryLimits {
+    in_flight: DEFAULT_MAX_IN_FLIGHT,
+    events_per_post: 1,
+};
+
+pub(crate) const UNAVAILABLE: ReceiverResponse =
+    ReceiverResponse::Unavailable { retry_after: None };
+
+pub(crate) type Queue = DeliveryQueue<Event, Position>;
+
+/// An event in the queue: its index in the feed, and its part.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Event(pub(crate) usize, pub(crate) FeedPart);
+
+/// Index of the next event to read, for each part.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Position(pub(crate) [usize; 2]);
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct FeedEvent {
     pub(crate) at: u64,
     pub(crate) chat: Option<u64>,
+    pub(crate) part: FeedPart,
     pub(crate) always_fails: bool,
 }
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Problem {
     Refuses,
+    IsDown,
     Hangs,
     Throttles,
 }
@@ -40,32 +58,58 @@ pub(crate) struct Outage {
     pub(crate) problem: Problem,
 }
 
-#[derive(Debug)]
-struct InFlight {
-    id: DeliveryId,
-    event: usize,
-    response: ReceiverResponse,
-    ends_at: u64,
-}
+/// A post, its response, and the time until that arrives.
+type Post = (Delivery<Event>, ReceiverResponse, u64);
 
-/// Feed, sender and receiver. Events and cursors are positions in the feed.
 #[derive(Debug)]
 pub(crate) struct World {
     pub(crate) feed: Vec<FeedEvent>,
     pub(crate) outages: Vec<Outage>,
     pub(crate) crashes: BTreeSet<u64>,
-    /// Events that the receiver accepted, in the order of arrival.
-    pub(crate) delivered: Vec<usize>,
+    /// Events that the receiver accepted, with the time, in the order of arrival.
+    pub(crate) delivered: Vec<(usize, u64)>,
     /// Events that are no longer retried, with the time of their last failure.
     pub(crate) given_up: Vec<(usize, u64)>,
+    /// Stored blocks of parked retries.
+    pub(crate) blocks: BTreeMap<BlockKey, ParkedBlock<Event>>,
+    pub(crate) queue: Queue,
+    limits: DeliveryLimits,
     is_done: Vec<bool>,
-    queue: DeliveryQueue<usize, usize>,
-    read: usize,
-    in_flight: Vec<InFlight>,
-    stored: DeliveryProgress<usize, usize>,
+    read: Position,
+    /// By the time of the response, and the first event.
+    in_flight: BTreeMap<(u64, usize, u64), Post>,
+    busy_chats: BTreeSet<u64>,
+    stored: DeliveryProgress<Event, Position>,
     stored_at: u64,
     now: u64,
     random: u64,
+}
+
+impl FeedItem for Event {
+    fn part(&self) -> FeedPart {
+        self.1
+    }
+
+    fn at(&self) -> Timestamp {
+        at(0)
+    }
+}
+
+impl FeedPosition for Position {
+    fn with_statuses_of(&self, other: &Self) -> Self {
+        Self([self.0[0], other.0[1]])
+    }
+}
+
+impl FeedEvent {
+    pub(crate) const fn status(at: u64, chat: Option<u64>) -> Self {
+        Self {
+            at,
+            chat,
+            part: FeedPart::Statuses,
+            always_fails: false,
+        }
+    }
 }
 
 pub(crate) fn at(millis: u64) -> Timestamp {
@@ -77,7 +121,7 @@ pub(crate) fn millis(time: Timestamp) -> u64 {
     time.since(at(0)).as_micros().div_ceil(1_000) as u64
 }
 
-pub(crate) fn queued(event: usize, chat: Option<u64>) -> QueuedEvent<usize> {
+pub(crate) fn queued(event: Event, chat: Option<u64>) -> QueuedEvent<Event> {
     let number = chat.map(|chat| format!("+9665{chat:08}"));
     QueuedEvent {
         chat: number.map(|text| Address::parse(&text).expect("a number of twelve digits")),
@@ -86,9 +130,9 @@ pub(crate) fn queued(event: usize, chat: Option<u64>) -> QueuedEvent<usize> {
 }
 
 impl World {
-    pub(crate) fn new(mut feed: Vec<FeedEvent>, seed: u64) -> Self {
+    pub(crate) fn new(mut feed: Vec<FeedEvent>, limits: DeliveryLimits, seed: u64) -> Self {
         feed.sort_by_key(|event| event.at);
-        let start = DeliveryProgress::new(0);
+        let start = DeliveryProgress::new(Position::default());
         Self {
             is_done: vec![false; feed.len()],
             feed,
@@ -96,9 +140,12 @@ impl World {
             crashes: BTreeSet::new(),
             delivered: Vec::new(),
             given_up: Vec::new(),
-            queue: DeliveryQueue::restored(start.clone(), at(0)),
-            read: 0,
-            in_flight: Vec::new(),
+            blocks: BTreeMap::new(),
+            queue: DeliveryQueue::restored(start.clone(), limits, at(0)),
+            limits,
+            read: Position::default(),
+            in_flight: BTreeMap::new(),
+            busy_chats: BTreeSet::new(),
             stored: start,
             stored_at: 0,
             now: 0,
@@ -110,7 +157,11 @@ impl World {
         while self.now <= until {
             self.read_feed();
             self.start_deliveries();
-            self.check();
+            if self.now >= self.stored_at + SECOND || self.queue.must_park() {
+                self.store();
+            }
+            self.recall();
+            self.start_deliveries();
             let Some(next) = self.next_time() else {
                 return;
             };
@@ -129,114 +180,136 @@ impl World {
     }
 
     fn read_feed(&mut self) {
-        while self.queue.wants_page() {
-            let (first, now) = (self.read, self.now);
-            let page = self.feed[first..].iter().take(PAGE_SIZE);
-            let events: Vec<_> = (first..)
-                .zip(page.take_while(|event| event.at <= now))
-                .map(|(index, event)| queued(index, event.chat))
-                .collect();
-            if events.is_empty() {
-                return;
+        for part in FeedPart::ALL {
+            let (room, read) = (self.queue.room(part), &mut self.read.0[part as usize]);
+            let mut events = Vec::new();
+            while let Some(event) = self.feed.get(*read)
+                && event.at <= self.now
+                && events.len() < room
+            {
+                if event.part == part {
+                    events.push(queued(Event(*read, part), event.chat));
+                }
+                *read += 1;
             }
-            self.read += events.len();
-            self.queue.push_page(events, self.read);
+            self.queue.push_page(&[part], events, &self.read);
         }
     }
 
     fn start_deliveries(&mut self) {
         let chance = self.chance();
-        for Delivery { id, event } in self.queue.next(at(self.now), chance) {
-            let (response, duration) = self.answer(event);
-            self.in_flight.push(InFlight {
-                id,
-                event,
-                response,
-                ends_at: self.now + duration,
-            });
+        for delivery in self.queue.next(at(self.now), chance) {
+            for chat in self.chats(&delivery) {
+                assert!(self.busy_chats.insert(chat), "one post for each chat");
+            }
+            let (response, duration) = self.answer(&delivery.events);
+            let key = (self.now + duration, delivery.events[0].0, self.random);
+            self.in_flight.insert(key, (delivery, response, duration));
         }
+        assert!(self.in_flight.len() <= self.limits.in_flight);
     }
 
-    /// Returns the response of the receiver to an event, and the time until it arrives.
-    fn answer(&mut self, event: usize) -> (ReceiverResponse, u64) {
-        let failed = |retry_after| (ReceiverResponse::Failed { retry_after }, 10);
-        let now = self.now;
+    fn chats(&self, delivery: &Delivery<Event>) -> BTreeSet<u64> {
+        let events = delivery.events.iter();
+        events.filter_map(|event| self.feed[event.0].chat).collect()
+    }
+
+    /// Returns the response of the receiver to a post, and the time until it arrives. A success
+    /// takes 100 ms on average, and sometimes five times as long.
+    fn answer(&mut self, events: &[Event]) -> (ReceiverResponse, u64) {
+        let (now, chance) = (self.now, self.chance());
         let mut outages = self.outages.iter();
         let outage = outages.find(|outage| (outage.from..outage.until).contains(&now));
+        let retry_after = Some(Duration::from_secs(60));
+        let is_bad = events.iter().any(|event| self.feed[event.0].always_fails);
         match outage.map(|outage| outage.problem) {
-            Some(Problem::Refuses) => failed(None),
-            Some(Problem::Hangs) => (ReceiverResponse::Failed { retry_after: None }, 30_000),
-            Some(Problem::Throttles) => failed(Some(Duration::from_secs(60))),
-            None if self.feed[event].always_fails => failed(None),
-            None => (
-                ReceiverResponse::Delivered,
-                50 + (self.chance() * 200.0) as u64,
-            ),
+            Some(Problem::Refuses) => (ReceiverResponse::Refused, 10),
+            Some(Problem::IsDown) => (UNAVAILABLE, 10),
+            Some(Problem::Hangs) => (UNAVAILABLE, 20 * SECOND),
+            Some(Problem::Throttles) => (ReceiverResponse::Unavailable { retry_after }, 10),
+            None if is_bad => (ReceiverResponse::Refused, 10),
+            None => {
+                let varying = -60.0 * (1.0 - chance).ln();
+                (ReceiverResponse::Delivered, 40 + varying as u64)
+            }
         }
     }
 
     fn finish_deliveries(&mut self) {
         let now = self.now;
-        let in_flight = mem::take(&mut self.in_flight).into_iter();
-        let (ended, others): (Vec<_>, Vec<_>) = in_flight.partition(|it| it.ends_at <= now);
-        self.in_flight = others;
-        for InFlight {
-            id,
-            event,
-            response,
-            ..
-        } in ended
-        {
-            let chance = self.chance();
-            let outcome = self.queue.finish(id, response, at(now), chance);
-            match outcome.expect("the delivery was in flight") {
-                DeliveryOutcome::Delivered => self.delivered.push(event),
-                DeliveryOutcome::GivenUp => self.given_up.push((event, now)),
-                DeliveryOutcome::RetryAt(_) | DeliveryOutcome::Gone => continue,
+        while let Some(post) = self.in_flight.first_entry().filter(|it| it.key().0 <= now) {
+            let (delivery, response, duration) = post.remove();
+            for chat in self.chats(&delivery) {
+                self.busy_chats.remove(&chat);
             }
-            self.is_done[event] = true;
+            let (answer, chance) = ((response, Duration::from_millis(duration)), self.chance());
+            let outcomes = self.queue.finish(delivery.id, answer, at(now), chance);
+            assert_eq!(outcomes.len(), delivery.events.len());
+            for (Event(event, _), outcome) in delivery.events.into_iter().zip(outcomes) {
+                match outcome {
+                    DeliveryOutcome::Delivered => self.delivered.push((event, now)),
+                    DeliveryOutcome::GivenUp => self.given_up.push((event, now)),
+                    DeliveryOutcome::RetryAt(_) | DeliveryOutcome::Gone => continue,
+                }
+                self.is_done[event] = true;
+            }
         }
     }
 
-    /// Restarts the sender with the progress that it stored last.
+    /// Stores blocks and progress, and checks the limits of the memory.
+    fn store(&mut self) {
+        self.store_blocks();
+        (self.stored, self.stored_at) = (self.queue.progress(), self.now);
+        let periods = self.queue.deletable_periods();
+        if !periods.is_empty() {
+            self.blocks.retain(|_, it| !periods.contains(&it.period));
+            self.queue.on_periods_deleted(&periods);
+        }
+        assert!(self.stored.retries.len() <= MAX_RETRIES);
+        assert!(self.queue.new_events(FeedPart::Statuses).count() <= MAX_NEW_EVENTS);
+    }
+
+    fn store_blocks(&mut self) {
+        let random = (self.chance() * f64::from(u32::MAX)) as u32;
+        for block in self.queue.park(at(self.now), random) {
+            self.blocks.insert(block.key, block);
+        }
+    }
+
+    fn recall(&mut self) {
+        while let Some(recall) = self.queue.next_recall() {
+            let later = self.blocks.range(recall.after.max((recall.period, 0))..);
+            let later = later
+                .map(|(_, block)| block)
+                .filter(|it| it.key != recall.after);
+            let of_period = later.take_while(|block| block.period == recall.period);
+            let blocks = of_period.take(RECALLED_BLOCKS).cloned().collect();
+            self.queue.recall(recall, blocks, at(self.now), |_| true);
+        }
+    }
+
+    /// Ends the sender between its two writes, and restarts it with the progress that it stored
+    /// last.
     fn crash(&mut self) {
+        self.store_blocks();
         self.crashes.pop_first();
         self.in_flight.clear();
+        self.busy_chats.clear();
         self.read = self.stored.cursor;
-        self.queue = DeliveryQueue::restored(self.stored.clone(), at(self.now));
+        self.queue = DeliveryQueue::restored(self.stored.clone(), self.limits, at(self.now));
     }
 
     /// Returns the time of the next event, response or crash.
     fn next_time(&self) -> Option<u64> {
-        let answers = self.in_flight.iter().map(|delivery| delivery.ends_at);
-        let wake = self.queue.next_wake().map(millis);
-        let new_event = self.feed.get(self.read).map(|event| event.at);
-        let new_event = new_event.filter(|_| self.queue.wants_page());
+        let answer = self.in_flight.keys().next().map(|(ends_at, ..)| *ends_at);
+        // An actor looks at its queue after every response anyway.
+        let is_soon = answer.is_some_and(|answer| answer < self.now + SECOND);
+        let wake = (!is_soon).then(|| self.queue.next_wake()).flatten();
+        let has_room = |part: &FeedPart| self.queue.room(*part) > 0;
+        let parts = FeedPart::ALL.into_iter().filter(has_room);
+        let new = parts.filter_map(|part| Some(self.feed.get(self.read.0[part as usize])?.at));
         let crash = self.crashes.first().copied();
-        answers.chain(wake).chain(new_event).chain(crash).min()
-    }
-
-    /// Checks the limits of the queue, and that every event before the cursor is done or waits for
-    /// a retry. Stores the progress if it is time.
-    fn check(&mut self) {
-        let progress = self.queue.progress();
-        let retries: BTreeSet<_> = progress.retries.iter().map(|it| it.queued.event).collect();
-        let is_open = |event: &usize| !self.is_done[*event] && !retries.contains(event);
-        assert_eq!((0..progress.cursor).find(is_open), None, "lost");
-        assert!((progress.cursor..self.read).filter(is_open).count() <= MAX_NEW_EVENTS);
-        assert!(progress.retries.len() <= MAX_RETRIES);
-        assert!(self.in_flight.len() <= MAX_IN_FLIGHT);
-
-        let chats = self
-            .in_flight
-            .iter()
-            .filter_map(|it| self.feed[it.event].chat);
-        let distinct: BTreeSet<_> = chats.clone().collect();
-        assert_eq!(distinct.len(), chats.count(), "one delivery for each chat");
-
-        if self.now >= self.stored_at + STORE_INTERVAL {
-            (self.stored, self.stored_at) = (progress, self.now);
-        }
+        new.chain(answer).chain(wake.map(millis)).chain(crash).min()
     }
 
     /// Returns a random number in 0..1.

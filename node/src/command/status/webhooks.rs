@@ -13,6 +13,10 @@ use crate::exit::Failure;
 /// Maximum number of webhooks to show: as many as fit on a screen with the instances.
 const SHOWN: usize = 5;
 
+/// Delay from which a webhook is too slow. At the start of a campaign, it needs some seconds to reach
+/// its speed.
+const SLOW_SECONDS: u64 = 30;
+
 impl Overview {
     /// Adds the webhooks of an account that do not accept their events.
     pub(super) async fn add_webhooks(
@@ -45,9 +49,14 @@ impl Overview {
 
 /// Whether a webhook fails, is too slow, or was disabled by Zajil.
 fn needs_attention(webhook: &Value) -> bool {
+    // A node of version 0.2 does not say how far a webhook is behind.
+    let is_slow = match webhook["behind_seconds"].as_u64() {
+        Some(seconds) => seconds >= SLOW_SECONDS,
+        None => webhook["undelivered_capped"] == true,
+    };
     match webhook["disabled_reason"].as_str() {
         Some(reason) => reason != "requested",
-        None => webhook["failing_since"].is_string() || webhook["undelivered_capped"] == true,
+        None => webhook["failing_since"].is_string() || is_slow,
     }
 }
 
@@ -64,6 +73,11 @@ mod tests {
             (json!({ "failing_since": null }), false),
             (json!({ "failing_since": since }), true),
             (json!({ "undelivered_capped": true }), true),
+            (json!({ "behind_seconds": 30 }), true),
+            (
+                json!({ "undelivered_capped": true, "behind_seconds": 1 }),
+                false,
+            ),
             (json!({ "disabled_reason": "gone" }), true),
             (
                 json!({ "disabled_reason": "requested", "failing_since": since }),

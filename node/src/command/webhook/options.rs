@@ -1,7 +1,7 @@
 //! Options that select the events of a webhook.
 
 use anyhow::Result;
-use clap::Args;
+use clap::{Args, value_parser};
 use serde_json::{Value, json};
 
 use crate::client::RequestError;
@@ -19,6 +19,9 @@ pub struct EventOptions {
     /// Message statuses to post: each, final (all but `sent`) or none.
     #[arg(long, value_parser = ["each", "final", "none"], value_name = "WHICH")]
     pub statuses: Option<String>,
+    /// Post up to this many events at once, from 1 to 100. With more than 1, each body is a list.
+    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..=100))]
+    pub events_per_post: Option<u8>,
     /// Header for every post, from a file (NAME=@FILE) or from a prompt (NAME=-). Can be repeated.
     #[arg(long = "header", value_name = "NAME=@FILE", value_parser = secrets::pair)]
     pub headers: Vec<(String, String)>,
@@ -31,6 +34,7 @@ impl EventOptions {
             "events": self.events.map(without_empty),
             "instances": self.instances.map(without_empty),
             "statuses": self.statuses,
+            "events_per_post": self.events_per_post,
             "headers": secrets::read("--header", self.headers)?,
         }))
     }
@@ -56,12 +60,14 @@ mod tests {
             events: Some(vec![String::new()]),
             instances: None,
             statuses: None,
+            events_per_post: Some(50),
             headers: Vec::new(),
         };
 
         let fields = options.fields().unwrap();
 
         assert_eq!(fields["events"], json!([]));
+        assert_eq!(fields["events_per_post"], 50);
         assert!(fields["instances"].is_null() && fields["headers"].is_null());
     }
 }

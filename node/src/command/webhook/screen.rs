@@ -40,7 +40,23 @@ fn with_texts(webhook: &Value, width: usize) -> Value {
     let count = format_value(webhook, "/undelivered");
     shown["undelivered"] = json!(format!("{count}{more}"));
     shown["last_failure"] = json!(answer(&webhook["last_failure"], width));
+    shown["behind"] = json!(webhook["behind_seconds"].as_u64().and_then(behind));
+    if webhook["last_gap"].is_object() {
+        let [since, until] =
+            ["/last_gap/since", "/last_gap/until"].map(|at| format_value(webhook, at));
+        shown["last_gap"] = json!(format!("{since} to {until}"));
+    }
     shown
+}
+
+/// Returns a rounded time. `None` for the second or two that every event needs.
+fn behind(seconds: u64) -> Option<String> {
+    match seconds {
+        0..=2 => None,
+        3..120 => Some(format!("{seconds} s")),
+        120..7_200 => Some(format!("{} min", seconds / 60)),
+        _ => Some(format!("{} h", seconds / 3_600)),
+    }
 }
 
 /// Describes the result of an attempt: the status and the beginning of the response, or the error
@@ -78,6 +94,14 @@ mod tests {
         let row = delivery(&json!({ "id": "1-1-1", "attempts": attempts }));
 
         assert_eq!(row["answer"], "404");
+    }
+
+    #[test]
+    fn delay_is_rounded() {
+        let shown =
+            [1, 90, 600, 90_000].map(|it| row(&json!({ "behind_seconds": it }))["behind"].take());
+
+        assert_eq!(json!(shown), json!([null, "90 s", "10 min", "25 h"]));
     }
 
     #[test]

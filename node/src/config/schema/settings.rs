@@ -288,6 +288,13 @@ pub const SETTINGS: &[Setting] = &[
          address is listed.",
     ),
     setting(
+        "webhooks.max_concurrency",
+        ValueKind::Count(3, 2_048),
+        "512",
+        "Maximum number of concurrent posts to one webhook. A webhook gets more posts only while \
+         its response time stays flat. Each post needs an open file.",
+    ),
+    setting(
         "media.account_quota",
         ValueKind::Size(100 << 20, 1 << 40),
         "10GiB",

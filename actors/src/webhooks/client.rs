@@ -1,0 +1,40 @@
+//! The HTTP client of webhook endpoints, as a trait, so that tests can simulate a receiver.
+
+use std::fmt;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use http::HeaderMap;
+use zajil_egress::{Egress, EgressError, Limits, PostResponse, Target};
+
+#[async_trait]
+pub trait EndpointClient: Send + Sync + fmt::Debug {
+    /// See [`Egress::check`].
+    async fn check(&self, url: &Target) -> Result<(), EgressError>;
+
+    /// See [`Egress::post`].
+    async fn post(
+        &self,
+        url: &Target,
+        headers: HeaderMap,
+        body: Bytes,
+        limits: Limits,
+    ) -> Result<PostResponse, EgressError>;
+}
+
+#[async_trait]
+impl EndpointClient for Egress {
+    async fn check(&self, url: &Target) -> Result<(), EgressError> {
+        Self::check(self, url).await
+    }
+
+    async fn post(
+        &self,
+        url: &Target,
+        headers: HeaderMap,
+        body: Bytes,
+        limits: Limits,
+    ) -> Result<PostResponse, EgressError> {
+        Self::post(self, url, headers, body, limits).await
+    }
+}

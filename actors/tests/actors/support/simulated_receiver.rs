@@ -1,0 +1,121 @@
+//! Receiver of webhooks without a network, for tests with a paused clock.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use bytes::Bytes;
+use http::{HeaderMap, StatusCode};
+use parking_lot::Mutex;
+use tokio::time::{Instant, sleep};
+use zajil_actors::engine::Engine;
+use zajil_actors::webhooks::{EndpointClient, EndpointPorts, EndpointRecord, NewEndpoint};
+use zajil_egress::{EgressError, Limits, PostResponse, Target};
+use zajil_model::webhook::{EventKind, Selection};
+use zajil_transport::Secrets;
+
+use super::World;
+use super::receiver::ShortFormat;
+
+const RESPONSE_TIME: Duration = Duration::from_millis(100);
+
+#[derive(Debug, Default)]
+pub(crate) struct SimulatedReceiver {
+    /// Events are refused if their id ends with this.
+    refused: Mutex<Option<&'static str>>,
+    /// Ids of the accepted events, with the time of their arrival.
+    accepted: Mutex<Vec<(String, Instant)>>,
+    posts: AtomicUsize,
+}
+
+impl SimulatedReceiver {
+    /// Makes an engine post all events to a new receiver.
+    pub(crate) fn serve(engine: &Engine, max_in_flight: usize) -> Arc<Self> {
+        let receiver = Arc::new(Self::default());
+        engine.webhooks().start(EndpointPorts {
+            client: receiver.clone(),
+            format: Arc::new(ShortFormat),
+            max_in_flight,
+        });
+        receiver
+    }
+
+    /// Creates a disabled endpoint.
+    pub(crate) async fn register(
+        world: &World,
+        events: &[EventKind],
+        events_per_post: usize,
+    ) -> EndpointRecord {
+        let new = NewEndpoint {
+            url: "http://receiver.test/".parse().unwrap(),
+            selection: Selection {
+                events: events.iter().copied().collect(),
+                ..Selection::default()
+            },
+            events_per_post,
+            headers: Secrets::default(),
+            enabled: false,
+        };
+        let created = world.engine.webhooks().create(world.account, new).await;
+        created.unwrap().0
+    }
+
+    pub(crate) fn refuse(&self, end_of_id: &'static str) {
+        *self.refused.lock() = Some(end_of_id);
+    }
+
+    pub(crate) fn posts(&self) -> usize {
+        self.posts.load(Ordering::Relaxed)
+    }
+
+    /// Waits for this many accepted events whose id contains a text, and returns them.
+    pub(crate) async fn wait(&self, text: &str, count: usize) -> Vec<(String, Instant)> {
+        let (mut found, mut seen) = (Vec::new(), 0);
+        for _ in 0..10_000 {
+            let new = self.accepted.lock()[seen..].to_vec();
+            seen += new.len();
+            found.extend(new.into_iter().filter(|(id, _)| id.contains(text)));
+            if found.len() >= count {
+                return found;
+            }
+            sleep(RESPONSE_TIME).await;
+        }
+        panic!("{} events with {text}, not {count}", found.len());
+    }
+}
+
+#[async_trait]
+impl EndpointClient for SimulatedReceiver {
+    async fn check(&self, _url: &Target) -> Result<(), EgressError> {
+        Ok(())
+    }
+
+    async fn post(
+        &self,
+        _url: &Target,
+        headers: HeaderMap,
+        body: Bytes,
+        _limits: Limits,
+    ) -> Result<PostResponse, EgressError> {
+        self.posts.fetch_add(1, Ordering::Relaxed);
+        let mut ids = headers["webhook-id"].to_str().unwrap();
+        if ids.starts_with("events-") {
+            ids = str::from_utf8(&body).unwrap();
+        }
+        let refused = *self.refused.lock();
+        let status = if refused.is_some_and(|end| ids.lines().any(|id| id.ends_with(end))) {
+            StatusCode::INTERNAL_SERVER_ERROR
+        } else {
+            let arrivals = ids.lines().map(|id| (id.to_owned(), Instant::now()));
+            self.accepted.lock().extend(arrivals);
+            StatusCode::OK
+        };
+        sleep(RESPONSE_TIME).await;
+        Ok(PostResponse {
+            status,
+            headers: HeaderMap::new(),
+            body: Bytes::new(),
+        })
+    }
+}

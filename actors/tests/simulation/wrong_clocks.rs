@@ -1,5 +1,6 @@
 //! The change feed on two nodes whose clocks differ by four minutes, without other faults. With
 //! more than five, a node gives up its shards.
+#![expect(clippy::unwrap_used, reason = "a failure is a panic")]
 
 use std::sync::Arc;
 use std::time::Duration;

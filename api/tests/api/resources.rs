@@ -365,15 +365,15 @@ async fn unconfirmed_change_names_the_missing_instance() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn instance_is_created_although_its_owner_is_unreachable() {
+async fn instance_is_not_created_while_its_change_feed_cannot_be_prepared() {
     let server = TestServer::without_owners().await;
 
     let new = json!({"instance_name": "second"});
     let created = server.dashboard("POST", "/instances", new).await;
 
-    assert_eq!(created.status, 201, "{}", created.text);
-    let warning = created.json()["warnings"][0].to_string();
-    assert!(warning.contains("The change is stored"), "{warning}");
+    assert_eq!(created.status, 503, "{}", created.text);
+    assert!(created.headers.contains_key("retry-after"));
+    assert_eq!(server.get("/instances/second").await.status, 404);
 }
 
 #[tokio::test(start_paused = true)]

@@ -373,7 +373,8 @@ async fn instance_is_not_created_while_its_change_feed_cannot_be_prepared() {
 
     assert_eq!(created.status, 503, "{}", created.text);
     assert!(created.headers.contains_key("retry-after"));
-    assert_eq!(server.get("/instances/second").await.status, 404);
+    let stored = server.engine.directory().instances(server.account, None, 9);
+    assert_eq!(stored.await.unwrap().len(), 1);
 }
 
 #[tokio::test(start_paused = true)]

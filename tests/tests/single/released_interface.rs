@@ -29,6 +29,9 @@ const INTENDED_CHANGES: [&str; 2] = [
     "Change.status: string → absent | null | string",
 ];
 
+/// A new word that is in a response only if a request has named it, so no earlier client meets it.
+const REQUESTED_WORD: &str = " | \"endpoint.gap\"";
+
 /// Prefix of the files, and path, of each OpenAPI document.
 const DOCUMENTS: [(&str, &str); 3] = [
     ("", "/openapi.json"),
@@ -139,6 +142,11 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
         released.requests_broken_by(today)
     };
     changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
+    changes.retain(|change| {
+        let words = change.strip_prefix("EventType: ");
+        let sides = words.and_then(|words| words.split_once(" → "));
+        sides.is_none_or(|(old, new)| old != new.replace(REQUESTED_WORD, ""))
+    });
     let named = |change: &String| format!("{version}/{file}: {change}");
     Ok(changes.iter().map(named).collect())
 }

@@ -8,7 +8,7 @@ use zajil_actors::feed::FeedEvent;
 use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::webhooks::{DeliveryRef, DeliveryView, FailedAttempt};
 use zajil_model::id::MessageId;
-use zajil_model::webhook::DeliveryOutcome;
+use zajil_model::webhook::{DeliveryOutcome, EventKind};
 
 use super::answer::ReceiverAnswer;
 use super::endpoint_id;
@@ -148,7 +148,10 @@ pub(crate) async fn list_webhook_deliveries(
     let mut attempts = attempts.await?;
     let capped = attempts.len() > MAX_ATTEMPTS;
     attempts.truncate(MAX_ATTEMPTS);
-    page::answer_part(&url, query, by_event(attempts).into_iter(), capped)
+    let mut deliveries = by_event(attempts);
+    // Clients of version 0.2 cannot read a page with this type. `last_gap` shows the same.
+    deliveries.retain(|delivery| delivery.event != EventKind::EndpointGap.label());
+    page::answer_part(&url, query, deliveries.into_iter(), capped)
 }
 
 #[cfg(test)]

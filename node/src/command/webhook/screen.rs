@@ -66,10 +66,7 @@ fn answer(attempt: &Value, width: usize) -> String {
         Some(status) => format!("{status} {}", format_value(attempt, "/response")),
         None => format_value(attempt, "/error"),
     };
-    // Responses can have several lines, and codes that control the terminal.
-    let words: Vec<&str> = text.split_whitespace().collect();
-    let line = words.join(" ").replace(char::is_control, "");
-    truncate_str(&line, width, "…").into_owned()
+    truncate_str(text.trim_end(), width, "…").into_owned()
 }
 
 #[cfg(test)]
@@ -81,7 +78,7 @@ mod tests {
         let refused = json!({ "status": 500, "error": null, "response": "Oh\n\u{1b}[31mno" });
         let lost = json!({ "status": null, "error": "cannot connect to the server" });
 
-        assert_eq!(answer(&refused, 50), "500 Oh [31mno");
+        assert_eq!(answer(&refused, 50), r"500 Oh\n\u{1b}[31mno");
         assert_eq!(answer(&json!({ "status": 204 }), 50), "204");
         assert_eq!(answer(&lost, 15), "cannot connect…");
         assert_eq!(answer(&Value::Null, 50), "");

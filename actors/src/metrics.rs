@@ -24,7 +24,7 @@ const AMBIGUOUS: &str = "zajil_ambiguous_total";
 const UNKNOWN_IDS: &str = "zajil_unknown_ids_total";
 const INBOUND: &str = "zajil_inbound_messages_total";
 const REFUSED_REPLIES: &str = "zajil_inbound_refused_total";
-const SLOWED: &str = "zajil_sending_slowed_milliseconds_total";
+const SLOWED: &str = "zajil_sending_pauses_total";
 const UNROUTED: &str = "zajil_webhook_events_unrouted_total";
 const REFUSED_CALLBACKS: &str = "zajil_webhook_posts_refused_total";
 const RESTARTS: &str = "zajil_actor_restarts_total";
@@ -115,8 +115,8 @@ fn describe() {
     );
     describe_counter!(
         SLOWED,
-        Unit::Milliseconds,
-        "time for which sending paused because callbacks backed up"
+        Unit::Count,
+        "short pauses of sending because callbacks backed up"
     );
     describe_counter!(
         UNROUTED,
@@ -233,8 +233,8 @@ impl Metrics {
         self.refused_replies.increment(replies as u64);
     }
 
-    pub fn sending_slowed(&self, pause: std::time::Duration) {
-        self.slowed.increment(pause.as_millis() as u64);
+    pub fn sending_slowed(&self) {
+        self.slowed.increment(1);
     }
 
     pub fn unrouted_events(&self, events: usize) {

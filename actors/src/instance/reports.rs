@@ -25,8 +25,11 @@ impl Instances {
         let (now, claim_delay) = (self.node.clock.mono(), self.node.store.claim_delay());
         let mut brake = self.context.callback_brake.lock();
         let was_slowing = brake.is_slowing(now);
-        if let Some(pause) = brake.on_stored(now.since(begun), claim_delay, now) {
-            self.node.metrics.sending_slowed(pause);
+        if brake
+            .on_stored(now.since(begun), claim_delay, now)
+            .is_some()
+        {
+            self.node.metrics.sending_slowed();
             if !was_slowing {
                 tracing::warn!(
                     "statuses arrive faster than they are stored, so sending slows down"

@@ -14,6 +14,7 @@ import {
 	type Media,
 	MediaApi,
 	MessagesApi,
+	PeopleApi,
 	type ResponseContext,
 	SuppressionsApi,
 	TemplatesApi,
@@ -77,6 +78,7 @@ export class Client {
 	readonly instances: InstancesApi;
 	readonly media: MediaApi;
 	readonly messages: MessagesApi;
+	readonly people: PeopleApi;
 	readonly suppressions: SuppressionsApi;
 	readonly templates: TemplatesApi;
 	readonly webhooks: WebhooksApi;
@@ -98,6 +100,7 @@ export class Client {
 		this.instances = new InstancesApi(configuration);
 		this.media = new MediaApi(configuration);
 		this.messages = new MessagesApi(configuration);
+		this.people = new PeopleApi(configuration);
 		this.suppressions = new SuppressionsApi(configuration);
 		this.templates = new TemplatesApi(configuration);
 		this.webhooks = new WebhooksApi(configuration);

@@ -80,6 +80,7 @@ class Client(api.ApiClient):
         self.instances = api.InstancesApi(self)
         self.media = api.MediaApi(self)
         self.messages = api.MessagesApi(self)
+        self.people = api.PeopleApi(self)
         self.suppressions = api.SuppressionsApi(self)
         self.templates = api.TemplatesApi(self)
         self.webhooks = api.WebhooksApi(self)

@@ -15,6 +15,7 @@ __all__ = [
     "InstancesApi",
     "MediaApi",
     "MessagesApi",
+    "PeopleApi",
     "SuppressionsApi",
     "TemplatesApi",
     "WebhooksApi",
@@ -60,6 +61,7 @@ __all__ = [
     "CurrentQuota",
     "DeliveryAttempt",
     "DeliveryResult",
+    "Direction",
     "DisabledReason",
     "Done",
     "Duplicates",
@@ -70,6 +72,8 @@ __all__ = [
     "FileStatus",
     "Hold",
     "HoldScope",
+    "Imported",
+    "ImportedResponse",
     "Inbound",
     "InboundChoice",
     "InboundFile",
@@ -120,6 +124,9 @@ __all__ = [
     "Pacing",
     "PageLink",
     "Permission",
+    "PersonDetail",
+    "PersonDetailResponse",
+    "PersonMessage",
     "Poll",
     "Pong",
     "Preview",
@@ -133,6 +140,7 @@ __all__ = [
     "ReceiverAnswer",
     "ReceiverAnswerResponse",
     "RefusedRow",
+    "ReplyWindow",
     "Sample",
     "SendBulk",
     "SendButtons",
@@ -178,6 +186,7 @@ __all__ = [
     "WebhookDelivery",
     "WebhookDeliveryPage",
     "WebhookDeliveryPageResponse",
+    "WebhookGap",
     "WebhookPage",
     "WebhookPageResponse",
     "WebhookResend",
@@ -192,6 +201,7 @@ from zajil.generated.api.general_api import GeneralApi as GeneralApi
 from zajil.generated.api.instances_api import InstancesApi as InstancesApi
 from zajil.generated.api.media_api import MediaApi as MediaApi
 from zajil.generated.api.messages_api import MessagesApi as MessagesApi
+from zajil.generated.api.people_api import PeopleApi as PeopleApi
 from zajil.generated.api.suppressions_api import SuppressionsApi as SuppressionsApi
 from zajil.generated.api.templates_api import TemplatesApi as TemplatesApi
 from zajil.generated.api.webhooks_api import WebhooksApi as WebhooksApi
@@ -241,6 +251,7 @@ from zajil.generated.models.current_key import CurrentKey as CurrentKey
 from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
 from zajil.generated.models.delivery_attempt import DeliveryAttempt as DeliveryAttempt
 from zajil.generated.models.delivery_result import DeliveryResult as DeliveryResult
+from zajil.generated.models.direction import Direction as Direction
 from zajil.generated.models.disabled_reason import DisabledReason as DisabledReason
 from zajil.generated.models.done import Done as Done
 from zajil.generated.models.duplicates import Duplicates as Duplicates
@@ -251,6 +262,8 @@ from zajil.generated.models.failure_reason import FailureReason as FailureReason
 from zajil.generated.models.file_status import FileStatus as FileStatus
 from zajil.generated.models.hold import Hold as Hold
 from zajil.generated.models.hold_scope import HoldScope as HoldScope
+from zajil.generated.models.imported import Imported as Imported
+from zajil.generated.models.imported_response import ImportedResponse as ImportedResponse
 from zajil.generated.models.inbound import Inbound as Inbound
 from zajil.generated.models.inbound_choice import InboundChoice as InboundChoice
 from zajil.generated.models.inbound_file import InboundFile as InboundFile
@@ -301,6 +314,9 @@ from zajil.generated.models.opt_out_source import OptOutSource as OptOutSource
 from zajil.generated.models.pacing import Pacing as Pacing
 from zajil.generated.models.page_link import PageLink as PageLink
 from zajil.generated.models.permission import Permission as Permission
+from zajil.generated.models.person_detail import PersonDetail as PersonDetail
+from zajil.generated.models.person_detail_response import PersonDetailResponse as PersonDetailResponse
+from zajil.generated.models.person_message import PersonMessage as PersonMessage
 from zajil.generated.models.poll import Poll as Poll
 from zajil.generated.models.pong import Pong as Pong
 from zajil.generated.models.preview import Preview as Preview
@@ -314,6 +330,7 @@ from zajil.generated.models.rate_unit import RateUnit as RateUnit
 from zajil.generated.models.receiver_answer import ReceiverAnswer as ReceiverAnswer
 from zajil.generated.models.receiver_answer_response import ReceiverAnswerResponse as ReceiverAnswerResponse
 from zajil.generated.models.refused_row import RefusedRow as RefusedRow
+from zajil.generated.models.reply_window import ReplyWindow as ReplyWindow
 from zajil.generated.models.sample import Sample as Sample
 from zajil.generated.models.send_bulk import SendBulk as SendBulk
 from zajil.generated.models.send_buttons import SendButtons as SendButtons
@@ -359,6 +376,7 @@ from zajil.generated.models.webhook_change import WebhookChange as WebhookChange
 from zajil.generated.models.webhook_delivery import WebhookDelivery as WebhookDelivery
 from zajil.generated.models.webhook_delivery_page import WebhookDeliveryPage as WebhookDeliveryPage
 from zajil.generated.models.webhook_delivery_page_response import WebhookDeliveryPageResponse as WebhookDeliveryPageResponse
+from zajil.generated.models.webhook_gap import WebhookGap as WebhookGap
 from zajil.generated.models.webhook_page import WebhookPage as WebhookPage
 from zajil.generated.models.webhook_page_response import WebhookPageResponse as WebhookPageResponse
 from zajil.generated.models.webhook_resend import WebhookResend as WebhookResend

@@ -9,6 +9,7 @@ import type {
     ContactResponse,
     Done,
     Failure,
+    ImportedResponse,
     NewContact,
 } from '../models/index.js';
 
@@ -35,6 +36,29 @@ export interface GetContactRequest {
      * The id of the contact
      */
     id: number;
+}
+
+export interface ImportContactsRequest {
+    /**
+     * 
+     */
+    body: Blob;
+    /**
+     * Group of the rows that name none
+     */
+    group_id?: number;
+    /**
+     * Column with the phone numbers. Default: the only one with a usual name
+     */
+    recipient_column?: string;
+    /**
+     * Name of the worksheet, if several in the workbook have rows
+     */
+    worksheet?: string;
+    /**
+     * Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+     */
+    country?: string;
 }
 
 export interface ListContactsRequest {
@@ -239,6 +263,75 @@ export class ContactsApi extends runtime.BaseAPI {
      */
     async getContact(requestParameters: GetContactRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactResponse> {
         const response = await this.getContactRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for importContacts without sending the request
+     */
+    async importContactsRequestOpts(requestParameters: ImportContactsRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling importContacts().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        if (requestParameters['group_id'] != null) {
+            queryParameters['group_id'] = requestParameters['group_id'];
+        }
+
+        if (requestParameters['recipient_column'] != null) {
+            queryParameters['recipient_column'] = requestParameters['recipient_column'];
+        }
+
+        if (requestParameters['worksheet'] != null) {
+            queryParameters['worksheet'] = requestParameters['worksheet'];
+        }
+
+        if (requestParameters['country'] != null) {
+            queryParameters['country'] = requestParameters['country'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'text/csv';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contacts/import`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'] as any,
+        };
+    }
+
+    /**
+     * The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and `group_id` are used, and others are ignored. A phone number that has a contact keeps it unchanged, so an interrupted import can be repeated.
+     * Adds all people of a list as contacts.
+     */
+    async importContactsRaw(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
+        const requestOptions = await this.importContactsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and `group_id` are used, and others are ignored. A phone number that has a contact keeps it unchanged, so an interrupted import can be repeated.
+     * Adds all people of a list as contacts.
+     */
+    async importContacts(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
+        const response = await this.importContactsRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

@@ -6,7 +6,9 @@ import * as runtime from '../runtime.js';
 import type {
     Done,
     Failure,
+    ImportedResponse,
     NewSuppression,
+    OptOutScope,
     SuppressionPageResponse,
     SuppressionResponse,
 } from '../models/index.js';
@@ -29,6 +31,33 @@ export interface DeleteSuppressionRequest {
     phone: string;
     /**
      * Country (ISO 3166) of a phone number without a country code. Default: the account's country
+     */
+    country?: string;
+}
+
+export interface ImportSuppressionsRequest {
+    /**
+     * 
+     */
+    body: Blob;
+    /**
+     * What the recipients opt out of. Default: all
+     */
+    scope?: OptOutScope;
+    /**
+     * Reason for the opt-outs, for your records
+     */
+    reason?: string;
+    /**
+     * Column with the phone numbers. Default: the only one with a usual name
+     */
+    recipient_column?: string;
+    /**
+     * Name of the worksheet, if several in the workbook have rows
+     */
+    worksheet?: string;
+    /**
+     * Country (ISO 3166) of phone numbers without a country code. Default: the account's country
      */
     country?: string;
 }
@@ -146,7 +175,7 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The recipient gets messages again. An opt-out that the recipient chose cannot be removed: the response is 409.
+     * Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
      * Removes an opt-out.
      */
     async deleteSuppressionRaw(requestParameters: DeleteSuppressionRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
@@ -157,11 +186,84 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The recipient gets messages again. An opt-out that the recipient chose cannot be removed: the response is 409.
+     * Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
      * Removes an opt-out.
      */
     async deleteSuppression(requestParameters: DeleteSuppressionRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
         const response = await this.deleteSuppressionRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for importSuppressions without sending the request
+     */
+    async importSuppressionsRequestOpts(requestParameters: ImportSuppressionsRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling importSuppressions().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        if (requestParameters['scope'] != null) {
+            queryParameters['scope'] = requestParameters['scope'];
+        }
+
+        if (requestParameters['reason'] != null) {
+            queryParameters['reason'] = requestParameters['reason'];
+        }
+
+        if (requestParameters['recipient_column'] != null) {
+            queryParameters['recipient_column'] = requestParameters['recipient_column'];
+        }
+
+        if (requestParameters['worksheet'] != null) {
+            queryParameters['worksheet'] = requestParameters['worksheet'];
+        }
+
+        if (requestParameters['country'] != null) {
+            queryParameters['country'] = requestParameters['country'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'text/csv';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/suppressions/import`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'] as any,
+        };
+    }
+
+    /**
+     * The list is read like that of a batch, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.
+     * Opts out all recipients of a list.
+     */
+    async importSuppressionsRaw(requestParameters: ImportSuppressionsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
+        const requestOptions = await this.importSuppressionsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The list is read like that of a batch, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.
+     * Opts out all recipients of a list.
+     */
+    async importSuppressions(requestParameters: ImportSuppressionsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
+        const response = await this.importSuppressionsRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

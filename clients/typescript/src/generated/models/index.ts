@@ -1033,6 +1033,17 @@ export type DeliveryResult = typeof DeliveryResult[keyof typeof DeliveryResult];
  * 
  * @export
  */
+export const Direction = {
+    Outbound: 'outbound',
+    Inbound: 'inbound',
+} as const;
+export type Direction = typeof Direction[keyof typeof Direction];
+
+
+/**
+ * 
+ * @export
+ */
 export const DisabledReason = {
     Requested: 'requested',
     Gone: 'gone',
@@ -1123,6 +1134,7 @@ export const EventType = {
     RecipientOptedOut: 'recipient.opted_out',
     EndpointTest: 'endpoint.test',
     EndpointDisabled: 'endpoint.disabled',
+    EndpointGap: 'endpoint.gap',
 } as const;
 export type EventType = typeof EventType[keyof typeof EventType];
 
@@ -1232,6 +1244,60 @@ export const HoldScope = {
 } as const;
 export type HoldScope = typeof HoldScope[keyof typeof HoldScope];
 
+/**
+ * Result of an import.
+ * @export
+ * @interface Imported
+ */
+export interface Imported {
+    /**
+     * Rows that added an entry.
+     */
+    added: number;
+    /**
+     * Rows whose entry existed already.
+     */
+    existing: number;
+    /**
+     * The first refused rows, at most 100.
+     */
+    first_refusals: Array<RefusedRow>;
+    /**
+     * With status 202: the instances and nodes that have not confirmed the import yet.
+     */
+    missing?: Array<string>;
+    /**
+     * Rows that were refused because of errors.
+     */
+    refused: number;
+    /**
+     * Rows of the list.
+     */
+    rows: number;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface ImportedResponse
+ */
+export interface ImportedResponse {
+    /**
+     * 
+     */
+    data: Imported;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
 /**
  * A message that a person wrote to an instance.
  * @export
@@ -2032,6 +2098,10 @@ export interface MessageDetail {
      */
     ttl: number;
     /**
+     * A sentence that says more about the wait, if there is more to say.
+     */
+    waiting_detail?: string | null;
+    /**
      * What the message waits for: `pace`, `order`, `offline`, `cap`, `schedule`, `paused` or
      * `restricted`. `null` if the message is being sent, if its status is final, or if its node
      * does not respond.
@@ -2528,6 +2598,11 @@ export interface NewWebhook {
      */
     events?: Array<EventType> | null;
     /**
+     * Maximum number of events in a post, from 1 to 100. Default: 1. With more than 1, every
+     * body has the type `events`, and `data.events` is a list of events.
+     */
+    events_per_post?: number | null;
+    /**
      * Headers that every post gets, such as `Authorization`. They are encrypted and never
      * returned.
      */
@@ -2661,6 +2736,102 @@ export const Permission = {
     ManageWebhooks: 'manage_webhooks',
 } as const;
 export type Permission = typeof Permission[keyof typeof Permission];
+
+/**
+ * A person, under all their addresses.
+ * @export
+ * @interface PersonDetail
+ */
+export interface PersonDetail {
+    /**
+     * The address that you asked for, then the phone numbers and user ids that WhatsApp has
+     * reported together with it.
+     */
+    addresses: Array<string>;
+    /**
+     * Messages to and from the person, newest first.
+     */
+    messages: Array<PersonMessage>;
+    /**
+     * Pass this as `cursor` to get older messages.
+     */
+    next_cursor?: string | null;
+    /**
+     * Opt-outs that are in force. The person's and yours are separate entries.
+     */
+    opt_outs: Array<Suppression>;
+    /**
+     * Instances that may send the person free-form messages now, because the person wrote lately.
+     */
+    windows: Array<ReplyWindow>;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface PersonDetailResponse
+ */
+export interface PersonDetailResponse {
+    /**
+     * 
+     */
+    data: PersonDetail;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * A message to or from a person.
+ * @export
+ * @interface PersonMessage
+ */
+export interface PersonMessage {
+    /**
+     * Batch or bulk request to which an outbound message belongs.
+     */
+    batch_id?: number | null;
+    /**
+     * Text of the message. For other types, the caption, title, label or emoji.
+     */
+    content?: string | null;
+    /**
+     * Time at which the message was accepted or received.
+     */
+    created_at: string;
+    /**
+     * `outbound` for a message to the person, `inbound` for one from them.
+     */
+    direction: Direction;
+    /**
+     * Id of the message. Its details are at `/messages/{id}` or `/messages/inbound/{id}`.
+     */
+    id: number;
+    /**
+     * Instance that sends or received the message.
+     */
+    instance: InstanceName;
+    /**
+     * Type of the message, such as `text` or `template`.
+     */
+    message_type: string;
+    /**
+     * Id of your message that an inbound one replies to.
+     */
+    reply_to?: number | null;
+    /**
+     * Status of an outbound message.
+     */
+    status?: Status | null;
+}
+
 
 /**
  * The accepted poll.
@@ -2933,6 +3104,25 @@ export interface RefusedRow {
      * Number of the row, from 0.
      */
     row: number;
+}
+/**
+ * The time in which an instance may answer a person.
+ * @export
+ * @interface ReplyWindow
+ */
+export interface ReplyWindow {
+    /**
+     * Instance to which the person wrote.
+     */
+    instance: InstanceName;
+    /**
+     * Time at which the person last wrote to it.
+     */
+    last_message_at: string;
+    /**
+     * Time at which the window closes.
+     */
+    open_until: string;
 }
 /**
  * A message that a batch would send.
@@ -4349,6 +4539,15 @@ export type WaitReason = typeof WaitReason[keyof typeof WaitReason];
  */
 export interface Webhook {
     /**
+     * Age in seconds of the oldest event that waits for its first answer. 0 if there is none.
+     */
+    behind_seconds: number;
+    /**
+     * Number of posts that the URL may get at the same time now. It follows the response time.
+     * `null` if the webhook is not running.
+     */
+    concurrency?: number | null;
+    /**
      * Time at which the webhook was created.
      */
     created_at: string;
@@ -4365,6 +4564,10 @@ export interface Webhook {
      * Types of the events that the URL gets. Empty means all.
      */
     events: Array<EventType>;
+    /**
+     * Maximum number of events in a post.
+     */
+    events_per_post: number;
     /**
      * Time of the first failure since the last success.
      */
@@ -4387,6 +4590,10 @@ export interface Webhook {
      */
     last_failure?: DeliveryAttempt | null;
     /**
+     * Last period whose events the URL may have missed. `null` if there was none.
+     */
+    last_gap?: WebhookGap | null;
+    /**
      * Earliest time of the next attempt. `null` if no event waits.
      */
     next_attempt_at?: string | null;
@@ -4404,7 +4611,8 @@ export interface Webhook {
      */
     statuses: StatusEvents;
     /**
-     * Number of events that the URL has not accepted yet, tried or not. Counted up to 1,000.
+     * Number of events that the URL has not accepted yet, tried or not. Those that were not tried
+     * are counted up to 1,000.
      */
     undelivered: number;
     /**
@@ -4437,6 +4645,11 @@ export interface WebhookChange {
      * Types of the events. An empty list means all.
      */
     events?: Array<EventType> | null;
+    /**
+     * Maximum number of events in a post, from 1 to 100. With more than 1, every
+     * body has the type `events`, and `data.events` is a list of events.
+     */
+    events_per_post?: number | null;
     /**
      * Headers that every post gets. They replace all earlier ones.
      */
@@ -4583,6 +4796,21 @@ export interface WebhookDeliveryPageResponse {
      * Fields that were ignored, and other warnings.
      */
     warnings?: Array<string> | null;
+}
+/**
+ * A period whose events the webhook may not have got, because they were older than 7 days.
+ * @export
+ * @interface WebhookGap
+ */
+export interface WebhookGap {
+    /**
+     * Start of the period.
+     */
+    since: string;
+    /**
+     * End of the period.
+     */
+    until: string;
 }
 /**
  * A page of a list, in the format of Laravel's paginator.

@@ -6,11 +6,13 @@ from pydantic import validate_call, Field, StrictFloat, StrictStr, StrictInt
 from typing import Any, Dict, List, Optional, Tuple, Union
 from typing_extensions import Annotated
 
-from pydantic import Field, StrictStr
-from typing import Optional
+from pydantic import Field, StrictBytes, StrictStr
+from typing import Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.done import Done
+from zajil.generated.models.imported_response import ImportedResponse
 from zajil.generated.models.new_suppression import NewSuppression
+from zajil.generated.models.opt_out_scope import OptOutScope
 from zajil.generated.models.suppression_page_response import SuppressionPageResponse
 from zajil.generated.models.suppression_response import SuppressionResponse
 
@@ -377,7 +379,7 @@ class SuppressionsApi:
     ) -> Done:
         """Removes an opt-out.
 
-        The recipient gets messages again. An opt-out that the recipient chose cannot be removed: the response is 409.
+        Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
 
         :param phone: Phone number, with or without its +, or user id (required)
         :type phone: str
@@ -456,7 +458,7 @@ class SuppressionsApi:
     ) -> ApiResponse[Done]:
         """Removes an opt-out.
 
-        The recipient gets messages again. An opt-out that the recipient chose cannot be removed: the response is 409.
+        Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
 
         :param phone: Phone number, with or without its +, or user id (required)
         :type phone: str
@@ -535,7 +537,7 @@ class SuppressionsApi:
     ) -> RESTResponseType:
         """Removes an opt-out.
 
-        The recipient gets messages again. An opt-out that the recipient chose cannot be removed: the response is 409.
+        Removes your entry, and the recipient gets messages again. If they have also opted out themselves, that stays, and the response is 409.
 
         :param phone: Phone number, with or without its +, or user id (required)
         :type phone: str
@@ -644,6 +646,411 @@ class SuppressionsApi:
         return self.api_client.param_serialize(
             method='DELETE',
             resource_path='/suppressions/{phone}',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def import_suppressions(
+        self,
+        body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
+        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
+        reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
+        recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ImportedResponse:
+        """Opts out all recipients of a list.
+
+        The list is read like that of a batch, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.
+
+        :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
+        :type body: bytes
+        :param scope: What the recipients opt out of. Default: all
+        :type scope: OptOutScope
+        :param reason: Reason for the opt-outs, for your records
+        :type reason: str
+        :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
+        :type recipient_column: str
+        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :type worksheet: str
+        :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+        :type country: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._import_suppressions_serialize(
+            body=body,
+            scope=scope,
+            reason=reason,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "ImportedResponse",
+            '202': "ImportedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def import_suppressions_with_http_info(
+        self,
+        body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
+        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
+        reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
+        recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[ImportedResponse]:
+        """Opts out all recipients of a list.
+
+        The list is read like that of a batch, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.
+
+        :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
+        :type body: bytes
+        :param scope: What the recipients opt out of. Default: all
+        :type scope: OptOutScope
+        :param reason: Reason for the opt-outs, for your records
+        :type reason: str
+        :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
+        :type recipient_column: str
+        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :type worksheet: str
+        :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+        :type country: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._import_suppressions_serialize(
+            body=body,
+            scope=scope,
+            reason=reason,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "ImportedResponse",
+            '202': "ImportedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def import_suppressions_without_preload_content(
+        self,
+        body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
+        scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
+        reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
+        recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Opts out all recipients of a list.
+
+        The list is read like that of a batch, and may have 64 MiB. Recipients whom you have entered before keep their entry, so an interrupted import can be repeated. After a 201 response, none of the recipients gets a message of the given `scope` any more.
+
+        :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
+        :type body: bytes
+        :param scope: What the recipients opt out of. Default: all
+        :type scope: OptOutScope
+        :param reason: Reason for the opt-outs, for your records
+        :type reason: str
+        :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
+        :type recipient_column: str
+        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :type worksheet: str
+        :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+        :type country: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._import_suppressions_serialize(
+            body=body,
+            scope=scope,
+            reason=reason,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "ImportedResponse",
+            '202': "ImportedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _import_suppressions_serialize(
+        self,
+        body,
+        scope,
+        reason,
+        recipient_column,
+        worksheet,
+        country,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        if scope is not None:
+            
+            _query_params.append(('scope', scope.value))
+            
+        if reason is not None:
+            
+            _query_params.append(('reason', reason))
+            
+        if recipient_column is not None:
+            
+            _query_params.append(('recipient_column', recipient_column))
+            
+        if worksheet is not None:
+            
+            _query_params.append(('worksheet', worksheet))
+            
+        if country is not None:
+            
+            _query_params.append(('country', country))
+            
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            # convert to byte array if the input is a file name (str)
+            if isinstance(body, str):
+                with open(body, "rb") as _fp:
+                    _body_params = _fp.read()
+            elif isinstance(body, tuple):
+                # drop the filename from the tuple
+                _body_params = body[1]
+            else:
+                _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'text/csv', 
+                        'application/vnd.openxmlformats-officedocument.spreadsheetml.sheet', 
+                        'application/x-ndjson'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/suppressions/import',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,

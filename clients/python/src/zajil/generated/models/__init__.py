@@ -37,6 +37,7 @@ from zajil.generated.models.current_key import CurrentKey
 from zajil.generated.models.current_quota import CurrentQuota
 from zajil.generated.models.delivery_attempt import DeliveryAttempt
 from zajil.generated.models.delivery_result import DeliveryResult
+from zajil.generated.models.direction import Direction
 from zajil.generated.models.disabled_reason import DisabledReason
 from zajil.generated.models.done import Done
 from zajil.generated.models.duplicates import Duplicates
@@ -47,6 +48,8 @@ from zajil.generated.models.failure_reason import FailureReason
 from zajil.generated.models.file_status import FileStatus
 from zajil.generated.models.hold import Hold
 from zajil.generated.models.hold_scope import HoldScope
+from zajil.generated.models.imported import Imported
+from zajil.generated.models.imported_response import ImportedResponse
 from zajil.generated.models.inbound import Inbound
 from zajil.generated.models.inbound_choice import InboundChoice
 from zajil.generated.models.inbound_file import InboundFile
@@ -97,6 +100,9 @@ from zajil.generated.models.opt_out_source import OptOutSource
 from zajil.generated.models.pacing import Pacing
 from zajil.generated.models.page_link import PageLink
 from zajil.generated.models.permission import Permission
+from zajil.generated.models.person_detail import PersonDetail
+from zajil.generated.models.person_detail_response import PersonDetailResponse
+from zajil.generated.models.person_message import PersonMessage
 from zajil.generated.models.poll import Poll
 from zajil.generated.models.pong import Pong
 from zajil.generated.models.preview import Preview
@@ -110,6 +116,7 @@ from zajil.generated.models.rate_unit import RateUnit
 from zajil.generated.models.receiver_answer import ReceiverAnswer
 from zajil.generated.models.receiver_answer_response import ReceiverAnswerResponse
 from zajil.generated.models.refused_row import RefusedRow
+from zajil.generated.models.reply_window import ReplyWindow
 from zajil.generated.models.sample import Sample
 from zajil.generated.models.send_bulk import SendBulk
 from zajil.generated.models.send_buttons import SendButtons
@@ -155,6 +162,7 @@ from zajil.generated.models.webhook_change import WebhookChange
 from zajil.generated.models.webhook_delivery import WebhookDelivery
 from zajil.generated.models.webhook_delivery_page import WebhookDeliveryPage
 from zajil.generated.models.webhook_delivery_page_response import WebhookDeliveryPageResponse
+from zajil.generated.models.webhook_gap import WebhookGap
 from zajil.generated.models.webhook_page import WebhookPage
 from zajil.generated.models.webhook_page_response import WebhookPageResponse
 from zajil.generated.models.webhook_resend import WebhookResend

@@ -28,6 +28,7 @@ class EventType(str, Enum):
     RECIPIENT_DOT_OPTED_OUT = 'recipient.opted_out'
     ENDPOINT_DOT_TEST = 'endpoint.test'
     ENDPOINT_DOT_DISABLED = 'endpoint.disabled'
+    ENDPOINT_DOT_GAP = 'endpoint.gap'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

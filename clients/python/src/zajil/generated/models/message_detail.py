@@ -47,9 +47,10 @@ class MessageDetail(BaseModel):
     send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent.")
     status: Status = Field(description="Status of the message.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live in seconds.")
+    waiting_detail: Optional[StrictStr] = Field(default=None, description="A sentence that says more about the wait, if there is more to say.")
     waiting_for: Optional[WaitReason] = Field(default=None, description="What the message waits for: `pace`, `order`, `offline`, `cap`, `schedule`, `paused` or `restricted`. `null` if the message is being sent, if its status is final, or if its node does not respond.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["attempts", "batch_id", "client_ref", "created_at", "error", "history", "id", "instance", "message_key", "message_type", "next_attempt_at", "on_ambiguous", "payload", "priority", "recipient_number", "send_at", "status", "ttl", "waiting_for"]
+    __properties: ClassVar[List[str]] = ["attempts", "batch_id", "client_ref", "created_at", "error", "history", "id", "instance", "message_key", "message_type", "next_attempt_at", "on_ambiguous", "payload", "priority", "recipient_number", "send_at", "status", "ttl", "waiting_detail", "waiting_for"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -143,6 +144,11 @@ class MessageDetail(BaseModel):
         if self.send_at is None and "send_at" in self.model_fields_set:
             _dict['send_at'] = None
 
+        # set to None if waiting_detail (nullable) is None
+        # and model_fields_set contains the field
+        if self.waiting_detail is None and "waiting_detail" in self.model_fields_set:
+            _dict['waiting_detail'] = None
+
         # set to None if waiting_for (nullable) is None
         # and model_fields_set contains the field
         if self.waiting_for is None and "waiting_for" in self.model_fields_set:
@@ -178,6 +184,7 @@ class MessageDetail(BaseModel):
             "send_at": obj.get("send_at"),
             "status": obj.get("status"),
             "ttl": obj.get("ttl"),
+            "waiting_detail": obj.get("waiting_detail"),
             "waiting_for": obj.get("waiting_for")
         })
         # store additional fields in additional_properties

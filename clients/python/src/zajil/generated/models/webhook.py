@@ -16,6 +16,7 @@ from zajil.generated.models.delivery_attempt import DeliveryAttempt
 from zajil.generated.models.disabled_reason import DisabledReason
 from zajil.generated.models.event_type import EventType
 from zajil.generated.models.status_events import StatusEvents
+from zajil.generated.models.webhook_gap import WebhookGap
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -24,25 +25,29 @@ class Webhook(BaseModel):
     """
     A URL that gets the events of the account.
     """ # noqa: E501
+    behind_seconds: Annotated[int, Field(strict=True, ge=0)] = Field(description="Age in seconds of the oldest event that waits for its first answer. 0 if there is none.")
+    concurrency: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of posts that the URL may get at the same time now. It follows the response time. `null` if the webhook is not running.")
     created_at: datetime = Field(description="Time at which the webhook was created.")
     disabled_reason: Optional[DisabledReason] = Field(default=None, description="Why the webhook is disabled: `requested`, `gone` (the URL answered with status 410) or `failing` (nothing arrived for five days).")
     enabled: StrictBool = Field(description="Whether events are sent now.")
     events: List[EventType] = Field(description="Types of the events that the URL gets. Empty means all.")
+    events_per_post: Annotated[int, Field(strict=True, ge=0)] = Field(description="Maximum number of events in a post.")
     failing_since: Optional[datetime] = Field(default=None, description="Time of the first failure since the last success.")
     headers: Dict[str, StrictStr] = Field(description="Your own headers. Their values are secret, so they are shown as asterisks.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the webhook.")
     instances: List[Annotated[int, Field(strict=True, ge=0)]] = Field(description="Ids of the instances whose events the URL gets. Empty means all. Events that concern no single instance are always sent.")
     last_failure: Optional[DeliveryAttempt] = Field(default=None, description="Last attempt that failed. `null` once every event that failed is delivered.")
+    last_gap: Optional[WebhookGap] = Field(default=None, description="Last period whose events the URL may have missed. `null` if there was none.")
     next_attempt_at: Optional[datetime] = Field(default=None, description="Earliest time of the next attempt. `null` if no event waits.")
     oldest_undelivered_at: Optional[datetime] = Field(default=None, description="Time of the oldest event that the URL has not accepted yet.")
     secret: Optional[StrictStr] = Field(default=None, description="Secret that signs the events. Only shown when the webhook is created and when the secret is rotated.")
     statuses: StatusEvents = Field(description="Statuses of messages that the URL gets: `each`, `final` (all but `sent`) or `none`.")
-    undelivered: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of events that the URL has not accepted yet, tried or not. Counted up to 1,000.")
+    undelivered: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of events that the URL has not accepted yet, tried or not. Those that were not tried are counted up to 1,000.")
     undelivered_capped: StrictBool = Field(description="Whether there may be more events than `undelivered`.")
     url: StrictStr = Field(description="URL to which events are posted.")
     waiting: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of events that failed and wait to be sent again.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["created_at", "disabled_reason", "enabled", "events", "failing_since", "headers", "id", "instances", "last_failure", "next_attempt_at", "oldest_undelivered_at", "secret", "statuses", "undelivered", "undelivered_capped", "url", "waiting"]
+    __properties: ClassVar[List[str]] = ["behind_seconds", "concurrency", "created_at", "disabled_reason", "enabled", "events", "events_per_post", "failing_since", "headers", "id", "instances", "last_failure", "last_gap", "next_attempt_at", "oldest_undelivered_at", "secret", "statuses", "undelivered", "undelivered_capped", "url", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -89,10 +94,18 @@ class Webhook(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of last_failure
         if self.last_failure:
             _dict['last_failure'] = self.last_failure.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of last_gap
+        if self.last_gap:
+            _dict['last_gap'] = self.last_gap.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if concurrency (nullable) is None
+        # and model_fields_set contains the field
+        if self.concurrency is None and "concurrency" in self.model_fields_set:
+            _dict['concurrency'] = None
 
         # set to None if disabled_reason (nullable) is None
         # and model_fields_set contains the field
@@ -108,6 +121,11 @@ class Webhook(BaseModel):
         # and model_fields_set contains the field
         if self.last_failure is None and "last_failure" in self.model_fields_set:
             _dict['last_failure'] = None
+
+        # set to None if last_gap (nullable) is None
+        # and model_fields_set contains the field
+        if self.last_gap is None and "last_gap" in self.model_fields_set:
+            _dict['last_gap'] = None
 
         # set to None if next_attempt_at (nullable) is None
         # and model_fields_set contains the field
@@ -136,15 +154,19 @@ class Webhook(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "behind_seconds": obj.get("behind_seconds"),
+            "concurrency": obj.get("concurrency"),
             "created_at": obj.get("created_at"),
             "disabled_reason": obj.get("disabled_reason"),
             "enabled": obj.get("enabled"),
             "events": obj.get("events"),
+            "events_per_post": obj.get("events_per_post"),
             "failing_since": obj.get("failing_since"),
             "headers": obj.get("headers"),
             "id": obj.get("id"),
             "instances": obj.get("instances"),
             "last_failure": DeliveryAttempt.from_dict(obj["last_failure"]) if obj.get("last_failure") is not None else None,
+            "last_gap": WebhookGap.from_dict(obj["last_gap"]) if obj.get("last_gap") is not None else None,
             "next_attempt_at": obj.get("next_attempt_at"),
             "oldest_undelivered_at": obj.get("oldest_undelivered_at"),
             "secret": obj.get("secret"),

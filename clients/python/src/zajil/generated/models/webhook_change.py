@@ -10,6 +10,7 @@ import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from typing_extensions import Annotated
 from zajil.generated.models.event_type import EventType
 from zajil.generated.models.status_events import StatusEvents
 from typing import Optional, Set
@@ -22,12 +23,13 @@ class WebhookChange(BaseModel):
     """ # noqa: E501
     enabled: Optional[StrictBool] = Field(default=None, description="`false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all later events.")
     events: Optional[List[EventType]] = Field(default=None, description="Types of the events. An empty list means all.")
+    events_per_post: Optional[Annotated[int, Field(le=100, strict=True, ge=1)]] = Field(default=None, description="Maximum number of events in a post, from 1 to 100. With more than 1, every body has the type `events`, and `data.events` is a list of events.")
     headers: Optional[Dict[str, StrictStr]] = Field(default=None, description="Headers that every post gets. They replace all earlier ones.")
     instances: Optional[List[StrictStr]] = Field(default=None, description="Ids or names of the instances whose events are sent. An empty list means all.")
     statuses: Optional[StatusEvents] = Field(default=None, description="Statuses of messages that are sent: `each`, `final` (all but `sent`) or `none`.")
     url: Optional[StrictStr] = Field(default=None, description="URL to which events are posted.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["enabled", "events", "headers", "instances", "statuses", "url"]
+    __properties: ClassVar[List[str]] = ["enabled", "events", "events_per_post", "headers", "instances", "statuses", "url"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -86,6 +88,11 @@ class WebhookChange(BaseModel):
         if self.events is None and "events" in self.model_fields_set:
             _dict['events'] = None
 
+        # set to None if events_per_post (nullable) is None
+        # and model_fields_set contains the field
+        if self.events_per_post is None and "events_per_post" in self.model_fields_set:
+            _dict['events_per_post'] = None
+
         # set to None if headers (nullable) is None
         # and model_fields_set contains the field
         if self.headers is None and "headers" in self.model_fields_set:
@@ -120,6 +127,7 @@ class WebhookChange(BaseModel):
         _obj = cls.model_validate({
             "enabled": obj.get("enabled"),
             "events": obj.get("events"),
+            "events_per_post": obj.get("events_per_post"),
             "headers": obj.get("headers"),
             "instances": obj.get("instances"),
             "statuses": obj.get("statuses"),

@@ -306,7 +306,11 @@ impl RemoteSimulator {
             instance: open.instance,
             phone: open.phone,
         };
-        state.queue = state.instances.iter().map(open).collect();
+        // In the order in which they were opened. A transport that is being closed must not replace
+        // the session of its successor.
+        let mut opened: Vec<_> = state.instances.iter().collect();
+        opened.sort_unstable_by_key(|(handle, _)| **handle);
+        state.queue = opened.into_iter().map(open).collect();
         self.changed.notify_one();
     }
 
@@ -372,7 +376,44 @@ impl Drop for RemoteTransport {
 
 #[cfg(test)]
 mod tests {
+    use zajil_model::time::{Mono, Timestamp};
+
     use super::*;
+
+    #[derive(Debug)]
+    struct Still;
+
+    impl Clock for Still {
+        fn now(&self) -> Timestamp {
+            Timestamp::default()
+        }
+
+        fn mono(&self) -> Mono {
+            Mono::default()
+        }
+    }
+
+    #[tokio::test]
+    async fn newest_transport_of_an_instance_connects_last() {
+        let remotes = RemoteSimulators::new(Arc::new(Still), TaskTracker::new());
+        let (instance, phone) = (
+            InstanceId::new(1).unwrap(),
+            "+966501234567".parse().unwrap(),
+        );
+        // The test never yields, so the link does not run.
+        let open = |_| remotes.open("127.0.0.1:1", instance, phone, EventSink::new(drop));
+        let transports: Vec<_> = (0..8).map(open).collect();
+
+        let remote = &transports[0].remote;
+        remote.connected(true);
+
+        let handle = |message: &EngineMessage| match message {
+            EngineMessage::Open { handle, .. } => *handle,
+            _ => 0,
+        };
+        let order: Vec<_> = remote.state.lock().queue.iter().map(handle).collect();
+        assert_eq!(order, [1, 2, 3, 4, 5, 6, 7, 8]);
+    }
 
     #[test]
     fn old_unanswered_frames_are_evicted_first() {

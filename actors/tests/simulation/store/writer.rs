@@ -65,7 +65,7 @@ impl NodeStore {
         let written = self
             .append_until_confirmed(shard, owned, position, group)
             .await;
-        (written && self.put_rows(owned, position, group).await).then_some(first)
+        (written && self.put_rows(shard, owned, position, group).await).then_some(first)
     }
 
     /// Raises the durable limit of a log.
@@ -109,10 +109,24 @@ impl NodeStore {
 
     /// Repeats the write of a group's rows until it succeeds. Of several writes of a row, the one
     /// with the latest timestamp counts, whichever node made it.
-    async fn put_rows(&self, owned: &OwnedShard, (_, stamp): Position, group: &Group) -> bool {
+    async fn put_rows(
+        &self,
+        shard: Shard,
+        owned: &OwnedShard,
+        (epoch, stamp): Position,
+        group: &Group,
+    ) -> bool {
         let rows = owned_shard::rows(group);
+        // No seal excludes rows. So, like the CQL store, write only those that later owners find.
+        let mut counts = rows.is_empty();
         while owned.is_alive() {
-            if self.put_rows_once(stamp, &rows).await.is_ok() {
+            if !counts {
+                match self.still_counts(shard, epoch).await {
+                    Err(StoreError::Closed) => return false,
+                    confirmed => counts = confirmed.is_ok(),
+                }
+            }
+            if counts && self.put_rows_once(stamp, &rows).await.is_ok() {
                 return true;
             }
             sleep(RETRY_DELAY).await;

@@ -69,9 +69,10 @@ impl Selection {
     }
 
     /// Returns whether both select the same events. An empty list of events equals a list with all
-    /// kinds.
+    /// kinds. Gaps do not count, because the lists of earlier clients lack them.
     pub fn is_equivalent(&self, other: &Self) -> bool {
-        let mut kinds = EventKind::ALL.into_iter();
+        let kinds = EventKind::ALL.into_iter();
+        let mut kinds = kinds.filter(|kind| *kind != EventKind::EndpointGap);
         self.instances == other.instances
             && kinds.all(|kind| self.wants_kind(kind) == other.wants_kind(kind))
     }
@@ -141,6 +142,9 @@ mod tests {
         };
 
         assert!(all.is_equivalent(&named));
+        let mut earlier = named;
+        earlier.events.remove(&EventKind::EndpointGap);
+        assert!(all.is_equivalent(&earlier));
         assert!(!all.is_equivalent(&reduced));
         assert!(!all.is_equivalent(&of_one_instance));
     }

@@ -14,6 +14,7 @@ use crate::cli::{Cli, Command, Settings};
 use crate::client::{Client, KeyOption, NodeOptions, RequestError};
 use crate::config::units;
 use crate::exit::{self, Failure};
+use crate::output;
 
 pub mod account;
 pub mod backup;
@@ -132,9 +133,9 @@ fn finish(done: Result<ExitCode>, json: bool) -> ExitCode {
         }
         if json {
             // Print the JSON on one line, so that scripts can separate it from earlier warnings.
-            eprintln!("{}", exit::to_json(&error));
+            eprintln!("{}", output::safe_json(&exit::to_json(&error).to_string()));
         } else {
-            eprintln!("zajil: {error:#}");
+            eprintln!("zajil: {}", output::escaped_lines(&format!("{error:#}")));
         }
         Failure::of(&error).into()
     })

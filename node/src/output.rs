@@ -47,7 +47,7 @@ pub fn print_done(sentence: &str, json: bool) -> io::Result<()> {
 /// # Errors
 /// Standard output is closed.
 pub fn print_json(value: &Value) -> io::Result<()> {
-    print(&format!("{value:#}\n"))
+    print(&safe_json(&format!("{value:#}\n")))
 }
 
 /// Formats one object with a line for each column that has a value.
@@ -87,17 +87,36 @@ pub fn print_line(line: &str) {
 pub fn warnings(answer: &Value) {
     let warnings = answer["warnings"].as_array().into_iter().flatten();
     for warning in warnings.filter_map(Value::as_str) {
-        eprintln!("warning: {warning}");
+        eprintln!("warning: {}", escaped(warning));
     }
 }
 
-/// Shows control characters as escapes. People and customers write these texts, and a terminal would
-/// carry them out.
+/// Shows the control characters of a message as escapes, except its line breaks.
+pub fn escaped_lines(text: &str) -> String {
+    let lines: Vec<_> = text.split('\n').map(escaped).collect();
+    lines.join("\n")
+}
+
+/// Escapes the control characters that JSON allows in its strings. The values stay the same.
+pub fn safe_json(json: &str) -> String {
+    replace_controls(json, |control| match control {
+        '\n' => control.to_string(),
+        _ => format!("\\u{:04x}", u32::from(control)),
+    })
+}
+
 fn escaped(text: &str) -> String {
+    replace_controls(text, |control| control.escape_default().to_string())
+}
+
+/// People and customers write these texts, and a terminal would carry out their control characters:
+/// also those that break a line, or reverse the direction of the following text.
+fn replace_controls(text: &str, escape: impl Fn(char) -> String) -> String {
     let mut shown = String::with_capacity(text.len());
     for character in text.chars() {
-        if character.is_control() {
-            shown.extend(character.escape_default());
+        let changes_layout = matches!(character, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        if character.is_control() || changes_layout {
+            shown.push_str(&escape(character));
         } else {
             shown.push(character);
         }
@@ -207,6 +226,19 @@ mod tests {
         );
 
         assert_eq!(text, "id     name\n1      a long name\n12345\n");
+    }
+
+    #[test]
+    fn no_control_character_reaches_the_terminal() {
+        let text = "a\u{1b}\u{7f}\u{9b}\u{202e}\u{2028}\nب";
+
+        let json = safe_json(&format!("{:#}", json!([text])));
+
+        assert_eq!(
+            escaped_lines(text),
+            "a\\u{1b}\\u{7f}\\u{9b}\\u{202e}\\u{2028}\nب"
+        );
+        assert_eq!(json, "[\n  \"a\\u001b\\u007f\\u009b\\u202e\\u2028\\nب\"\n]");
     }
 
     #[test]

@@ -57,5 +57,19 @@ fn bar(total: Option<u64>, what: &str) -> ProgressBar {
         None => format!("{{pos}} {what}  {{elapsed}}"),
     };
     let style = ProgressStyle::with_template(&template).expect("the template is right");
-    ProgressBar::new(total.unwrap_or(0)).with_style(style)
+    let bar = total.map_or_else(ProgressBar::no_length, ProgressBar::new);
+    bar.with_style(style)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn count_without_a_total_stays_at_the_end() {
+        let bar = super::bar(None, "rows read");
+
+        bar.set_position(9);
+        bar.finish();
+
+        assert_eq!(bar.position(), 9);
+    }
 }

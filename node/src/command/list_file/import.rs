@@ -34,7 +34,7 @@ pub struct ImportFile {
     /// List with a header row: CSV, JSON lines or a workbook, or `-` for standard input.
     pub file: PathBuf,
     /// Column with the phone numbers [default: the only one with a usual name].
-    #[arg(long, value_name = "NAME")]
+    #[arg(long = "column", value_name = "NAME")]
     pub recipient_column: Option<String>,
     /// Worksheet to read. Required if several have rows.
     #[arg(long, value_name = "NAME")]
@@ -59,7 +59,7 @@ impl ImportFile {
             worksheet: self.worksheet,
         };
         let mut rows = RecipientFile::open(&self.file, options, 0).await?;
-        let (mut total, mut progress) = (json!({}), Progress::new(None, "rows imported"));
+        let (mut total, mut progress) = (json!({}), Progress::new(None, "rows read"));
         while let Some(block) = rows.block().await? {
             let answer = upload_block(client, &path, &block).await;
             let stopped = || format!("stopped after {} rows: run the command again", block.first);
@@ -78,7 +78,7 @@ impl ImportFile {
         }
         ensure!(
             refused == 0,
-            "{refused} rows were not imported: correct them, and import the file again"
+            "rows that were not imported: {refused}. Correct them, and import the file again"
         );
         Ok(())
     }

@@ -47,7 +47,7 @@ impl Overview {
     }
 }
 
-/// Whether a webhook fails, is too slow, or was disabled by Zajil.
+/// Whether a webhook fails, has refused some events, is too slow, or was disabled by Zajil.
 fn needs_attention(webhook: &Value) -> bool {
     // A node of version 0.2 does not say how far a webhook is behind.
     let is_slow = match webhook["behind_seconds"].as_u64() {
@@ -56,7 +56,9 @@ fn needs_attention(webhook: &Value) -> bool {
     };
     match webhook["disabled_reason"].as_str() {
         Some(reason) => reason != "requested",
-        None => webhook["failing_since"].is_string() || is_slow,
+        None => {
+            webhook["failing_since"].is_string() || is_slow || webhook["waiting"].as_u64() > Some(0)
+        }
     }
 }
 
@@ -74,6 +76,8 @@ mod tests {
             (json!({ "failing_since": since }), true),
             (json!({ "undelivered_capped": true }), true),
             (json!({ "behind_seconds": 30 }), true),
+            (json!({ "waiting": 0 }), false),
+            (json!({ "waiting": 2_500 }), true),
             (
                 json!({ "undelivered_capped": true, "behind_seconds": 1 }),
                 false,

@@ -59,6 +59,10 @@ pub(crate) struct Inbound {
     reply_to: Option<u64>,
     /// Key of the message, for `reply_to` and for reactions.
     message_key: MessageKey,
+    /// Time at which the person sent the message, in whole seconds. After an outage, messages
+    /// arrive late and in another order.
+    #[schema(value_type = String, format = DateTime)]
+    written_at: ApiTime,
     /// Time at which the message was received.
     #[schema(value_type = String, format = DateTime)]
     received_at: ApiTime,
@@ -114,6 +118,7 @@ impl Inbound {
             content: message.text,
             selected: message.selected.map(choice),
             media: file,
+            written_at: ApiTime(message.at),
             received_at: ApiTime(record.received_at),
         }
     }

@@ -83,6 +83,9 @@ pub(crate) struct PersonMessage {
     /// Time at which the message was accepted or received.
     #[schema(value_type = String, format = DateTime)]
     created_at: ApiTime,
+    /// Time at which the person sent an inbound message, in whole seconds.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    written_at: Option<ApiTime>,
 }
 
 /// Values of `direction`: outbound, then inbound.
@@ -234,6 +237,7 @@ impl Search<'_> {
             batch_id: record.chunk.batch().map(|batch| batch.get()),
             reply_to: None,
             created_at: ApiTime(record.chunk.created_at),
+            written_at: None,
         }
     }
 
@@ -248,6 +252,7 @@ impl Search<'_> {
             batch_id: None,
             reply_to: record.reply_to.map(MessageId::get),
             created_at: ApiTime(record.received_at),
+            written_at: Some(ApiTime(record.message.at)),
         }
     }
 }

@@ -3,6 +3,7 @@
 use anyhow::Result;
 use clap::Subcommand;
 use http::Method;
+use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
 use super::{SharedArgs, connect_with_key};
@@ -13,9 +14,13 @@ use crate::output::{self, Column};
 /// Maximum number of messages in a response.
 const PAGE: usize = 200;
 
+/// Delay from which a reply is shown with the time of its writing. That has only whole seconds, so
+/// a quick answer would seem to come before its question.
+const LATE: SignedDuration = SignedDuration::from_secs(5);
+
 const MESSAGE_COLUMNS: [Column; 6] = [
     ("id", "/id"),
-    ("time", "/created_at"),
+    ("time", "/time"),
     ("direction", "/direction"),
     ("instance", "/instance/name"),
     ("status", "/status"),
@@ -90,7 +95,7 @@ fn describe(person: &Value) -> String {
     let joined = |texts: Vec<String>| Some(texts.join("; ")).filter(|all| !all.is_empty());
     let opt_outs = joined(items(&person["opt_outs"]).iter().map(opt_out).collect());
     let windows = joined(items(&person["windows"]).iter().map(window).collect());
-    let oldest_first: Vec<_> = items(&person["messages"]).iter().rev().cloned().collect();
+    let oldest_first = by_time(items(&person["messages"]));
     let messages = match oldest_first.len() {
         0 => "no messages\n".to_owned(),
         _ => output::table(&oldest_first, &MESSAGE_COLUMNS),
@@ -101,6 +106,20 @@ fn describe(person: &Value) -> String {
         opt_outs.as_deref().unwrap_or("no"),
         windows.as_deref().unwrap_or("closed"),
     )
+}
+
+/// Sorts messages by the time at which they were written, because a reply may have arrived late.
+fn by_time(newest_first: &[Value]) -> Vec<Value> {
+    let mut messages: Vec<_> = newest_first.iter().rev().cloned().collect();
+    for message in &mut messages {
+        let time = |name: &str| message[name].as_str()?.parse::<Timestamp>().ok();
+        let times = time("written_at").zip(time("created_at"));
+        let is_late =
+            times.is_some_and(|(written, arrived)| arrived.duration_since(written) > LATE);
+        message["time"] = message[if is_late { "written_at" } else { "created_at" }].clone();
+    }
+    messages.sort_by(|one, other| one["time"].as_str().cmp(&other["time"].as_str()));
+    messages
 }
 
 fn items(list: &Value) -> &[Value] {
@@ -128,5 +147,20 @@ mod tests {
             "addresses  +966501234567, SA.1\nopted out  all, by reply at noon\nwindow     closed";
         assert!(shown.starts_with(head), "{shown}");
         assert!(shown.find("Hello").unwrap() < shown.find("\\u{1b}[31mSTOP\\n").unwrap());
+    }
+
+    #[test]
+    fn late_reply_has_its_place_by_the_time_of_writing() {
+        let at = |time: &str| format!("2027-01-15T{time}Z");
+        let newest_first = [
+            json!({"id": 1, "created_at": at("12:00:09.0"), "written_at": at("10:00:00.0")}),
+            json!({"id": 3, "created_at": at("12:00:00.9"), "written_at": at("12:00:00.0")}),
+            json!({"id": 2, "created_at": at("12:00:00.1"), "written_at": null}),
+        ];
+
+        let sorted = by_time(&newest_first);
+
+        assert!(sorted.iter().map(|one| &one["id"]).eq(&[1, 2, 3]));
+        assert_eq!(sorted[0]["time"], at("10:00:00.0"));
     }
 }

@@ -1344,6 +1344,11 @@ export interface Inbound {
      * The person who wrote the message.
      */
     sender: InboundSender;
+    /**
+     * Time at which the person sent the message, in whole seconds. After an outage, messages
+     * arrive late and in another order.
+     */
+    written_at: string;
 }
 /**
  * A button or list row that a person chose.
@@ -2830,6 +2835,10 @@ export interface PersonMessage {
      * Status of an outbound message.
      */
     status?: Status | null;
+    /**
+     * Time at which the person sent an inbound message, in whole seconds.
+     */
+    written_at?: string | null;
 }
 
 

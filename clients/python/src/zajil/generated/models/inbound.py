@@ -35,8 +35,9 @@ class Inbound(BaseModel):
     reply_to: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of your message that this one replies to.")
     selected: Optional[InboundChoice] = Field(default=None, description="Button or list row that the person chose.")
     sender: InboundSender = Field(description="The person who wrote the message.")
+    written_at: datetime = Field(description="Time at which the person sent the message, in whole seconds. After an outage, messages arrive late and in another order.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["content", "id", "instance", "media", "message_key", "message_type", "received_at", "reply_to", "selected", "sender"]
+    __properties: ClassVar[List[str]] = ["content", "id", "instance", "media", "message_key", "message_type", "received_at", "reply_to", "selected", "sender", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -141,7 +142,8 @@ class Inbound(BaseModel):
             "received_at": obj.get("received_at"),
             "reply_to": obj.get("reply_to"),
             "selected": InboundChoice.from_dict(obj["selected"]) if obj.get("selected") is not None else None,
-            "sender": InboundSender.from_dict(obj["sender"]) if obj.get("sender") is not None else None
+            "sender": InboundSender.from_dict(obj["sender"]) if obj.get("sender") is not None else None,
+            "written_at": obj.get("written_at")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -32,8 +32,9 @@ class PersonMessage(BaseModel):
     message_type: StrictStr = Field(description="Type of the message, such as `text` or `template`.")
     reply_to: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of your message that an inbound one replies to.")
     status: Optional[Status] = Field(default=None, description="Status of an outbound message.")
+    written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent an inbound message, in whole seconds.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "content", "created_at", "direction", "id", "instance", "message_type", "reply_to", "status"]
+    __properties: ClassVar[List[str]] = ["batch_id", "content", "created_at", "direction", "id", "instance", "message_type", "reply_to", "status", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -105,6 +106,11 @@ class PersonMessage(BaseModel):
         if self.status is None and "status" in self.model_fields_set:
             _dict['status'] = None
 
+        # set to None if written_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.written_at is None and "written_at" in self.model_fields_set:
+            _dict['written_at'] = None
+
         return _dict
 
     @classmethod
@@ -125,7 +131,8 @@ class PersonMessage(BaseModel):
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "message_type": obj.get("message_type"),
             "reply_to": obj.get("reply_to"),
-            "status": obj.get("status")
+            "status": obj.get("status"),
+            "written_at": obj.get("written_at")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -35,6 +35,7 @@ mod group;
 mod intake;
 mod reply;
 pub(crate) mod report;
+mod unrepeated;
 
 pub use report::STORE_TIMEOUT;
 

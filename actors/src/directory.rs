@@ -4,7 +4,6 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
 
 use tokio_util::task::TaskTracker;
 use zajil_model::id::{AccountId, Shard, TemplateId};
@@ -22,7 +21,6 @@ use keys::KeyCache;
 use sessions::LoginLimiter;
 
 mod accounts;
-mod audit;
 mod bootstrap;
 mod channel_templates;
 mod contacts;
@@ -40,8 +38,7 @@ pub use accounts::check_user;
 pub(crate) use instances::instance_shards;
 pub use instances::{InstanceFeeds, check_instance_name};
 pub use records::{
-    Account, AccountDefaults, ApiKey, AuditLine, Contact, Page, PageRequest, Permission,
-    StoredTemplate, User,
+    Account, AccountDefaults, ApiKey, Contact, Page, PageRequest, Permission, StoredTemplate, User,
 };
 pub use requests::{
     Bootstrap, ContactChange, ContactFilter, KeySecret, Login, NewContact, NewInstance, NewKey,
@@ -113,8 +110,6 @@ struct DirectoryInner {
     templates: Cache<(AccountId, TemplateId), Arc<StoredTemplate>>,
     /// Defaults of accounts, each with the time at which the cached copy expires.
     defaults: Cache<AccountId, (AccountDefaults, Mono)>,
-    /// Number of audit lines that this process has written.
-    audit_line_count: AtomicU64,
 }
 
 impl fmt::Debug for Directory {
@@ -147,7 +142,6 @@ impl Directory {
             contacts: ContactLocks::new(),
             templates: Cache::new(templates::CACHE_CAPACITY),
             defaults: Cache::new(accounts::DEFAULTS_CACHE_CAPACITY),
-            audit_line_count: AtomicU64::new(0),
         };
         Self {
             inner: Arc::new(inner),

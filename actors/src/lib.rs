@@ -18,6 +18,7 @@
 //! Folders import each other in one direction only.
 
 pub mod accept;
+pub mod audit;
 pub mod batch;
 pub mod callbacks;
 pub mod channel;

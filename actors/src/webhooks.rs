@@ -19,6 +19,7 @@ use zajil_model::id::Shard;
 use zajil_storage::StoreError;
 use zajil_transport::SecretsError;
 
+use crate::audit::AuditLog;
 use crate::directory::Directory;
 use crate::feed::Feed;
 use crate::media::MediaLibrary;
@@ -145,6 +146,7 @@ impl Webhooks {
         directory: Directory,
         media: MediaLibrary,
         feed: Feed,
+        audit_log: AuditLog,
     ) -> Self {
         let (shard_router, ids) = (
             node.shard_router.clone(),
@@ -157,6 +159,7 @@ impl Webhooks {
             directory,
             media,
             feed,
+            audit_log,
             ports: OnceLock::new(),
             slots: PostSlots::default(),
             metrics: EndpointMetrics::new(),

@@ -11,7 +11,8 @@ use http::header::AUTHORIZATION;
 use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use tower::Service;
-use zajil_actors::directory::{ApiKey, AuditLine, AuthError, Permission, SessionUser};
+use zajil_actors::audit::AuditLine;
+use zajil_actors::directory::{ApiKey, AuthError, Permission, SessionUser};
 use zajil_actors::key_quota::{Quota, QuotaError};
 use zajil_model::id::{AccountId, InstanceId};
 
@@ -100,7 +101,7 @@ impl Caller {
             address: Some(self.address),
             detail,
         };
-        if let Err(error) = api.engine.directory().audit(self.account, line).await {
+        if let Err(error) = api.engine.audit_log().append(self.account, &line).await {
             tracing::error!(%error, action, "cannot write an audit line");
         }
     }

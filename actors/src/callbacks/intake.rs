@@ -94,7 +94,7 @@ impl Callbacks {
         };
         if is_first {
             let emptying = self.clone().empty_intake(Arc::clone(instance));
-            self.node.tasks.spawn(emptying);
+            self.node.spawn_ahead_of_requests(emptying);
         }
         stored.await.unwrap_or(Err(EngineError::OutcomeUnknown))
     }

@@ -3,13 +3,11 @@
 //! Statuses and channel ids share the next append of the instance's actor. What people sent is
 //! appended in groups by the [`intake`](super::intake).
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join3};
+use futures_util::future::try_join3;
 use serde::{Deserialize, Serialize};
-use tokio::sync::mpsc;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::instance::Instance;
 use zajil_transport::TransportEvent;
@@ -18,7 +16,6 @@ use super::Callbacks;
 use super::reply::Reply;
 use crate::channel::ids::ChannelId;
 use crate::directory::to_engine_error;
-use crate::instance::context::Report;
 use crate::rows::RowGroup;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -26,15 +23,6 @@ use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 /// Time limit for storing the events of a callback. Events are only admitted if they are expected
 /// to take a fraction of it, so that work which has begun ends with a 200.
 pub const STORE_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Maximum number of attempts to store an event that did not arrive through a callback. The channel
-/// does not repeat such events.
-const REPORT_ATTEMPTS: usize = 10;
-
-const REPORT_RETRY_DELAY: Duration = Duration::from_secs(1);
-
-/// Maximum number of such events that are stored together.
-const REPORT_GROUP: usize = 1_000;
 
 /// Stores events that the channel posted to any node.
 #[derive(Debug, Serialize, Deserialize)]
@@ -88,41 +76,6 @@ impl Callbacks {
             self.store_templates(instance, sorted.templates),
         );
         stored.await.map(drop)
-    }
-
-    /// Stores the events that transports report outside of callbacks, until the node stops.
-    pub(crate) fn store_reports(&self, mut reports: mpsc::Receiver<Report>) {
-        let (callbacks, stop) = (self.clone(), self.node.stop.clone());
-        self.node.tasks.spawn(async move {
-            let mut group = Vec::new();
-            loop {
-                let received = reports.recv_many(&mut group, REPORT_GROUP);
-                if stop.run_until_cancelled(received).await.unwrap_or(0) == 0 {
-                    return;
-                }
-                let mut by_instance = BTreeMap::new();
-                for (instance, event) in group.drain(..) {
-                    let entry = by_instance.entry(instance.id);
-                    entry.or_insert((instance, Vec::new())).1.push(event);
-                }
-                let store = |(instance, events)| callbacks.store_patiently(instance, events);
-                join_all(by_instance.into_values().map(store)).await;
-            }
-        });
-    }
-
-    async fn store_patiently(&self, instance: Arc<Instance>, events: Vec<TransportEvent>) {
-        for _ in 0..REPORT_ATTEMPTS {
-            let request = ReportEvents {
-                instance: Arc::clone(&instance),
-                events: events.clone(),
-            };
-            let Err(error) = self.send_to_owner(request).await else {
-                return;
-            };
-            tracing::warn!(instance = %instance.id, %error, "an event is not stored yet");
-            tokio::time::sleep(REPORT_RETRY_DELAY).await;
-        }
     }
 
     /// Has events stored by the owner of their instance, on any node.

@@ -197,23 +197,6 @@ pub struct StoredTemplate {
     pub created_at: Timestamp,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AuditLine {
-    pub at: Timestamp,
-    /// `user:ID`, `key:ID`, `operator` or `system`.
-    pub actor: String,
-    /// Such as `key.created` or `instance.deleted`.
-    pub action: String,
-    /// Id or name of what was changed.
-    pub subject: String,
-    /// IP address of the client, if the request came over the network.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub address: Option<IpAddr>,
-    /// Never contains secrets.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub detail: Option<String>,
-}
-
 #[derive(Clone, Debug)]
 pub struct Page<T> {
     pub items: Vec<T>,

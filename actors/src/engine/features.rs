@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::Engine;
 use crate::accept::Acceptor;
+use crate::audit::AuditLog;
 use crate::batch::Batches;
 use crate::callbacks::Callbacks;
 use crate::channel_management::ChannelManagement;
@@ -42,6 +43,7 @@ macro_rules! features {
 
 features! {
     acceptor: Acceptor,
+    audit_log: AuditLog,
     batches: Batches,
     callbacks: Callbacks,
     channel_management: ChannelManagement,

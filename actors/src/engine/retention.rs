@@ -1,4 +1,4 @@
-//! Deletes inbound messages, events, files, channel ids and logs of webhooks after their retention.
+//! Deletes inbound messages, events, files, channel ids and logs after their retention.
 
 use std::time::Duration;
 
@@ -73,6 +73,7 @@ impl Engine {
         self.webhooks().delete_log(account, &days).await?;
         inbound::delete_old_messages(store, account, (now - retention).day()).await?;
         self.media().delete_expired(account).await?;
+        self.audit_log().delete_expired(account, now).await?;
         // Imports check this themselves. Contacts that are created one by one grow slowly enough.
         self.spread_contacts(account).await?;
         Ok(())

@@ -6,7 +6,7 @@ use std::sync::{Arc, OnceLock};
 use rand::TryRngCore;
 use rand::rngs::OsRng;
 use tokio::runtime::Handle;
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_model::id::Shard;
@@ -17,6 +17,7 @@ use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, W
 use super::features::Features;
 use super::{EnginePorts, StartError};
 use crate::accept::Acceptor;
+use crate::audit::AuditLog;
 use crate::batch::{BatchPorts, Batches};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
@@ -30,7 +31,7 @@ use crate::key_quota::KeyQuotas;
 use crate::media::{MediaLibrary, MediaPorts};
 use crate::metrics::Metrics;
 use crate::opt_outs::{OptOutList, OptOuts};
-use crate::runtime::context::{NodeContext, Runtimes};
+use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
 use crate::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
 use crate::runtime::shard_router::{RoutedStore, ShardRouter};
 use crate::runtime::stored_format::WrittenFormat;
@@ -71,7 +72,14 @@ impl Features {
             opt_outs.clone(),
             media.clone(),
         );
-        let webhooks = Webhooks::new(node.clone(), directory.clone(), media.clone(), feed.clone());
+        let audit_log = AuditLog::new(node.clone());
+        let webhooks = Webhooks::new(
+            node.clone(),
+            directory.clone(),
+            media.clone(),
+            feed.clone(),
+            audit_log.clone(),
+        );
         let key_quotas = KeyQuotas::start(
             node.store.clone(),
             node.clock.clone(),
@@ -95,6 +103,7 @@ impl Features {
         Ok(Self {
             node,
             acceptor,
+            audit_log,
             batches,
             callbacks,
             channel_management,
@@ -127,6 +136,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         written_format: WrittenFormat::read(store.as_ref(), is_alone).await?,
         ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
+        changes: Arc::new(Semaphore::new(MAX_CHANGES)),
         stop: CancellationToken::new(),
         metrics: Metrics::new(),
         seed: AtomicU64::new(ports.seed),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use futures_util::stream::{self, StreamExt as _};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::OnceCell;
@@ -20,6 +21,9 @@ const KEPT_ACCOUNTS: usize = 10_000;
 
 /// Size up to which a set is read again in a few milliseconds.
 const SMALL_SET: usize = 100;
+
+/// Number of accounts that are read at a time after a start, so that a large one delays no other.
+const LOADED_AT_ONCE: usize = 8;
 
 /// A change here reaches only this node: use [`OptOuts`](super::OptOuts) to apply it everywhere.
 #[derive(Clone, Debug)]
@@ -90,11 +94,9 @@ impl OptOutList {
         let list = self.clone();
         list.loading.fetch_add(1, Ordering::AcqRel);
         async move {
-            for account in accounts.await {
-                if let Err(error) = list.suppressions(account).await {
-                    tracing::warn!(%account, %error, "cannot read the opt-outs of an account yet");
-                }
-            }
+            let load = |account| list.load_or_warn(account);
+            let accounts = stream::iter(accounts.await);
+            accounts.for_each_concurrent(LOADED_AT_ONCE, load).await;
             list.loading.fetch_sub(1, Ordering::AcqRel);
         }
     }
@@ -191,6 +193,12 @@ impl OptOutList {
 
     pub(super) fn store(&self) -> &dyn RowStore {
         &*self.store
+    }
+
+    async fn load_or_warn(&self, account: AccountId) {
+        if let Err(error) = self.suppressions(account).await {
+            tracing::warn!(%account, %error, "cannot read the opt-outs of an account yet");
+        }
     }
 
     fn slot(&self, account: AccountId) -> Arc<Slot> {

@@ -48,7 +48,16 @@ impl OptOuts {
         let (mut scan, mut page) = (PENDING.scan(shard), 1);
         while let Some(rows) = scan.next(self.list.store(), page).await? {
             for row in rows {
-                let Pending { account, requests } = row.value()?;
+                let Ok(Pending { account, requests }) = row.value() else {
+                    // The requests themselves have other rows, which each node reads at its start.
+                    tracing::error!(
+                        %shard,
+                        "a row with the latest opt-outs is damaged: restart the nodes one by one, \
+                         so that all of them know these opt-outs"
+                    );
+                    self.node.store.write(vec![row.delete()]).await?;
+                    continue;
+                };
                 let pending = row.sort();
                 let announcement = Announcement::new(account, requests);
                 self.on_appended(Announcement {

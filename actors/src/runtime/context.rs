@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 use rand::rngs::SmallRng;
 use rand::{Rng, RngCore, SeedableRng};
 use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_cluster::{Cluster, Ownership};
@@ -23,13 +24,17 @@ use super::shard_router::ShardRouter;
 use super::stored_format::WrittenFormat;
 use crate::metrics::Metrics;
 
+/// Maximum number of changes that run [to their end](NodeContext::run_to_end) at a time. A healthy
+/// one takes milliseconds. So only clients that repeat during a fault reach this limit.
+pub(crate) const MAX_CHANGES: usize = 2_048;
+
 /// Tokio runtimes of a node.
 #[derive(Clone, Debug)]
 pub struct Runtimes {
     /// Runs the instance actors and their timers, on few threads. So the state of an actor mostly
     /// stays in the caches of one processor, and a wake-up seldom involves another thread.
     pub sending: Handle,
-    /// Runs everything else, also the tasks that instance actors start.
+    /// Runs everything else but the storing of replies, also the tasks that instance actors start.
     pub main: Handle,
 }
 
@@ -48,6 +53,8 @@ pub struct NodeContext {
     pub wa_key: WaIdKey,
     /// Background tasks, for which a drain waits.
     pub tasks: TaskTracker,
+    /// Has a permit for each of [`MAX_CHANGES`].
+    pub(crate) changes: Arc<Semaphore>,
     /// Cancelled when the node stops, to end its background tasks.
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
@@ -96,13 +103,34 @@ impl NodeContext {
     /// to send.
     ///
     /// # Errors
-    /// The task panicked.
+    /// Too many changes are running, so this one was not begun. Or the task panicked.
     pub(crate) fn run_to_end<T: Send + 'static>(
         &self,
         change: impl Future<Output = T> + Send + 'static,
     ) -> impl Future<Output = Result<T, EngineError>> + Send {
-        let task = self.tasks.spawn(change);
-        async move { task.await.map_err(|_| EngineError::OutcomeUnknown) }
+        let task = Arc::clone(&self.changes).try_acquire_owned().map(|permit| {
+            self.tasks.spawn(async move {
+                let _running = permit;
+                change.await
+            })
+        });
+        async move {
+            let busy = |_| EngineError::Unavailable("too many changes are in progress");
+            let ended = task.map_err(busy)?.await;
+            ended.map_err(|_| EngineError::OutcomeUnknown)
+        }
+    }
+
+    /// Runs work for which many requests wait, on the threads of the instance actors. Among
+    /// thousands of connections, each of its steps would wait for a turn of all others, and
+    /// refusing them would take all the time. Tasks that it starts run on the main runtime.
+    pub(crate) fn spawn_ahead_of_requests(&self, work: impl Future<Output = ()> + Send + 'static) {
+        let (main, mut work) = (self.runtimes.main.clone(), Box::pin(work));
+        let polled = std::future::poll_fn(move |context| {
+            let _main = main.enter();
+            work.as_mut().poll(context)
+        });
+        self.tasks.spawn_on(polled, &self.runtimes.sending);
     }
 
     /// Reads the lease rows of all nodes, also of one that has just joined. Returns none if this

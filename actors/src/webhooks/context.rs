@@ -12,6 +12,7 @@ use zajil_storage::{MessageRecord, StoreError};
 use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::post_slots::PostSlots;
 use super::{EndpointClient, EndpointRecord};
+use crate::audit::AuditLog;
 use crate::channel::Channels;
 use crate::directory::Directory;
 use crate::directory::DirectoryError;
@@ -57,6 +58,7 @@ pub(super) struct EndpointContext {
     pub(super) directory: Directory,
     pub(super) media: MediaLibrary,
     pub(super) feed: Feed,
+    pub(super) audit_log: AuditLog,
     /// Empty until the node can post events.
     pub(super) ports: OnceLock<EndpointPorts>,
     pub(super) slots: PostSlots,

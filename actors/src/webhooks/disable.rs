@@ -7,7 +7,7 @@ use zajil_storage::{StoreError, WriteResult};
 
 use super::context::EndpointContext;
 use super::record::{ENDPOINTS, EndpointRecord};
-use crate::directory::AuditLine;
+use crate::audit::AuditLine;
 use crate::feed::events::AccountEvent;
 use crate::rows::MAX_UPDATE_ATTEMPTS;
 
@@ -63,7 +63,7 @@ impl EndpointContext {
             address: None,
             detail: Some(reason.label().to_owned()),
         };
-        if let Err(error) = self.directory.audit(account, line).await {
+        if let Err(error) = self.audit_log.append(account, &line).await {
             tracing::warn!(endpoint = %id, %error, "cannot write to the audit log");
         }
     }

@@ -17,6 +17,7 @@ use super::{
     delivery_log, parked,
 };
 use crate::rows::MAX_UPDATE_ATTEMPTS;
+use crate::runtime::EngineError;
 
 /// How long posts are also signed with the former secret after a rotation. Receivers can switch to
 /// the new secret in this time.
@@ -233,12 +234,14 @@ impl Webhooks {
         &self,
         change: impl Future<Output = Result<T, EndpointError>> + Send + 'static,
     ) -> Result<T, EndpointError> {
-        let done = self.0.context.node.tasks.spawn(change).await;
-        done.unwrap_or_else(|error| {
-            let operation = "change a webhook endpoint";
-            let reason = error.to_string();
-            Err(StoreError::Io { operation, reason }.into())
-        })
+        match self.0.context.node.run_to_end(change).await {
+            Ok(result) => result,
+            Err(EngineError::Unavailable(reason)) => Err(EndpointError::Unavailable(reason)),
+            Err(error) => {
+                let (operation, reason) = ("change a webhook endpoint", error.to_string());
+                Err(StoreError::Io { operation, reason }.into())
+            }
+        }
     }
 
     /// Deletes the progress, the parked retries and the log of a deleted endpoint.

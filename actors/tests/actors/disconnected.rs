@@ -119,3 +119,25 @@ async fn deleted_webhook_gets_no_events() {
 
     assert!(deleted.wait(200, 0).await.is_empty());
 }
+
+#[tokio::test(start_paused = true)]
+async fn changes_of_clients_that_left_are_bounded() {
+    let (faults, store) = store_with_faults();
+    let world = World::on(store, per_second(1.0)).await;
+    let suppress = async |n: u32| {
+        let entry = opt_out(&format!("+9665{n:08}"), world.clock.now());
+        let request = world.engine.opt_outs().suppress(world.account, entry);
+        tokio::time::timeout(Duration::from_millis(1), request).await
+    };
+    faults.delay_writes(Duration::from_secs(60));
+
+    let mut refused = 0;
+    for n in 0..3_000 {
+        refused += u32::from(matches!(suppress(n).await, Ok(Err(_))));
+    }
+    faults.delay_writes(Duration::ZERO);
+    seconds(61).await;
+
+    assert_eq!(refused, 3_000 - 2_048);
+    assert!(matches!(suppress(3_000).await, Ok(Ok(_))));
+}

@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a failure is a panic")]
 
 mod appends;
+mod audit;
 mod channel_holds;
 mod channel_templates;
 mod checkpoints;

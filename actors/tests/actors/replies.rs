@@ -7,10 +7,12 @@ use std::time::Duration;
 use crate::support::clocks::WrongClock;
 use crate::support::faulty_store::{FaultyStore, store_with_faults};
 use crate::support::people::{inbound_page, nth_person, report, written};
-use crate::support::{World, per_second, text};
+use crate::support::{World, per_second, ports, text};
+use futures_util::FutureExt as _;
 use futures_util::future::join_all;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
+use zajil_actors::engine::Engine;
 use zajil_actors::inbound::{self, InboundRecord};
 use zajil_model::id::{MessageId, Tick};
 use zajil_model::inbound::InboundMessage;
@@ -288,4 +290,49 @@ async fn retention_deletes_messages_of_any_age_and_format_but_no_opt_out() {
     assert_eq!(last.await, Ok(None));
     world.engine.opt_outs().list().forget_all();
     assert!(crate::support::people::suppresses(&world.engine, world.account, "SA.1").await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_instance_delays_no_event_of_other_transports() {
+    let (faults, world) = faulty_world().await;
+    let slow = world.add_instance("slow").await;
+    for instance in [&world.instance, &slow] {
+        let sent = world
+            .send_by(instance, vec![text("+966501234567", "x")])
+            .await;
+        world.wait_for_status(sent.first, Status::Sent).await;
+    }
+    faults.delay_appends_of(slow.id.shard(), Duration::from_secs(8));
+
+    for message in world.texts_of(0..3, "Hello") {
+        let event = TransportEvent::Inbound(Box::new(message));
+        world.whatsapp.report(event).await;
+        sleep(Duration::from_millis(100)).await;
+    }
+
+    assert_eq!(world.stored_count().await, 3);
+    sleep(Duration::from_secs(60)).await;
+    assert_eq!(inbound_page(&world.engine, &[&slow], 10).await.0, 3);
+}
+
+#[tokio::test]
+async fn replies_are_stored_while_requests_keep_all_workers_busy() {
+    let (faults, mut world) = faulty_world().await;
+    let sending = tokio::runtime::Runtime::new().unwrap();
+    let ports = ports(&world.store, &world.clock, &world.whatsapp);
+    world.engine = Engine::start_on(ports, sending.handle().clone())
+        .await
+        .unwrap();
+    world.report_all(world.texts_of(0..1, "Hello")).await;
+    let (before, begun) = (faults.appends(), Instant::now());
+
+    // From here on, this thread is the only worker, and runs no other task.
+    let mut reported = Box::pin(world.report_all(world.texts_of(1..2, "Hello")));
+    (&mut reported).now_or_never();
+    while faults.appends() == before && begun.elapsed() < Duration::from_secs(30) {
+        std::thread::yield_now();
+    }
+
+    sending.shutdown_background();
+    assert_eq!(faults.appends(), before + 1);
 }

@@ -244,13 +244,20 @@ fn submission(instance: &Arc<Instance>, lane: Lane, messages: Vec<Message>) -> A
 }
 
 async fn start(store: &Arc<dyn Store>, clock: &Arc<dyn Clock>, whatsapp: &WhatsApp) -> Engine {
-    let ports = EnginePorts {
+    Engine::start(ports(store, clock, whatsapp)).await.unwrap()
+}
+
+pub(crate) fn ports(
+    store: &Arc<dyn Store>,
+    clock: &Arc<dyn Clock>,
+    whatsapp: &WhatsApp,
+) -> EnginePorts {
+    EnginePorts {
         store: store.clone(),
         clock: clock.clone(),
         transports: vec![Arc::new(whatsapp.clone())],
         secrets: secret_keys(),
         cluster_access: ClusterAccess::alone(),
         seed: 1,
-    };
-    Engine::start(ports).await.unwrap()
+    }
 }

@@ -144,8 +144,7 @@ async fn gone_endpoint_is_disabled_and_the_others_are_notified() {
 
     assert_eq!(reason, DisabledReason::Gone);
     assert_eq!(gone.wait(410, 1).await.len(), 1);
-    let directory = engine.directory();
-    let (lines, _) = directory.audit_lines(account, None, 1).await.unwrap();
+    let (lines, _) = engine.audit_log().page(account, None, 1).await.unwrap();
     assert_eq!(lines[0].action, "webhook.disabled");
 }
 

@@ -3,7 +3,7 @@
 use axum::extract::State;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::directory;
+use zajil_actors::audit;
 
 use crate::api_time::ApiTime;
 use crate::auth::{AnyKeyGrant, Authorized};
@@ -38,8 +38,8 @@ pub(crate) struct AuditLine {
     detail: Option<String>,
 }
 
-impl From<directory::AuditLine> for AuditLine {
-    fn from(line: directory::AuditLine) -> Self {
+impl From<audit::AuditLine> for AuditLine {
+    fn from(line: audit::AuditLine) -> Self {
         Self {
             at: ApiTime(line.at),
             actor: line.actor,
@@ -82,10 +82,11 @@ pub(crate) async fn list_audit(
         )
     })?;
     let limit = usize::try_from(limit).unwrap_or(1);
-    let directory = api.engine.directory();
-    let (lines, next_cursor) = directory
-        .audit_lines(caller.account, cursor.as_deref(), limit)
-        .await?;
+    let page = api
+        .engine
+        .audit_log()
+        .page(caller.account, cursor.as_deref(), limit);
+    let (lines, next_cursor) = page.await?;
     let lines = lines.into_iter().map(AuditLine::from).collect();
     envelope::data(AuditLines { lines, next_cursor }).answer()
 }

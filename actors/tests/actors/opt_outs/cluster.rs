@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_model::lifecycle::Status;
-use zajil_storage::Table;
+use zajil_storage::{RowKey, RowWrite, Table};
 
 use super::ANNA;
 use crate::support::people::{person, report, suppresses, written};
@@ -58,13 +58,14 @@ impl Fixture {
         self.cluster.network.cut(NodeId(self.nodes[0]), NodeId(to));
     }
 
-    async fn pending_rows(&self) -> usize {
+    fn pending_partition(&self) -> Vec<u8> {
         let shard = self.instance.id.shard().number().to_be_bytes();
-        let partition = [&b"pending"[..], &shard].concat();
-        let rows = self
-            .cluster
-            .store
-            .rows(Table::People, &partition, None, 9, false);
+        [&b"pending"[..], &shard].concat()
+    }
+
+    async fn pending_rows(&self) -> usize {
+        let (store, partition) = (&self.cluster.store, self.pending_partition());
+        let rows = store.rows(Table::People, &partition, None, 9, false);
         rows.await.unwrap().len()
     }
 }
@@ -168,4 +169,23 @@ async fn node_that_missed_a_barrier_is_told_later() {
     cluster.network.heal(NodeId(nodes[0]), NodeId(nodes[2]));
     sleep(Duration::from_secs(10)).await;
     assert_eq!(fixture.stopped_on(&nodes).await, [true; 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn damaged_pending_row_does_not_keep_its_shard_closed() {
+    let mut fixture = Fixture::new().await;
+    let [owner, other, _] = fixture.nodes;
+    let key = RowKey::new(Table::People, fixture.pending_partition(), [1; 8]);
+    let damaged = vec![RowWrite::put(key, b"damaged".to_vec())];
+    fixture.cluster.store.write(damaged).await.unwrap();
+
+    fixture.cluster.kill(owner);
+    fixture.cluster.wait_until_balanced().await;
+
+    let (cluster, message) = (&mut fixture.cluster, vec![text(ANNA, "goes out")]);
+    let sent = cluster.send(other, &fixture.instance, message).await;
+    cluster
+        .wait_for_status(sent.unwrap().first, Status::Sent)
+        .await;
+    assert_eq!(fixture.pending_rows().await, 0);
 }

@@ -1,13 +1,13 @@
-//! Tests of the instances, templates, opt-outs and audit log of an account.
+//! Tests of the instances, templates and opt-outs of an account.
 
-use zajil_actors::directory::{AuditLine, DirectoryError, PageRequest};
+use zajil_actors::directory::{DirectoryError, PageRequest};
 use zajil_actors::opt_outs::Suppression;
 use zajil_model::message::Purpose;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Clock;
 use zajil_transport::Secrets;
 
-use crate::records::support::{Node, channels, new_instance, phone, seconds};
+use crate::records::support::{Node, channels, new_instance, phone};
 
 #[tokio::test]
 async fn instance_is_found_by_id_or_name_in_its_account() {
@@ -224,48 +224,6 @@ async fn templates_have_unique_names_and_are_listed_newest_first() {
             .await
             .unwrap()
             .is_some()
-    );
-}
-
-#[tokio::test]
-async fn audit_lines_are_paged_newest_first() {
-    let node = Node::new();
-    let account = node.account("acme").await;
-    for n in 0..5 {
-        let line = AuditLine {
-            at: node.clock.now(),
-            actor: "system".to_owned(),
-            action: "key.created".to_owned(),
-            subject: n.to_string(),
-            address: None,
-            detail: None,
-        };
-        node.directory.audit(account.id, line).await.unwrap();
-        node.clock.pass(seconds(n % 2));
-    }
-
-    let (first, cursor) = node
-        .directory
-        .audit_lines(account.id, None, 3)
-        .await
-        .unwrap();
-    let (rest, end) = node
-        .directory
-        .audit_lines(account.id, cursor.as_deref(), 3)
-        .await
-        .unwrap();
-
-    let subjects: Vec<_> = first
-        .iter()
-        .chain(&rest)
-        .map(|line| line.subject.as_str())
-        .collect();
-    assert_eq!((subjects, end), (vec!["4", "3", "2", "1", "0"], None));
-    assert!(
-        node.directory
-            .audit_lines(account.id, Some("x"), 3)
-            .await
-            .is_err()
     );
 }
 

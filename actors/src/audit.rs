@@ -1,0 +1,198 @@
+//! Audit log of an account: lines that are appended and never changed.
+//!
+//! Each hour has a partition of its own, and a list names the hours that have lines.
+
+use std::net::IpAddr;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use serde::{Deserialize, Serialize};
+use zajil_model::id::AccountId;
+use zajil_model::time::Timestamp;
+use zajil_storage::{StoreError, StoredFormat, Table};
+
+use crate::directory::DirectoryError;
+use crate::rows::{Scan, TypedTable};
+use crate::runtime::context::NodeContext;
+
+/// Lifetime of a line: three years, so that a yearly audit can compare with the two before it.
+const KEPT: Duration = Duration::from_secs(1_096 * 86_400);
+
+/// Maximum number of lines on a page.
+const MAX_PAGE: usize = 200;
+
+/// Number of hours that are read at a time. A page of a quiet account spans many.
+const CONCURRENT_HOURS: usize = 8;
+
+const HOUR_MICROS: u64 = 3_600_000_000;
+
+/// Time of a line in microseconds, and a counter.
+type Position = (u64, u64);
+
+/// By the number of their hour, counted from 1970.
+const LINES: TypedTable<(AccountId, u64), Position, AuditLine> =
+    TypedTable::new(Table::Audit, "audit line").prefixed("lines");
+
+const HOURS: TypedTable<AccountId, u64, ()> =
+    TypedTable::plain(Table::Audit, "hour of audit lines").prefixed("hours");
+
+/// Lines of the formats 1 and 2. They stay, because this partition no longer grows.
+const EARLIER_LINES: TypedTable<AccountId, Position, AuditLine> =
+    TypedTable::new(Table::Audit, "audit line");
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct AuditLine {
+    pub at: Timestamp,
+    /// `user:ID`, `key:ID`, `operator` or `system`.
+    pub actor: String,
+    /// Such as `key.created` or `instance.deleted`.
+    pub action: String,
+    /// Id or name of what was changed.
+    pub subject: String,
+    /// IP address of the client, if the request came over the network.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address: Option<IpAddr>,
+    /// Never contains secrets.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub detail: Option<String>,
+}
+
+#[derive(Clone, Debug)]
+pub struct AuditLog {
+    node: Arc<NodeContext>,
+    /// Number of lines that this process has written. Distinguishes those of the same microsecond.
+    written: Arc<AtomicU64>,
+}
+
+impl AuditLog {
+    pub(crate) fn new(node: Arc<NodeContext>) -> Self {
+        let written = Arc::default();
+        Self { node, written }
+    }
+
+    /// # Errors
+    /// The line may not be stored.
+    pub async fn append(&self, account: AccountId, line: &AuditLine) -> Result<(), StoreError> {
+        let store = &*self.node.store;
+        let at = line.at.as_micros().unsigned_abs();
+        let position = (at, self.written.fetch_add(1, Ordering::Relaxed));
+        if self.node.format() < StoredFormat::V3 {
+            return EARLIER_LINES.row(account, position).set(store, line).await;
+        }
+        let hour = at / HOUR_MICROS;
+        let rows = vec![
+            HOURS.row(account, hour).put(&()),
+            LINES.row((account, hour), position).put(line),
+        ];
+        store.write(rows).await.map(drop)
+    }
+
+    /// Returns up to 200 lines that are older than the cursor, newest first, and the cursor for the
+    /// next page.
+    ///
+    /// # Errors
+    /// `Field` if the cursor is invalid.
+    pub async fn page(
+        &self,
+        account: AccountId,
+        before: Option<&str>,
+        limit: usize,
+    ) -> Result<(Vec<AuditLine>, Option<String>), DirectoryError> {
+        let before = before.map(read_cursor).transpose()?;
+        let limit = limit.clamp(1, MAX_PAGE);
+        let mut found = self.of_hours(account, before, limit).await?;
+        let earlier = self.newest(EARLIER_LINES.scan(account), before, limit);
+        found.extend(earlier.await?);
+        found.sort_unstable_by_key(|(position, _)| std::cmp::Reverse(*position));
+        found.truncate(limit);
+        let last = found.last().filter(|_| found.len() == limit);
+        let next = last.map(|((at, order), _)| format!("{at}-{order}"));
+        Ok((found.into_iter().map(|(_, line)| line).collect(), next))
+    }
+
+    pub(crate) async fn delete_expired(
+        &self,
+        account: AccountId,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
+        let store = &*self.node.store;
+        let oldest_kept = (now - KEPT).as_micros().unsigned_abs() / HOUR_MICROS;
+        let mut scan = HOURS.scan(account);
+        while let Some(row) = scan.next(store, 1).await?.and_then(|mut rows| rows.pop())
+            && let Some(hour) = row.sort().filter(|hour| *hour < oldest_kept)
+        {
+            LINES.delete_partition(store, (account, hour)).await?;
+            store.write(vec![row.delete()]).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the newest `limit` lines before a position, and possibly more.
+    async fn of_hours(
+        &self,
+        account: AccountId,
+        before: Option<Position>,
+        limit: usize,
+    ) -> Result<Vec<(Position, AuditLine)>, StoreError> {
+        let above = before.map(|(at, _)| at / HOUR_MICROS + 1);
+        let mut scan = HOURS.scan(account).reversed().after(above);
+        let mut found = Vec::new();
+        while let Some(hours) = scan.next(&*self.node.store, limit).await? {
+            let hours = hours.iter().filter_map(|row| row.sort());
+            let read = |hour| self.newest(LINES.scan((account, hour)), before, limit);
+            let reads: Vec<_> = hours.map(read).collect();
+            let mut reads = pin!(stream::iter(reads).buffered(CONCURRENT_HOURS));
+            while let Some(lines) = reads.try_next().await? {
+                found.extend(lines);
+                if found.len() >= limit {
+                    return Ok(found);
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    async fn newest(
+        &self,
+        scan: Scan<Position, AuditLine>,
+        before: Option<Position>,
+        limit: usize,
+    ) -> Result<Vec<(Position, AuditLine)>, StoreError> {
+        let mut scan = scan.reversed().after(before);
+        let mut found = Vec::new();
+        for row in scan.next(&*self.node.store, limit).await?.iter().flatten() {
+            let line = row.value()?;
+            found.extend(row.sort().map(|position| (position, line)));
+        }
+        Ok(found)
+    }
+}
+
+fn read_cursor(text: &str) -> Result<Position, DirectoryError> {
+    let numbers = text
+        .split_once('-')
+        .and_then(|(at, order)| Some((at.parse::<u64>().ok()?, order.parse::<u64>().ok()?)));
+    numbers.ok_or_else(|| DirectoryError::Field {
+        field: "cursor",
+        message: "The selected cursor is invalid.".to_owned(),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let earlier = EARLIER_LINES.row(id(1), (2, 3)).key;
+        assert_key(&earlier, Table::Audit, &[ONE], &[TWO, THREE]);
+        let line = LINES.row((id(1), 2), (2, 3)).key;
+        assert_key(&line, Table::Audit, &[b"lines", ONE, TWO], &[TWO, THREE]);
+        let hour = HOURS.row(id(1), 2).key;
+        assert_key(&hour, Table::Audit, &[b"hours", ONE], &[TWO]);
+    }
+}

@@ -4,12 +4,15 @@
 //! address of a proxy never changes, so callbacks also reach a node that restarted on another port.
 
 use std::collections::HashMap;
+use std::fs::File;
+use std::io::{Read as _, Seek as _, SeekFrom};
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Result;
 use http::Method;
+use parking_lot::Mutex;
 use ring::hmac;
 use serde_json::{Value, json};
 use zajil_graph_simulator::{credentials, read_ledger};
@@ -22,8 +25,12 @@ use crate::program::Program;
 use crate::simulator::Simulator;
 use crate::tcp_proxy::{LoadBalancer, ProxyTarget, TcpProxy};
 
+mod cluster;
+mod people;
 mod scenario;
 
+pub use cluster::CloudCluster;
+pub use people::People;
 pub use scenario::{CloudScenario, CloudScenarioBuilder};
 
 /// Text that the simulator prints before its address.
@@ -39,6 +46,8 @@ pub struct CloudApi {
     simulator: Simulator,
     /// Instances by phone number id.
     instances: HashMap<String, u64>,
+    /// Bytes and lines of the ledger that were counted so far.
+    counted: Mutex<(u64, usize)>,
     http: Http,
 }
 
@@ -64,6 +73,7 @@ impl CloudApi {
             receivers,
             simulator,
             instances: HashMap::new(),
+            counted: Mutex::default(),
             http: Http::new(),
         })
     }
@@ -107,8 +117,15 @@ impl CloudApi {
     /// # Panics
     /// The ledger cannot be read.
     pub fn request_count(&self) -> usize {
-        let ledger = std::fs::read(&self.simulator.ledger).expect("the simulator made a ledger");
-        ledger.iter().filter(|byte| **byte == b'\n').count()
+        let (read_bytes, lines) = &mut *self.counted.lock();
+        let mut added = Vec::new();
+        let read = File::open(&self.simulator.ledger).and_then(|mut ledger| {
+            ledger.seek(SeekFrom::Start(*read_bytes))?;
+            ledger.read_to_end(&mut added)
+        });
+        *read_bytes += read.expect("the simulator made a ledger") as u64;
+        *lines += added.iter().filter(|byte| **byte == b'\n').count();
+        *lines
     }
 
     /// Returns all send requests in the order of their arrival.
@@ -188,6 +205,12 @@ pub fn appointment_template() -> Value {
 /// # Panics
 /// The node does not run or does not respond.
 pub async fn post_signed_webhook(node: &Node, secret: &str, body: &str) -> Response {
+    let address = node.addresses().api().expect("the node runs");
+    let result = post_signed(&Http::new(), address, secret, body).await;
+    result.expect("a running node responds")
+}
+
+async fn post_signed(http: &Http, to: SocketAddr, secret: &str, body: &str) -> Result<Response> {
     let key = hmac::Key::new(hmac::HMAC_SHA256, secret.as_bytes());
     let signed = hmac::sign(&key, body.as_bytes());
     let digits: String = signed
@@ -197,10 +220,8 @@ pub async fn post_signed_webhook(node: &Node, secret: &str, body: &str) -> Respo
         .collect();
     let options = RequestOptions::bytes("application/json", body.to_owned())
         .with("x-hub-signature-256", format!("sha256={digits}"));
-    let address = node.addresses().api().expect("the node runs");
-    let url = format!("http://{address}/webhooks/cloud/{}", credentials::APP_ID);
-    let result = Http::new().call(Method::POST, &url, options).await;
-    result.expect("a running node responds")
+    let url = format!("http://{to}/webhooks/cloud/{}", credentials::APP_ID);
+    Ok(http.call(Method::POST, &url, options).await?)
 }
 
 /// Returns a request that creates an instance with valid settings and secrets.

@@ -27,6 +27,8 @@ const ARRIVAL_TIMEOUT: Duration = seconds(400);
 pub enum Reaction {
     /// Respond with this status.
     Respond(u16),
+    /// Respond with 200 after this time, and keep the connection for further requests.
+    AcceptAfter(Duration),
     /// Do not respond, and leave the connection open.
     Hang,
     /// Close the connection without a response.
@@ -116,18 +118,24 @@ impl WebhookReceiver {
         let settled = changes.filter(|(_, status)| status.is_settled());
         let ids = settled.map(|(id, status)| format!("message-{id}-{}", status.label()));
         let events: BTreeSet<String> = ids.collect();
+        self.await_events(events).await;
+    }
+
+    /// Waits until the receiver has accepted events with these ids.
+    ///
+    /// # Panics
+    /// Some events do not arrive.
+    pub async fn await_events(&self, mut missing: BTreeSet<String>) {
+        let mut seen = 0;
         await_with_progress("all events arrived", ARRIVAL_TIMEOUT, async || {
-            let mut missing = events.clone();
-            for request in self.requests() {
-                if request.reaction == Reaction::Respond(200) {
+            let requests = self.received.requests.lock();
+            for request in &requests[seen..] {
+                if let Reaction::Respond(200) | Reaction::AcceptAfter(_) = request.reaction {
                     missing.remove(&request.id);
                 }
             }
-            if missing.is_empty() {
-                Ok(())
-            } else {
-                Err(missing.len())
-            }
+            seen = requests.len();
+            missing.is_empty().then_some(()).ok_or(missing.len())
         })
         .await;
     }
@@ -141,26 +149,29 @@ async fn serve(listener: TcpListener, received: Arc<Received>) {
     }
 }
 
-/// Reads one request, reacts to it and closes the connection.
 async fn respond(mut stream: BufStream<TcpStream>, received: Arc<Received>) {
-    let Some((id, body)) = read_request(&mut stream).await else {
-        return;
-    };
-    let reaction = *received.reaction.lock();
-    received
-        .requests
-        .lock()
-        .push(WebhookRequest { id, body, reaction });
-    match reaction {
-        Reaction::Respond(status) => {
-            let head = format!("HTTP/1.1 {status} As asked\r\n");
-            let rest = "content-length: 0\r\nconnection: close\r\n\r\n";
-            // Ignore errors: the node may have been killed.
-            stream.write_all((head + rest).as_bytes()).await.ok();
-            stream.flush().await.ok();
+    while let Some((id, body)) = read_request(&mut stream).await {
+        let reaction = *received.reaction.lock();
+        let request = WebhookRequest { id, body, reaction };
+        received.requests.lock().push(request);
+        let (status, connection) = match reaction {
+            Reaction::Respond(status) => (status, "close"),
+            Reaction::AcceptAfter(delay) => {
+                tokio::time::sleep(delay).await;
+                (200, "keep-alive")
+            }
+            Reaction::Hang => pending().await,
+            Reaction::Disconnect => return,
+        };
+        let response = format!(
+            "HTTP/1.1 {status} As asked\r\ncontent-length: 0\r\nconnection: {connection}\r\n\r\n"
+        );
+        // Ignore errors: the node may have been killed.
+        stream.write_all(response.as_bytes()).await.ok();
+        stream.flush().await.ok();
+        if connection == "close" {
+            return;
         }
-        Reaction::Hang => pending().await,
-        Reaction::Disconnect => {}
     }
 }
 

@@ -28,21 +28,35 @@ impl Customer {
         self.list_where("").await
     }
 
-    /// Like [`Self::list`], with query parameters that each begin with `&`.
-    pub(super) async fn list_where(&self, filter: &str) -> Vec<Value> {
+    /// Returns all inbound messages of the account, newest first.
+    ///
+    /// # Panics
+    /// There is no response.
+    pub async fn inbound(&self) -> Vec<Value> {
         let (mut all, mut next) = (Vec::new(), Some(String::new()));
         while let Some(cursor) = next {
-            let (page, after) = self.page(&format!("{filter}{cursor}")).await;
+            let (page, after) = self.page("/messages/inbound", &cursor).await;
             all.extend(page);
             next = after;
         }
         all
     }
 
-    /// Returns a page of the list, and the query parameter for the next page. `cursor` is such a
+    /// Like [`Self::list`], with query parameters that each begin with `&`.
+    pub(super) async fn list_where(&self, filter: &str) -> Vec<Value> {
+        let (mut all, mut next) = (Vec::new(), Some(String::new()));
+        while let Some(cursor) = next {
+            let (page, after) = self.page("/messages", &format!("{filter}{cursor}")).await;
+            all.extend(page);
+            next = after;
+        }
+        all
+    }
+
+    /// Returns a page of a list, and the query parameter for the next page. `cursor` is such a
     /// parameter, and empty for the first page.
-    async fn page(&self, cursor: &str) -> (Vec<Value>, Option<String>) {
-        let path = format!("/messages?per_page={PAGE}{cursor}");
+    async fn page(&self, list: &str, cursor: &str) -> (Vec<Value>, Option<String>) {
+        let path = format!("{list}?per_page={PAGE}{cursor}");
         let mut page = self.get(&path).await.expect_status(200).data();
         let Value::Array(messages) = page["data"].take() else {
             panic!("a page has data")
@@ -60,7 +74,7 @@ impl Customer {
         let (mut final_messages, mut next) = (Vec::new(), Some(String::new()));
         let mut readers: JoinSet<Vec<FinalMessage>> = JoinSet::new();
         while let Some(cursor) = next {
-            let (page, after) = self.page(&cursor).await;
+            let (page, after) = self.page("/messages", &cursor).await;
             next = after;
             if readers.len() == READERS
                 && let Some(read) = readers.join_next().await

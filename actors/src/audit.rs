@@ -55,7 +55,7 @@ pub struct AuditLine {
     /// IP address of the client, if the request came over the network.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address: Option<IpAddr>,
-    /// Never contains secrets.
+    /// What else identifies the change, such as the name of a key. Never a secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
 }
@@ -73,8 +73,10 @@ impl AuditLog {
         Self { node, written }
     }
 
+    /// Stores a line under its own time.
+    ///
     /// # Errors
-    /// The line may not be stored.
+    /// The store failed. The line may be stored all the same.
     pub async fn append(&self, account: AccountId, line: &AuditLine) -> Result<(), StoreError> {
         let store = &*self.node.store;
         let at = line.at.as_micros().unsigned_abs();

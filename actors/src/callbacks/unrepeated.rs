@@ -25,7 +25,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const GROUP: usize = 1_000;
 
 impl Callbacks {
-    /// Runs until the node stops.
+    /// Starts the task that stores these events until the node stops.
     pub(crate) fn store_reports(&self, mut reports: mpsc::Receiver<Report>) {
         let (callbacks, stop) = (self.clone(), self.node.stop.clone());
         self.node.tasks.spawn(async move {

@@ -24,9 +24,9 @@ use super::shard_router::ShardRouter;
 use super::stored_format::WrittenFormat;
 use crate::metrics::Metrics;
 
-/// Maximum number of changes that run [to their end](NodeContext::run_to_end) at a time. A healthy
-/// one takes milliseconds. So only clients that repeat during a fault reach this limit.
-pub(crate) const MAX_CHANGES: usize = 2_048;
+/// Maximum number of changes that run [to their end](NodeContext::run_to_end) at a time: twice the
+/// default of `api.max_in_flight`. So only changes whose clients have left can reach it.
+pub(crate) const MAX_CHANGES: usize = 8_192;
 
 /// Tokio runtimes of a node.
 #[derive(Clone, Debug)]

@@ -132,12 +132,12 @@ async fn changes_of_clients_that_left_are_bounded() {
     faults.delay_writes(Duration::from_secs(60));
 
     let mut refused = 0;
-    for n in 0..3_000 {
+    for n in 0..9_000 {
         refused += u32::from(matches!(suppress(n).await, Ok(Err(_))));
     }
     faults.delay_writes(Duration::ZERO);
     seconds(61).await;
 
-    assert_eq!(refused, 3_000 - 2_048);
-    assert!(matches!(suppress(3_000).await, Ok(Ok(_))));
+    assert_eq!(refused, 9_000 - 8_192);
+    assert!(matches!(suppress(9_000).await, Ok(Ok(_))));
 }

@@ -14,11 +14,11 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
-use zajil_model::id::InstanceId;
+use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::time::{Day, Mono};
 use zajil_storage::StoreError;
-use zajil_transport::{Callback, Notice, TransportEvent};
+use zajil_transport::{Callback, Notice, TransportEvent, Verifier};
 
 use crate::directory::Directory;
 use crate::directory::routes::{Route, SignerId, signer_id};
@@ -86,21 +86,11 @@ impl From<StoreError> for CallbackError {
 struct App {
     read_at: Mono,
     routes: Vec<Route>,
+    /// One for each signing secret, so that no post has to decrypt one.
+    verifiers: Vec<(SignerId, Box<dyn Verifier>)>,
 }
 
 impl App {
-    /// Returns one route for each signing secret.
-    fn signers(&self) -> Vec<&Route> {
-        let mut signers: Vec<&Route> = Vec::new();
-        for route in &self.routes {
-            let is_new = signers.iter().all(|other| other.signer != route.signer);
-            if is_new && signers.len() < MAX_SIGNERS {
-                signers.push(route);
-            }
-        }
-        signers
-    }
-
     /// Assigns the events to the addressed instances, if their secret is the one that signed the
     /// post.
     fn dispatch(&self, signer: SignerId, notices: &[Notice]) -> Dispatched {
@@ -122,9 +112,9 @@ impl App {
                 dispatched.unknown_numbers.extend(notice.number.clone());
             }
             for route in routes {
-                let events = &mut dispatched.events.entry(route.instance).or_default().1;
+                let key = (route.account, route.instance);
+                let events = dispatched.events.entry(key).or_default();
                 events.extend(notice.events.iter().cloned());
-                dispatched.events.entry(route.instance).or_default().0 = Some(route.clone());
             }
         }
         dispatched
@@ -141,7 +131,7 @@ impl App {
 /// The events of a post, by instance.
 #[derive(Debug, Default)]
 struct Dispatched {
-    events: FxHashMap<InstanceId, (Option<Route>, Vec<TransportEvent>)>,
+    events: FxHashMap<(AccountId, InstanceId), Vec<TransportEvent>>,
     /// Number of events for phone numbers that no instance has.
     unknown: usize,
     unknown_numbers: BTreeSet<Box<str>>,
@@ -225,8 +215,8 @@ impl Callbacks {
         let callback = factory.as_ref().and_then(|factory| factory.callback());
         let callback = callback.ok_or(CallbackError::NotFound)?;
         // Instances of one app may have different tokens: try all of them.
-        for route in &self.app(kind, app, Duration::ZERO).await?.routes {
-            if let Some(instance) = self.instance_of_route(route).await?
+        for route in &self.directory.routes(kind, app).await? {
+            if let Some(instance) = self.instance(route.account, route.instance).await?
                 && let Ok(secrets) = self.directory.channels().secrets_of(&instance)
                 && let Some(answer) = callback.answer_challenge(query, &secrets)
             {
@@ -257,8 +247,8 @@ impl Callbacks {
         let notices = callback.read(body).map_err(CallbackError::Malformed)?;
         let mut dispatched = app_routes.dispatch(signer, &notices);
         for number in &dispatched.unknown_numbers {
-            if self.directory.has_route(kind, app, number, signer).await? {
-                let app_routes = self.app(kind, app, Duration::ZERO).await?;
+            if Box::pin(self.directory.has_route(kind, app, number, signer)).await? {
+                let app_routes = self.app(kind, app, callback, Duration::ZERO).await?;
                 dispatched = app_routes.dispatch(signer, &notices);
                 break;
             }
@@ -270,15 +260,8 @@ impl Callbacks {
         if has_old_secrets {
             self.on_refused(kind, app);
         }
-        let reports = dispatched
-            .events
-            .into_values()
-            .map(|(route, events)| async {
-                match route {
-                    Some(route) => self.report(&route, events).await,
-                    None => true,
-                }
-            });
+        let events = dispatched.events.into_iter();
+        let reports = events.map(|((account, id), events)| self.report(account, id, events));
         let is_stored = join_all(reports).await.into_iter().all(|stored| stored);
         // Return an error until all instances have the new secret, so that the channel repeats the
         // post.
@@ -301,16 +284,11 @@ impl Callbacks {
         let mut is_known = false;
         // If no secret matches, one may have been replaced just now: read the instances again.
         for max_age in [ROUTES_TTL, ROUTES_TTL / 5] {
-            let app_routes = self.app(kind, app, max_age).await?;
+            let app_routes = self.app(kind, app, callback, max_age).await?;
             is_known |= !app_routes.routes.is_empty();
-            for route in app_routes.signers() {
-                if let Some(instance) = self.instance_of_route(route).await?
-                    && let Ok(secrets) = self.directory.channels().secrets_of(&instance)
-                    && callback.is_signed(signature, body, &secrets)
-                {
-                    let signer = route.signer;
-                    return Ok((app_routes, signer));
-                }
+            let mut verifiers = app_routes.verifiers.iter();
+            if let Some(&(signer, _)) = verifiers.find(|(_, key)| key.is_signed(signature, body)) {
+                return Ok((app_routes, signer));
             }
         }
         // Ignore posts for unknown apps, because anybody can invent their names.
@@ -338,8 +316,9 @@ impl Callbacks {
         &self,
         kind: TransportKind,
         app: &str,
+        callback: &dyn Callback,
         max_age: Duration,
-    ) -> Result<Arc<App>, StoreError> {
+    ) -> Result<Arc<App>, CallbackError> {
         let (now, key) = (self.node.clock.mono(), (kind, Box::from(app)));
         let apps = &self.apps.0;
         if let Some(cached) = apps.get(&key)
@@ -347,11 +326,8 @@ impl Callbacks {
         {
             return Ok(cached);
         }
-        let routes = self.directory.routes(kind, app).await?;
-        let read = Arc::new(App {
-            read_at: now,
-            routes,
-        });
+        // Boxed, like the other rare steps: every post has to carry the size of its future.
+        let read = Arc::new(Box::pin(self.read_app(kind, app, callback, now)).await?);
         if !read.routes.is_empty() {
             // Do not cache apps without instances, because anybody can invent their names.
             apps.insert_written(key, Arc::clone(&read));
@@ -359,17 +335,50 @@ impl Callbacks {
         Ok(read)
     }
 
-    async fn instance_of_route(
+    async fn read_app(
         &self,
-        route: &Route,
+        kind: TransportKind,
+        app: &str,
+        callback: &dyn Callback,
+        read_at: Mono,
+    ) -> Result<App, CallbackError> {
+        let routes = self.directory.routes(kind, app).await?;
+        let mut verifiers: Vec<(SignerId, _)> = Vec::new();
+        for route in &routes {
+            let is_new = verifiers.iter().all(|(other, _)| *other != route.signer);
+            if is_new
+                && verifiers.len() < MAX_SIGNERS
+                && let Some(instance) = self.instance(route.account, route.instance).await?
+                && let Ok(secrets) = self.directory.channels().secrets_of(&instance)
+                && let Some(verifier) = callback.verifier(&secrets)
+            {
+                verifiers.push((route.signer, verifier));
+            }
+        }
+        Ok(App {
+            read_at,
+            routes,
+            verifiers,
+        })
+    }
+
+    async fn instance(
+        &self,
+        account: AccountId,
+        id: InstanceId,
     ) -> Result<Option<Arc<Instance>>, CallbackError> {
-        let instance = self.directory.instance_of(route.account, route.instance);
+        let instance = self.directory.instance_of(account, id);
         instance.await.map_err(|_| CallbackError::NotStored)
     }
 
     /// Sends events to the owner of an instance. Returns whether they are durable.
-    async fn report(&self, route: &Route, events: Vec<TransportEvent>) -> bool {
-        let Ok(instance) = self.instance_of_route(route).await else {
+    async fn report(
+        &self,
+        account: AccountId,
+        id: InstanceId,
+        events: Vec<TransportEvent>,
+    ) -> bool {
+        let Ok(instance) = self.instance(account, id).await else {
             return false;
         };
         let Some(instance) = instance else {
@@ -383,7 +392,6 @@ impl Callbacks {
 
 #[cfg(test)]
 mod tests {
-    use zajil_model::id::AccountId;
     use zajil_transport::SessionEvent;
 
     use super::*;
@@ -409,6 +417,7 @@ mod tests {
         let app = App {
             read_at: Mono::from_nanos(0),
             routes,
+            verifiers: Vec::new(),
         };
         let dispatch = |number: &str| {
             let notice = Notice {

@@ -42,12 +42,18 @@ pub trait Callback: Send + Sync + fmt::Debug {
     /// Returns the name of the header with the signature, in lower case.
     fn signature_header(&self) -> &'static str;
 
-    /// Checks whether these secrets signed the raw bytes, in constant time.
-    fn is_signed(&self, signature: &str, body: &[u8], secrets: &Secrets) -> bool;
+    /// Prepares the check of signatures. `None` if the signing secret is not set.
+    fn verifier(&self, secrets: &Secrets) -> Option<Box<dyn Verifier>>;
 
     /// Parses the events of a verified request and skips unknown kinds.
     ///
     /// # Errors
     /// The body is not a callback of this channel.
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String>;
+}
+
+/// Checks signatures with one secret. Its `Debug` output must not show the secret.
+pub trait Verifier: Send + Sync + fmt::Debug {
+    /// Checks whether the secret signed the raw bytes, in constant time.
+    fn is_signed(&self, signature: &str, body: &[u8]) -> bool;
 }

@@ -33,7 +33,7 @@ pub mod metrics;
 pub mod secrets;
 pub mod sink;
 
-pub use callback::{Callback, CallbackRoute, Notice};
+pub use callback::{Callback, CallbackRoute, Notice, Verifier};
 pub use fields::{Field, FieldFault, Unfit};
 pub use management::{Check, Management, ManagementError};
 pub use media::{MediaBytes, MediaIdError, MediaIds, NoMedia, UploadedMedia};

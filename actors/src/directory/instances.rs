@@ -223,7 +223,7 @@ impl Directory {
             return Ok(Some(instance).filter(|instance| instance.account == account));
         }
         let version = cache.version();
-        let stored = INSTANCES.row(account, id).get(self.store()).await?;
+        let stored = Box::pin(INSTANCES.row(account, id).get(self.store())).await?;
         Ok(stored.map(|instance| {
             let instance = Arc::new(instance);
             cache.insert_read(version, id, Arc::clone(&instance));

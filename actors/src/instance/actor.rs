@@ -85,6 +85,7 @@ mod outcome_buffer;
 mod outcomes;
 mod part_status;
 mod parts;
+pub(crate) mod pending_reports;
 mod prepare;
 mod purge;
 mod queue_checks;
@@ -237,6 +238,7 @@ impl Actor for InstanceActor {
         state.me.begin_turn();
         state.outcomes.begin_turn();
         state.queue_checks.on_message(&msg);
+        state.process_reports();
         state.handle_message(msg);
         state.make_progress();
         state.reply_if_quiet();
@@ -316,7 +318,6 @@ impl InstanceState {
             InstanceMsg::FirstContacts(people) => self.limit_first_contacts(Some(people)),
             InstanceMsg::CapWritten(written) => self.cap.on_written(*written),
             InstanceMsg::TransportEvents => self.process_events(),
-            InstanceMsg::Reported(report, reply) => self.on_reported(*report, reply),
             InstanceMsg::Apply(instance, reply) => self.on_apply(instance, reply),
             InstanceMsg::Connect => self.session.reopen(&self.me),
             InstanceMsg::Cancel(id, reply) => self.on_cancel(id, reply),

@@ -3,13 +3,17 @@
 
 use std::sync::Arc;
 
+use tokio::sync::oneshot;
+use tokio::time::timeout;
 use zajil_model::instance::Instance;
 use zajil_storage::RowWrite;
 use zajil_transport::TransportEvent;
 
-use super::actor::InstanceMsg;
-use super::{Instances, call_actor};
+use super::Instances;
+use super::actor::handle::InstanceHandle;
+use super::actor::pending_reports::Report;
 use crate::runtime::EngineError;
+use crate::runtime::shard_router::CONFIRM_TIMEOUT;
 
 impl Instances {
     /// Returns when the outcomes that events report are durable, together with `rows`.
@@ -20,8 +24,19 @@ impl Instances {
         rows: Vec<RowWrite>,
     ) -> Result<(), EngineError> {
         let (guard, begun) = (self.guard(instance), self.node.clock.mono());
-        let msg = |reply| InstanceMsg::Reported(Box::new((events.clone(), rows.clone())), reply);
-        let stored = call_actor(&guard, msg).await;
+        let (stored, reply) = oneshot::channel();
+        let report = Report {
+            events,
+            rows,
+            stored,
+        };
+        if let Some(at) = guard.reports.add(report, || self.node.clock.mono()) {
+            self.context
+                .timer
+                .at(at, Arc::<InstanceHandle>::clone(&guard));
+        }
+        let stored = timeout(CONFIRM_TIMEOUT, reply).await;
+        let stored = stored.ok().and_then(Result::ok);
         let (now, claim_delay) = (self.node.clock.mono(), self.node.store.claim_delay());
         let mut brake = self.context.callback_brake.lock();
         let was_slowing = brake.is_slowing(now);

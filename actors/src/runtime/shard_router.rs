@@ -233,7 +233,7 @@ impl ShardRouter {
                         timeout: until.saturating_duration_since(Instant::now()),
                         traffic_class: request.traffic_class(),
                     };
-                    self.try_call::<Q>(shard, node, call).await
+                    Box::pin(self.try_call::<Q>(shard, node, call)).await
                 }
                 ShardLocation::Moving | ShardLocation::Unowned => CallOutcome::Retry,
             };

@@ -1,7 +1,7 @@
 //! Callbacks from Meta: verification of the URL and of signatures, and parsing of the events.
 
 use ring::hmac::{self, HMAC_SHA256, Key};
-use zajil_transport::{Callback, Notice, Secrets};
+use zajil_transport::{Callback, Notice, Secrets, Verifier};
 
 use crate::factory::CloudFactory;
 use crate::fields::{APP_SECRET, VERIFY_TOKEN};
@@ -40,13 +40,11 @@ impl Callback for CloudFactory {
         SIGNATURE
     }
 
-    fn is_signed(&self, signature: &str, body: &[u8], secrets: &Secrets) -> bool {
-        let secret = secrets.get(APP_SECRET).filter(|secret| !secret.is_empty());
-        let tag = signature.strip_prefix(ALGORITHM).and_then(hex);
-        let (Some(secret), Some(tag)) = (secret, tag) else {
-            return false;
-        };
-        hmac::verify(&Key::new(HMAC_SHA256, secret.as_bytes()), body, &tag).is_ok()
+    fn verifier(&self, secrets: &Secrets) -> Option<Box<dyn Verifier>> {
+        let secret = secrets
+            .get(APP_SECRET)
+            .filter(|secret| !secret.is_empty())?;
+        Some(Box::new(AppKey(Key::new(HMAC_SHA256, secret.as_bytes()))))
     }
 
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String> {
@@ -61,6 +59,16 @@ impl Callback for CloudFactory {
     }
 }
 
+#[derive(Debug)]
+struct AppKey(Key);
+
+impl Verifier for AppKey {
+    fn is_signed(&self, signature: &str, body: &[u8]) -> bool {
+        let tag = signature.strip_prefix(ALGORITHM).and_then(hex);
+        tag.is_some_and(|tag| hmac::verify(&self.0, body, &tag).is_ok())
+    }
+}
+
 /// Compares texts in constant time.
 fn is_equal(expected: &str, given: &str) -> bool {
     let key = Key::new(HMAC_SHA256, expected.as_bytes());
@@ -71,12 +79,12 @@ fn is_equal(expected: &str, given: &str) -> bool {
 /// Parses 32 bytes in hexadecimal.
 fn hex(text: &str) -> Option<[u8; 32]> {
     let mut bytes = [0; 32];
-    if text.len() != 2 * bytes.len() || !text.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+    if text.len() != 2 * bytes.len() {
         return None;
     }
+    let digit = |digit: u8| char::from(digit).to_digit(16);
     for (byte, digits) in bytes.iter_mut().zip(text.as_bytes().chunks_exact(2)) {
-        let digits = std::str::from_utf8(digits).ok()?;
-        *byte = u8::from_str_radix(digits, 16).ok()?;
+        *byte = (digit(digits[0])? * 16 + digit(digits[1])?) as u8;
     }
     Some(bytes)
 }

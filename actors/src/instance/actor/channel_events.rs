@@ -3,12 +3,10 @@
 
 use std::sync::Arc;
 
-use tokio::sync::oneshot;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
-use zajil_storage::RowWrite;
 use zajil_transport::{EventBatch, Quality, SessionEvent, TransportEvent};
 
 use crate::instance::actor::InstanceState;
@@ -27,17 +25,15 @@ impl InstanceState {
 
     /// Processes events that the channel posted to the callback of Zajil. Replies when the outcomes
     /// that they report are durable, which takes at most one append.
-    pub(super) fn on_reported(
-        &mut self,
-        (events, rows): (Vec<TransportEvent>, Vec<RowWrite>),
-        reply: oneshot::Sender<()>,
-    ) {
+    pub(super) fn process_reports(&mut self) {
         let (now, generation) = (self.me.now(), self.session.generation());
-        for event in events {
-            self.on_event(generation, event, now);
+        for report in self.me.handle.reports.take() {
+            for event in report.events {
+                self.on_event(generation, event, now);
+            }
+            self.outcomes.add_rows(report.rows);
+            self.outcomes.reply_when_durable(report.stored);
         }
-        self.outcomes.add_rows(rows);
-        self.outcomes.reply_when_durable(reply);
     }
 
     fn on_event(&mut self, generation: u32, event: TransportEvent, now: Timestamp) {

@@ -23,6 +23,7 @@ use zajil_transport::Quality;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::expiry_index::ExpiryIndex;
+use crate::instance::actor::pending_reports::PendingReports;
 use crate::runtime::timer::Wake;
 
 /// Bit of `guards`: the handle is closed for ever, and callers need a new one.
@@ -81,6 +82,7 @@ pub struct InstanceHandle {
     status: Mutex<SessionStatus>,
     damaged: AtomicBool,
     actor: RwLock<Option<ActorRef<InstanceMsg>>>,
+    pub(crate) reports: PendingReports,
 }
 
 impl fmt::Debug for InstanceHandle {
@@ -135,6 +137,7 @@ impl InstanceHandle {
             }),
             damaged: AtomicBool::new(false),
             actor: RwLock::new(None),
+            reports: PendingReports::default(),
         }
     }
 

@@ -9,8 +9,8 @@ use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
-use zajil_storage::{MessageRecord, RowWrite, StoreError};
-use zajil_transport::{OpenError, Transport, TransportEvent};
+use zajil_storage::{MessageRecord, StoreError};
+use zajil_transport::{OpenError, Transport};
 
 use crate::batch::PartState;
 use crate::instance::actor::daily_cap::CapReservationWritten;
@@ -59,12 +59,6 @@ pub enum InstanceMsg {
     CapWritten(Box<CapReservationWritten>),
     /// Events of a transport have arrived.
     TransportEvents,
-    /// Events that the channel posted to the callback of Zajil. Replies when the outcomes that they
-    /// report are durable, and the rows with them.
-    Reported(
-        Box<(Vec<TransportEvent>, Vec<RowWrite>)>,
-        oneshot::Sender<()>,
-    ),
     /// Changed settings of the instance. Replies when they apply.
     Apply(Arc<Instance>, oneshot::Sender<()>),
     /// An operator wants the session opened again.

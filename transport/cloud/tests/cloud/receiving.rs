@@ -95,11 +95,12 @@ fn signature_requires_the_app_secret() {
         .collect();
     let signature = format!("sha256={hex}");
 
-    assert!(callback.is_signed(&signature, body, &secrets()));
-    assert!(!callback.is_signed(&signature, b"{}", &secrets()));
-    assert!(!callback.is_signed(&signature, body, &Secrets::default()));
+    let verifier = callback.verifier(&secrets()).unwrap();
+    assert!(verifier.is_signed(&signature, body));
+    assert!(!verifier.is_signed(&signature, b"{}"));
+    assert!(callback.verifier(&Secrets::default()).is_none());
     for wrong in ["", "sha256=", &hex, &signature[..70], "sha256=é"] {
-        assert!(!callback.is_signed(wrong, body, &secrets()), "{wrong}");
+        assert!(!verifier.is_signed(wrong, body), "{wrong}");
     }
 }
 

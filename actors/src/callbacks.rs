@@ -33,6 +33,7 @@ use report::ReportEvents;
 
 mod group;
 mod intake;
+mod late_failures;
 mod reply;
 pub(crate) mod report;
 mod unrepeated;

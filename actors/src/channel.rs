@@ -6,10 +6,13 @@ use std::sync::Arc;
 use rand::TryRngCore;
 use rand::rngs::OsRng;
 use rustc_hash::FxHashMap;
+use zajil_model::advice::Advice;
 use zajil_model::instance::{Instance, SealedSecrets, TransportKind};
+use zajil_model::refusal::Failure;
 use zajil_transport::secrets::{KeyId, SecretKeys};
 use zajil_transport::{CallbackRoute, Secrets, SecretsError, TransportFactory};
 
+pub(crate) mod errors;
 pub(crate) mod ids;
 
 #[derive(Clone, Default)]
@@ -43,6 +46,12 @@ impl Channels {
         let mut kinds: Vec<_> = self.0.factories.keys().copied().collect();
         kinds.sort_unstable_by(|a, b| a.label().cmp(b.label()));
         kinds
+    }
+
+    /// Returns what a failure on a channel means to the sender.
+    pub fn advice(&self, kind: TransportKind, failure: Failure) -> Advice {
+        let advice = self.get(kind).map(|channel| channel.advice(failure));
+        advice.unwrap_or(Advice::of(failure.reason))
     }
 
     /// Id of the key that encrypts new secrets; `None` if the node has no key.

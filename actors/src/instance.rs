@@ -26,10 +26,12 @@ mod batch_starts;
 mod changes;
 pub(crate) mod commands;
 pub mod context;
+pub(crate) mod counted_people;
 pub mod crash_tracker;
 mod figures;
 mod gauges;
 mod opt_out_barrier;
+mod particulars;
 mod registry;
 mod reports;
 pub(crate) mod restore_hold;
@@ -43,7 +45,8 @@ pub use actor::handle::SessionStatus;
 pub use changes::{ChangeError, ChangedInstance, CreatedInstance};
 pub(crate) use commands::call_actor;
 pub use commands::cancel::CancelError;
-pub use views::{InstanceFigures, InstanceView, WaitReason, WaitStatus};
+pub use particulars::Particulars;
+pub use views::{InstanceFigures, InstanceView};
 
 /// Interval at which a drain checks whether all instance actors have stopped.
 const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(20);

@@ -1,6 +1,7 @@
 //! Metrics of the engine. Their handles are created once, so that counting takes a few nanoseconds.
 
 use metrics::{Counter, Unit, counter, describe_counter};
+use zajil_model::batch::auto_pause::PauseRule;
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::refusal::Reason;
@@ -29,6 +30,7 @@ const UNROUTED: &str = "zajil_webhook_events_unrouted_total";
 const REFUSED_CALLBACKS: &str = "zajil_webhook_posts_refused_total";
 const RESTARTS: &str = "zajil_actor_restarts_total";
 const QUARANTINED: &str = "zajil_actors_quarantined_total";
+const AUTO_PAUSES: &str = "zajil_batch_auto_pauses_total";
 const TRANSITIONS: &str = "zajil_instance_transitions_total";
 
 #[derive(Clone)]
@@ -45,6 +47,7 @@ pub struct Metrics {
     slowed: Counter,
     failures: FailureCounters,
     transitions: [Counter; 3],
+    auto_pauses: [Counter; PauseRule::ALL.len()],
     pub claims: ClaimMeters,
     pub waits: WaitMetrics,
     pub gauges: Gauges,
@@ -76,6 +79,11 @@ impl std::fmt::Debug for Metrics {
 }
 
 fn describe() {
+    describe_counter!(
+        AUTO_PAUSES,
+        Unit::Count,
+        "batches that paused by themselves, by rule"
+    );
     describe_counter!(
         FINISHED,
         Unit::Count,
@@ -183,6 +191,7 @@ impl Metrics {
             },
             transitions: ["open", "connecting", "close"]
                 .map(|to| counter!(TRANSITIONS, "to" => to)),
+            auto_pauses: PauseRule::ALL.map(|rule| counter!(AUTO_PAUSES, "rule" => rule.label())),
             claims: ClaimMeters::new(),
             waits: WaitMetrics::new(),
             gauges: Gauges::new(),
@@ -195,7 +204,7 @@ impl Metrics {
 
     pub fn outcome(&self, event: &MessageEvent) {
         match event {
-            MessageEvent::Acked => self.acks[0].increment(1),
+            MessageEvent::Acked | MessageEvent::HeldBack => self.acks[0].increment(1),
             MessageEvent::Delivered => self.acks[1].increment(1),
             MessageEvent::Read => self.acks[2].increment(1),
             MessageEvent::Refused { failure, .. } => {
@@ -252,6 +261,10 @@ impl Metrics {
             SessionState::Closed { .. } => 2,
         };
         self.transitions[index].increment(1);
+    }
+
+    pub fn batch_paused(&self, rule: PauseRule) {
+        self.auto_pauses[rule as usize].increment(1);
     }
 
     pub fn restarted(&self) {

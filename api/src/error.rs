@@ -362,6 +362,7 @@ impl From<BatchError> for ApiError {
             BatchError::Outdated => Self::WrongState(
                 "The batch was changed by another request. Reload it and try again.".into(),
             ),
+            BatchError::NoRetry(why) => Self::WrongState(why.into()),
             BatchError::TakesNoRows => Self::WrongState("The batch accepts no more rows.".into()),
             BatchError::Moved => Self::unavailable("the batch is moving to another node"),
             BatchError::Unavailable(why) => Self::unavailable(why),

@@ -22,4 +22,5 @@ pub(crate) mod stats;
 pub(crate) mod suppressions;
 pub(crate) mod templates;
 pub(crate) mod upload;
+mod waits;
 pub(crate) mod webhooks;

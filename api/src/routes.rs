@@ -7,7 +7,7 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 use crate::auth::AuthScheme;
 use crate::dashboard::{api_keys, audit, instances as own_instances, login, pacing};
-use crate::integration::batches::{create, preview};
+use crate::integration::batches::{create, preview, retry};
 use crate::integration::contacts::import as contact_import;
 use crate::integration::instances::commands as instance_commands;
 use crate::integration::media::{self, content, upload as media_upload};
@@ -208,6 +208,8 @@ fn batch_routes() -> Vec<Route> {
         route!(batches::pause_batch),
         route!(batches::resume_batch),
         route!(batches::cancel_batch),
+        route!(retry::retry_batch).class(NoTimeout),
+        route!(retry::preview_batch_retry).class(NoTimeout),
         route!(downloads::list_batch_messages),
         route!(downloads::get_batch_report),
         route!(refusals::get_batch_refusals),
@@ -268,10 +270,12 @@ mod tests {
     ];
 
     /// Paths of both APIs without a time limit.
-    const UNLIMITED: [&str; 5] = [
+    const UNLIMITED: [&str; 7] = [
         "/contacts/import",
         "/batches/preview",
         "/batches/{id}/recipients",
+        "/batches/{id}/retry",
+        "/batches/{id}/retry/preview",
         "/media",
         "/suppressions/import",
     ];

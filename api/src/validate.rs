@@ -169,6 +169,13 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         }
     }
 
+    /// Refuses the remaining fields, where ignoring one would do harm.
+    pub(crate) fn refuse_others(&mut self, error: &'static str) {
+        for (name, _) in std::mem::take(&mut self.members) {
+            self.error(&name, error);
+        }
+    }
+
     /// Reports the remaining fields as ignored.
     pub(crate) fn finish(self) {
         for (name, _) in self

@@ -74,7 +74,8 @@ impl CloudNode {
     }
 
     /// Creates a batch over all numbers, uploads a list with the column `name`, and starts it.
-    pub(crate) async fn start_batch(&self, mut batch: Value, messages: u32) -> Result<()> {
+    /// Returns its path.
+    pub(crate) async fn start_batch(&self, mut batch: Value, messages: u32) -> Result<String> {
         batch["instances"] = json!(self.instances);
         let created = self.customer.post("/batches", &batch).await;
         let path = format!("/batches/{}", created.expect_status(201).data()["id"]);
@@ -91,6 +92,6 @@ impl CloudNode {
             let done = self.customer.post(&path, &json!({})).await;
             done.expect_status(200);
         }
-        Ok(())
+        Ok(path)
     }
 }

@@ -148,6 +148,24 @@ impl Graph {
         Ok(())
     }
 
+    /// Replaces fields of the script, such as `faults`.
+    pub(crate) async fn change_script(&self, fields: Value) -> Result<()> {
+        const PATH: &str = "/simulator/script";
+        let (_, script) = self
+            .client
+            .call(Method::GET, PATH, Default::default())
+            .await?;
+        let mut script: serde_json::Map<_, _> = serde_json::from_slice(&script)?;
+        script.extend(serde_json::from_value::<serde_json::Map<_, _>>(fields)?);
+        let body = Value::Object(script).to_string().into();
+        let (status, answer) = self.client.call(Method::PUT, PATH, body).await?;
+        ensure!(
+            status == StatusCode::OK,
+            "the simulator returned {status}: {answer:?}"
+        );
+        Ok(())
+    }
+
     pub(crate) async fn counts(&self) -> Result<Counts> {
         let (status, body) = self
             .client

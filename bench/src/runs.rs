@@ -11,6 +11,7 @@ use crate::result::BenchResult;
 mod accept;
 mod backlog;
 mod campaign;
+mod campaign_faults;
 mod cloud_send;
 mod cloud_statuses;
 mod cql;
@@ -152,6 +153,21 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "campaign_many",
         what: "the same over 40 numbers at 80 a second each: refused callbacks",
         run: |run| Box::pin(campaign::many_numbers(run)),
+    },
+    Benchmark {
+        name: "campaign_slow",
+        what: "one number at 1,000 a second while Meta responds after 500 ms: share of the rate",
+        run: |run| Box::pin(campaign_faults::slow(run)),
+    },
+    Benchmark {
+        name: "campaign_outage",
+        what: "502 on every route for 4 s and for 10 minutes: lost messages, time to resume",
+        run: |run| Box::pin(campaign_faults::outages(run)),
+    },
+    Benchmark {
+        name: "campaign_failing",
+        what: "every message fails by callback after 1 s: rows until the batch pauses",
+        run: |run| Box::pin(campaign_faults::failing(run)),
     },
     Benchmark {
         name: "cloud_send",

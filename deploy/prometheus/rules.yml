@@ -94,6 +94,32 @@ groups:
           description: Their messages wait. `zajil instance show NAME` has the reason and the end of the restriction.
           runbook_url: docs/OPERATIONS.md#zajilsendingrestricted
 
+      - alert: ZajilSendingBlocked
+        expr: sum by (reason) (zajil_instances_blocked) > 0
+        for: 2m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} instances cannot send ({{ $labels.reason }})."
+          description: Their messages wait until somebody acts. `zajil instance show NAME` has the remedy.
+          runbook_url: docs/OPERATIONS.md#zajilsendingblocked
+
+      - alert: ZajilInstanceStalled
+        expr: sum(zajil_instances_stalled) > 0
+        for: 1m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $value }} instances have due messages and send nothing, for no known reason."
+          description: The command `zajil status` names them.
+          runbook_url: docs/OPERATIONS.md#zajilinstancestalled
+
+      - alert: ZajilBatchPaused
+        expr: sum by (rule) (increase(zajil_batch_auto_pauses_total[1h])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "A batch has paused by itself (rule {{ $labels.rule }})."
+          description: It waits until its sender resumes it. `zajil batch show ID` has the cause.
+          runbook_url: docs/OPERATIONS.md#zajilbatchpaused
+
       # Each token is checked once a day, so the alert ends a day after the token was replaced.
       - alert: ZajilAccessTokenEnds
         expr: sum(increase(zajil_cloud_ending_tokens_total[25h])) > 0

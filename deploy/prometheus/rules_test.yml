@@ -188,6 +188,69 @@ tests:
     alert_rule_test:
       - { eval_time: 20m, alertname: ZajilSendingRestricted, exp_alerts: [] }
 
+  - name: ZajilSendingBlocked fires when a token is refused
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_blocked{reason="invalid_token",instance="a"}', values: 0x5 2x30 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZajilSendingBlocked
+        exp_alerts:
+          - exp_labels: { severity: page, reason: invalid_token }
+            exp_annotations:
+              summary: 2 instances cannot send (invalid_token).
+              description: Their messages wait until somebody acts. `zajil instance show NAME` has the remedy.
+              runbook_url: docs/OPERATIONS.md#zajilsendingblocked
+
+  - name: ZajilSendingBlocked ignores a refusal that ends within a minute
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_blocked{reason="invalid_token",instance="a"}', values: 0x8 1 0x20 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: ZajilSendingBlocked, exp_alerts: [] }
+
+  - name: ZajilInstanceStalled fires when instances send nothing without a reason
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_stalled{instance="a"}', values: 0x5 2x30 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZajilInstanceStalled
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: 2 instances have due messages and send nothing, for no known reason.
+              description: The command `zajil status` names them.
+              runbook_url: docs/OPERATIONS.md#zajilinstancestalled
+
+  - name: ZajilInstanceStalled ignores a stall that has ended
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_stalled{instance="a"}', values: 0x3 1x2 0x20 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: ZajilInstanceStalled, exp_alerts: [] }
+
+  - name: ZajilBatchPaused fires when a batch pauses by itself
+    interval: 1m
+    input_series:
+      - { series: 'zajil_batch_auto_pauses_total{rule="same_failure",instance="a"}', values: 0x5 1x30 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZajilBatchPaused
+        exp_alerts:
+          - exp_labels: { severity: ticket, rule: same_failure }
+            exp_annotations:
+              summary: A batch has paused by itself (rule same_failure).
+              description: It waits until its sender resumes it. `zajil batch show ID` has the cause.
+              runbook_url: docs/OPERATIONS.md#zajilbatchpaused
+
+  - name: ZajilBatchPaused ignores earlier pauses
+    interval: 1m
+    input_series:
+      - { series: 'zajil_batch_auto_pauses_total{rule="same_failure",instance="a"}', values: 3x30 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: ZajilBatchPaused, exp_alerts: [] }
+
   - name: ZajilAccessTokenEnds fires after a daily check finds an expiring token
     interval: 1m
     input_series:

@@ -14,9 +14,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
+pub mod auto_pause;
 mod distribution;
+pub mod retry;
 
-pub use distribution::{MAX_ETA, RemainingPart, estimate_duration, pick_instance};
+pub use distribution::{DailyLimit, MAX_ETA, RemainingPart, estimate_duration, pick_instance};
 
 /// Age at which an unfinished batch is cancelled. A batch may start up to 30 days after its
 /// creation, and its messages live for up to 7 more days.

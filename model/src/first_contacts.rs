@@ -1,14 +1,19 @@
 //! Limit for first contacts: the number of people to whom an instance (a WhatsApp number) may write
 //! in 24 hours although they have not written to it.
 //!
+//! The channel counts different people to whom it delivers a message. So a person counts from their
+//! first attempt on, and no longer if that message ends without a delivery.
+//!
 //! Messaging services set one limit for all phone numbers of a business. The instances of these
 //! numbers run on different nodes, so each instance gets a fixed share of the limit.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use rustc_hash::FxHashSet;
+use rustc_hash::FxHashMap;
+use serde::{Deserialize, Serialize};
 
+use crate::id::MessageId;
 use crate::time::Timestamp;
 
 /// Period over which the channel counts people.
@@ -24,51 +29,148 @@ pub const fn share(limit: u32, instances: u32) -> u32 {
     }
 }
 
-/// People to whom the instance wrote first, in the last 24 hours. Each person takes 16 bytes and a
-/// slot of a hash set.
+/// The limit of a channel that has none.
+pub const UNLIMITED: u32 = u32::MAX;
+
+/// Number of people who are counted while the limit is not known: more than an instance writes to
+/// before the channel has stated it. If it never does, counting all would be wasted.
+const COUNTED_WITHOUT_LIMIT: usize = 256;
+
+/// People to whom the instance wrote first in the last 24 hours, by a hash of their address. Each
+/// takes about 100 bytes, and Meta's highest limit is 100,000.
 #[derive(Clone, Debug, Default)]
 pub struct FirstContacts {
     limit: Option<u32>,
+    people: FxHashMap<u64, Counted>,
+    /// Oldest first. Entries of people who no longer count are skipped.
     order: VecDeque<(Timestamp, u64)>,
-    people: FxHashSet<u64>,
+    /// The people whose only message may still fail.
+    undelivered: FxHashMap<MessageId, u64>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Counted {
+    at: Timestamp,
+    only_message: Option<MessageId>,
+}
+
+/// Used part of the limit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FirstContactUsage {
+    pub limit: u32,
+    pub used: u32,
+    /// When the first and the last of the counted people stop counting.
+    pub frees: (Timestamp, Timestamp),
+}
+
+impl FirstContactUsage {
+    /// Returns the limit for messages that must leave `kept_percent` of it to others: at least 1.
+    pub fn limit_beside(&self, kept_percent: u8) -> u32 {
+        let kept = u64::from(self.limit) * u64::from(kept_percent) / 100;
+        self.limit.saturating_sub(kept as u32).max(1)
+    }
+
+    pub fn is_full(&self, kept_percent: u8) -> bool {
+        self.used >= self.limit_beside(kept_percent)
+    }
 }
 
 impl FirstContacts {
-    /// Sets the limit. `None` means unlimited, and people are not counted then. Returns whether
-    /// another person can be added now.
-    pub fn set_limit(&mut self, limit: Option<u32>) -> bool {
-        self.limit = limit;
-        if limit.is_none() {
-            *self = Self::default();
+    /// Continues with the stored limit and people of an earlier actor.
+    pub fn restored(limit: Option<u32>, mut people: Vec<(Timestamp, u64)>) -> Self {
+        people.sort_unstable();
+        let only_message = None;
+        let counted = |&(at, person): &(Timestamp, u64)| (person, Counted { at, only_message });
+        Self {
+            limit,
+            people: people.iter().map(counted).collect(),
+            order: people.into(),
+            undelivered: FxHashMap::default(),
         }
-        limit.is_none_or(|limit| self.order.len() < limit as usize)
     }
 
-    /// Counts a person, identified by a hash of the address.
-    ///
-    /// # Errors
-    /// The limit is reached. The error is the time from which on another person may be added.
-    pub fn take(&mut self, person: u64, now: Timestamp) -> Result<(), Timestamp> {
-        let Some(limit) = self.limit else {
-            return Ok(());
-        };
-        while let Some((at, old)) = self.order.front().copied()
-            && at + COUNTED_FOR <= now
-        {
+    /// `None` until the channel has stated it.
+    pub const fn limit(&self) -> Option<u32> {
+        self.limit
+    }
+
+    /// Sets the limit, which may be [`UNLIMITED`]. Returns whether it has changed.
+    pub fn set_limit(&mut self, limit: u32) -> bool {
+        let is_new = self.limit != Some(limit);
+        if limit == UNLIMITED {
+            *self = Self::default();
+        }
+        self.limit = Some(limit);
+        is_new
+    }
+
+    /// Stops counting the people of more than a day ago.
+    pub fn advance(&mut self, now: Timestamp) {
+        while let Some(&(at, person)) = self.order.front() {
+            let is_counted = self.people.get(&person).is_some_and(|it| it.at == at);
+            if is_counted && at + COUNTED_FOR > now {
+                return;
+            }
             self.order.pop_front();
-            self.people.remove(&old);
-        }
-        if self.people.contains(&person) {
-            return Ok(());
-        }
-        match self.order.front() {
-            Some((oldest, _)) if self.order.len() >= limit as usize => Err(*oldest + COUNTED_FOR),
-            _ => {
-                self.order.push_back((now, person));
-                self.people.insert(person);
-                Ok(())
+            if is_counted
+                && let Some(counted) = self.people.remove(&person)
+                && let Some(message) = counted.only_message
+            {
+                self.undelivered.remove(&message);
             }
         }
+    }
+
+    /// Returns `None` if there is no limit, or none is known.
+    pub fn usage(&self, now: Timestamp) -> Option<FirstContactUsage> {
+        let frees = |entry: Option<&(Timestamp, u64)>| entry.map_or(now, |it| it.0 + COUNTED_FOR);
+        Some(FirstContactUsage {
+            limit: self.limit.filter(|limit| *limit != UNLIMITED)?,
+            used: u32::try_from(self.people.len()).unwrap_or(u32::MAX),
+            frees: (frees(self.order.front()), frees(self.order.back())),
+        })
+    }
+
+    pub fn contains(&self, person: u64) -> bool {
+        self.people.contains_key(&person)
+    }
+
+    /// Counts the recipient of a message, whatever the limit. Returns whether they are new.
+    pub fn count(&mut self, person: u64, message: MessageId, now: Timestamp) -> bool {
+        if let Some(counted) = self.people.get_mut(&person) {
+            if let Some(other) = counted.only_message.take_if(|only| *only != message) {
+                self.undelivered.remove(&other);
+            }
+            return false;
+        }
+        let is_counting = match self.limit {
+            None => self.people.len() < COUNTED_WITHOUT_LIMIT,
+            Some(limit) => limit != UNLIMITED,
+        };
+        if is_counting {
+            let (at, only_message) = (now, Some(message));
+            self.people.insert(person, Counted { at, only_message });
+            self.undelivered.insert(message, person);
+            self.order.push_back((now, person));
+        }
+        is_counting
+    }
+
+    pub fn on_delivered(&mut self, message: MessageId) {
+        self.undelivered.remove(&message);
+    }
+
+    /// Stops counting the recipient of a message that was not delivered, unless they got another.
+    /// Returns them, and when they were counted.
+    pub fn on_undelivered(&mut self, message: MessageId) -> Option<(u64, Timestamp)> {
+        let person = self.undelivered.remove(&message)?;
+        let counted = self.people.remove(&person)?;
+        if self.order.len() > 2 * self.people.len() + COUNTED_WITHOUT_LIMIT {
+            let people = &self.people;
+            self.order
+                .retain(|(at, person)| people.get(person).is_some_and(|it| it.at == *at));
+        }
+        Some((person, counted.at))
     }
 }
 
@@ -76,40 +178,68 @@ impl FirstContacts {
 mod tests {
     use super::*;
 
-    #[test]
-    fn people_are_counted_once_in_24_hours() {
-        let (mut people, now) = (FirstContacts::default(), Timestamp::from_seconds(1_000_000));
-        let hour = Duration::from_secs(3_600);
-        people.set_limit(Some(2));
-        assert_eq!(people.take(1, now), Ok(()));
-        assert_eq!(people.take(1, now + hour), Ok(()));
-        assert_eq!(people.take(2, now + hour), Ok(()));
+    const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
+    const HOUR: Duration = Duration::from_secs(3_600);
 
-        assert_eq!(people.take(3, now + hour), Err(now + COUNTED_FOR));
-        assert_eq!(people.take(2, now + hour), Ok(()));
-        assert_eq!(people.take(3, now + COUNTED_FOR), Ok(()));
-        assert_eq!(
-            people.take(1, now + COUNTED_FOR),
-            Err(now + hour + COUNTED_FOR)
-        );
+    fn id(number: u64) -> MessageId {
+        MessageId::new(number).unwrap()
+    }
 
-        people.set_limit(None);
-        assert_eq!(people.take(9, now), Ok(()));
+    fn used(contacts: &mut FirstContacts, now: Timestamp) -> u32 {
+        contacts.advance(now);
+        contacts.usage(now).unwrap().used
     }
 
     #[test]
-    fn repeated_limit_is_still_reached() {
-        let (mut people, now) = (FirstContacts::default(), Timestamp::from_seconds(1_000_000));
-        people.set_limit(Some(1));
-        assert_eq!(people.take(1, now), Ok(()));
+    fn each_person_counts_once_for_a_day() {
+        let mut contacts = FirstContacts::restored(Some(2), vec![(NOW, 1)]);
 
-        let admits = [Some(1), Some(2), None].map(|limit| people.set_limit(limit));
-        assert_eq!(admits, [false, true, true]);
+        let are_new = [1, 2].map(|person| contacts.count(person, id(person), NOW + HOUR));
+
+        assert_eq!(are_new, [false, true]);
+        let frees = (NOW + COUNTED_FOR, NOW + HOUR + COUNTED_FOR);
+        assert_eq!(contacts.usage(NOW).unwrap().frees, frees);
+        let counts = [NOW + HOUR, frees.0, frees.1].map(|at| used(&mut contacts, at));
+        assert_eq!(counts, [2, 1, 0]);
     }
 
     #[test]
-    fn instances_share_the_limit_evenly() {
-        assert_eq!((share(2_000, 3), share(250, 1)), (666, 250));
-        assert_eq!((share(2, 5), share(250, 0)), (1, 250));
+    fn failure_frees_only_people_without_another_message() {
+        let mut contacts = FirstContacts::restored(Some(10), Vec::new());
+        for (person, message) in [(1, 11), (2, 12), (2, 22), (3, 13)] {
+            contacts.count(person, id(message), NOW);
+        }
+        contacts.on_delivered(id(13));
+
+        let freed = [11, 11, 12, 13].map(|message| contacts.on_undelivered(id(message)));
+
+        assert_eq!(freed, [Some((1, NOW)), None, None, None]);
+        assert_eq!(used(&mut contacts, NOW), 2);
+    }
+
+    #[test]
+    fn people_before_the_first_limit_count() {
+        let mut contacts = FirstContacts::default();
+        contacts.count(1, id(1), NOW);
+
+        contacts.set_limit(250);
+
+        assert_eq!(used(&mut contacts, NOW), 1);
+        assert_eq!(contacts.usage(NOW).unwrap().limit_beside(10), 225);
+    }
+
+    #[test]
+    fn nobody_is_counted_without_a_limit() {
+        let mut contacts = FirstContacts::restored(Some(1), vec![(NOW, 1)]);
+
+        contacts.set_limit(UNLIMITED);
+
+        assert!(!contacts.count(2, id(2), NOW) && !contacts.contains(1));
+        assert_eq!(contacts.usage(NOW), None);
+    }
+
+    #[test]
+    fn numbers_divide_the_limit_evenly() {
+        assert_eq!([share(250, 2), share(250, 0), share(2, 3)], [125, 250, 1]);
     }
 }

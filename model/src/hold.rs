@@ -68,6 +68,14 @@ pub struct Hold {
     pub until: Timestamp,
 }
 
+/// What decides whether a hold affects a message.
+#[derive(Clone, Copy, Debug)]
+pub struct HeldContent<'a> {
+    /// Name and language.
+    pub template: Option<(&'a str, &'a str)>,
+    pub purpose: Purpose,
+}
+
 impl Hold {
     /// Returns the hold that follows from the refusal of `message`, or `None` if the refusal
     /// affects only this message.
@@ -93,19 +101,36 @@ impl Hold {
         })
     }
 
-    fn affects(&self, message: &Message, purpose: Purpose) -> bool {
+    /// Returns the hold that shows that the instance has reached its limit of first contacts.
+    pub const fn own_limit(until: Timestamp) -> Self {
+        Self {
+            scope: HoldScope::FirstContacts,
+            template: None,
+            failure: Failure {
+                reason: Reason::Throttled,
+                code: 0,
+            },
+            until,
+        }
+    }
+
+    /// Whether Zajil itself set the hold. Such a hold delays no message: the
+    /// [count of people](crate::first_contacts) decides about each.
+    pub fn is_own_limit(&self) -> bool {
+        self.scope == HoldScope::FirstContacts && self.failure.reason == Reason::Throttled
+    }
+
+    fn affects(&self, content: &HeldContent<'_>) -> bool {
         match self.scope {
             HoldScope::Account | HoldScope::Instance => true,
             HoldScope::Recipient => false,
-            HoldScope::Marketing => purpose == Purpose::Marketing,
+            HoldScope::Marketing => content.purpose == Purpose::Marketing,
             // People who have not written first can only get templates.
-            HoldScope::FirstContacts => matches!(message.payload, Payload::Template(_)),
-            HoldScope::Template => match (&self.template, &message.payload) {
-                (Some((name, language)), Payload::Template(sent)) => {
-                    *name == sent.name && *language == sent.language
-                }
-                _ => false,
-            },
+            HoldScope::FirstContacts => content.template.is_some() && !self.is_own_limit(),
+            HoldScope::Template => {
+                let held = self.template.as_ref();
+                held.is_some_and(|(name, language)| content.template == Some((name, language)))
+            }
         }
     }
 
@@ -148,27 +173,32 @@ impl Holds {
     /// whether there was one. A hold that follows from a restriction by the channel remains.
     pub fn lift_own_limit(&mut self) -> bool {
         let before = self.0.len();
-        self.0.retain(|hold| {
-            hold.scope != HoldScope::FirstContacts || hold.failure.reason != Reason::Throttled
-        });
+        self.0.retain(|hold| !hold.is_own_limit());
         self.0.len() < before
     }
 
     /// Returns the hold that affects a message. If there are several, returns the one that ends
     /// last.
     pub fn of(&self, message: &Message, purpose: Purpose, now: Timestamp) -> Option<&Hold> {
-        let holding = self
-            .active(now)
-            .filter(|hold| hold.affects(message, purpose));
+        let template = match &message.payload {
+            Payload::Template(template) => Some((&*template.name, &*template.language)),
+            _ => None,
+        };
+        self.of_content(&HeldContent { template, purpose }, now)
+    }
+
+    /// Like [`Self::of`], for all messages with this content.
+    pub fn of_content(&self, content: &HeldContent<'_>, now: Timestamp) -> Option<&Hold> {
+        let holding = self.active(now).filter(|hold| hold.affects(content));
         holding.max_by_key(|hold| hold.until)
     }
 
-    /// Returns until when the whole instance is on hold.
-    pub fn all_until(&self, now: Timestamp) -> Option<Timestamp> {
+    /// Returns the hold of the whole instance that ends last.
+    pub fn of_all(&self, now: Timestamp) -> Option<&Hold> {
         let all = self
             .active(now)
             .filter(|hold| matches!(hold.scope, HoldScope::Account | HoldScope::Instance));
-        all.map(|hold| hold.until).max()
+        all.max_by_key(|hold| hold.until)
     }
 
     pub fn active(&self, now: Timestamp) -> impl Iterator<Item = &Hold> {
@@ -232,7 +262,7 @@ mod tests {
         let held = |message| holds.of(message, Purpose::Marketing, NOW).is_some();
         assert_eq!([held(&offer), held(&invoice)], [true, false]);
         assert!(!held(&message(Payload::Text("offer".into()))));
-        assert_eq!(holds.all_until(NOW), None);
+        assert_eq!(holds.of_all(NOW), None);
     }
 
     #[test]

@@ -134,6 +134,9 @@ pub enum MessageEvent {
     Suppressed,
     /// The outcome of an attempt cannot be known.
     Unknown,
+    /// The channel accepted the message, but decides only later whether to send it. Stored from
+    /// format 3 on.
+    HeldBack,
 }
 
 impl MessageEvent {
@@ -165,6 +168,9 @@ pub struct MessageState {
     /// Whether the message failed because the channel reported a failure. Only such a failure
     /// replaces the status `sent`.
     pub by_channel: bool,
+    /// Whether the channel holds a `sent` message back. Its next report ends that.
+    #[serde(default)]
+    pub held_back: bool,
     /// Why the message failed, or why its last attempt was refused.
     pub failure: Option<Failure>,
     pub first_attempt_at: Option<Timestamp>,
@@ -186,6 +192,7 @@ impl Default for MessageState {
             forgiven: 0,
             doubtful: false,
             by_channel: false,
+            held_back: false,
             failure: None,
             first_attempt_at: None,
             next_at: None,
@@ -250,7 +257,14 @@ impl MessageState {
                 self.forgiven += u8::from(was_prepared);
                 self.unsettled(Status::Pending, None);
             }
+            MessageEvent::HeldBack => {
+                let is_first = self.seq(self.status) < rank(Status::Sent, false);
+                earliest(&mut self.sent_at, at);
+                self.settle(Status::Sent, false, None, at);
+                self.held_back |= is_first;
+            }
             MessageEvent::Acked => {
+                self.held_back = false;
                 earliest(&mut self.sent_at, at);
                 self.settle(Status::Sent, false, None, at);
             }
@@ -291,6 +305,11 @@ impl MessageState {
     /// forgiven. Each attempt is forgiven only once.
     const fn is_instance_failure(&self, failure: Failure) -> bool {
         matches!(failure.reason, Reason::Session) && self.forgiven < self.attempts
+    }
+
+    /// Returns why the message has the status `failed`.
+    pub fn final_failure(&self) -> Option<Failure> {
+        self.failure.filter(|_| self.status == Status::Failed)
     }
 
     /// Returns the number of attempts that count towards the maximum.
@@ -341,6 +360,7 @@ impl MessageState {
         }
         self.status = status;
         self.by_channel = by_channel;
+        self.held_back = false;
         self.next_at = None;
         self.failure = failure;
         let ended = matches!(

@@ -12,7 +12,7 @@ mod token_bucket;
 
 pub use callback_brake::CallbackBrake;
 pub use daily_cap::{CapUsage, CapWait, DailyCap, MIN_RESERVATION, RESERVATIONS_PER_DAY};
-pub use lost_answers::{LostAnswers, MAX_OUTAGE_WAIT, OUTAGE_AFTER_LOST_ANSWERS};
+pub use lost_answers::{LostAnswers, OUTAGE_AFTER_LOST_ANSWERS};
 pub use prepare::{
     APPEND_ALIGNMENT, GATHER_TIME, MAX_PREPARE_LEAD, MIN_PREPARE_LEAD, PrepareLead, align_append,
     may_append_early, messages_to_prepare, next_unprepared_in, prepare_at,
@@ -39,6 +39,10 @@ pub enum Per {
     Hour,
 }
 
+/// Largest share of the daily limit that can be kept for single messages. Batches keep a tenth, so
+/// that they end.
+pub const MAX_SINGLES_PERCENT: u8 = 90;
+
 /// Rate settings of an instance.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PaceSpec {
@@ -62,6 +66,9 @@ pub struct PaceSpec {
     /// it is known.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows_channel: bool,
+    /// Percent of the channel's daily limit of people that batches leave to single messages.
+    #[serde(default)]
+    pub singles_percent: u8,
 }
 
 /// Pacing state that is stored for the next owner of the instance.
@@ -103,6 +110,7 @@ impl PaceSpec {
             daily_cap: None,
             time_zone: None,
             follows_channel: false,
+            singles_percent: 0,
         }
     }
 
@@ -147,6 +155,10 @@ impl PaceSpec {
         }
         if !(0.0..=MAX_JITTER).contains(&self.jitter) {
             fault("jitter", format!("must be from 0 to {MAX_JITTER}"));
+        }
+        if self.singles_percent > MAX_SINGLES_PERCENT {
+            let message = format!("must be from 0 to {MAX_SINGLES_PERCENT}");
+            fault("singles_percent", message);
         }
         if self.daily_cap == Some(0) {
             fault("daily_cap", "must be at least 1".to_owned());

@@ -39,11 +39,20 @@ pub enum Reason {
     TemplateUnavailable = 9,
     /// The channel restricts the number or its business account.
     Restricted = 10,
+    /// The channel refuses the credentials of the instance. This and the following reasons are
+    /// stored from format 3 on.
+    InvalidToken = 11,
+    /// The credentials do not allow sending from this number.
+    MissingPermission = 12,
+    /// The business account has no valid way to pay.
+    PaymentRequired = 13,
+    /// The channel accepted the message, and dropped it later.
+    Dropped = 14,
 }
 
 impl Reason {
     /// Ordered by number: `from_number` uses the number as index.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 15] = [
         Self::Throttled,
         Self::Temporary,
         Self::NoSuchRecipient,
@@ -55,6 +64,17 @@ impl Reason {
         Self::NoOpenWindow,
         Self::TemplateUnavailable,
         Self::Restricted,
+        Self::InvalidToken,
+        Self::MissingPermission,
+        Self::PaymentRequired,
+        Self::Dropped,
+    ];
+
+    /// Reasons that stop an instance until somebody changes its credentials or its account.
+    pub const NEED_REPAIR: [Self; 3] = [
+        Self::InvalidToken,
+        Self::MissingPermission,
+        Self::PaymentRequired,
     ];
 
     /// Value in the API and in metrics. It never changes.
@@ -71,6 +91,10 @@ impl Reason {
             Self::NoOpenWindow => "no_open_window",
             Self::TemplateUnavailable => "template_unavailable",
             Self::Restricted => "restricted",
+            Self::InvalidToken => "invalid_token",
+            Self::MissingPermission => "missing_permission",
+            Self::PaymentRequired => "payment_required",
+            Self::Dropped => "dropped",
         }
     }
 
@@ -94,7 +118,16 @@ impl Reason {
             }
             Self::TemplateUnavailable => "WhatsApp does not send this template now.",
             Self::Restricted => "WhatsApp restricts this number or its account.",
+            Self::InvalidToken => "WhatsApp refuses the access token.",
+            Self::MissingPermission => "The access token may not send from this number.",
+            Self::PaymentRequired => "The business account has no valid payment method.",
+            Self::Dropped => "WhatsApp accepted the message, and then dropped it.",
         }
+    }
+
+    /// Whether the reason concerns one person, and says nothing about messages to others.
+    pub const fn is_about_person(self) -> bool {
+        matches!(self, Self::NoSuchRecipient | Self::NotAllowed)
     }
 }
 
@@ -119,4 +152,27 @@ pub enum Refusal {
         /// Duration in seconds. The channel may lift the hold earlier.
         seconds: u32,
     },
+}
+
+/// What a channel itself says about a refusal.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChannelError {
+    pub code: u32,
+    pub text: Box<str>,
+    /// The id of the request, which the channel's support asks for.
+    pub trace_id: Option<Box<str>>,
+}
+
+impl ChannelError {
+    /// Maximum number of characters that are kept of each text. Meta's longest have about 300.
+    const MAX_CHARS: usize = 500;
+
+    pub fn new(code: u32, text: &str, trace_id: Option<&str>) -> Self {
+        let cut = |text: &str| text.chars().take(Self::MAX_CHARS).collect();
+        Self {
+            code,
+            text: cut(text),
+            trace_id: trace_id.map(cut),
+        }
+    }
 }

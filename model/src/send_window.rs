@@ -289,6 +289,38 @@ impl<T> SendWindow<T> {
         }
     }
 
+    /// Passes the data of a waiting message to `change`. If that returns `true`, the message is due
+    /// now. It goes to the end of its queue, so that such messages leave in the order of the calls,
+    /// and keeps its place among those to its recipient.
+    pub fn hasten(&mut self, id: MessageId, now: Timestamp, change: impl FnOnce(&mut T) -> bool) {
+        let Some(&EntryState::Waiting(at)) = self.entries.get(&id) else {
+            return;
+        };
+        let slot = self.recipients.slot_mut(at);
+        if !change(&mut slot.entry.item) {
+            return;
+        }
+        let was_due = std::mem::replace(&mut slot.entry.not_before, now);
+        if slot.state == SlotState::Delayed {
+            let (expires_at, order) = (slot.entry.expires_at, self.orders.0);
+            let before = std::mem::replace(&mut slot.order, order);
+            self.orders.0 += 1;
+            self.now = now;
+            self.expiries.remove((expires_at, before));
+            self.expiries.insert((expires_at, order), at);
+            self.delayed.remove(&(was_due, at));
+            self.mark_ready(at);
+        }
+    }
+
+    /// Returns the waiting messages, by id.
+    pub fn waiting(&self) -> Vec<MessageId> {
+        let slots = self.recipients.of(|_| true).into_iter();
+        let mut ids: Vec<_> = slots.map(|at| self.recipients.slot(at).entry.id).collect();
+        ids.sort_unstable();
+        ids
+    }
+
     /// Removes a waiting message. Returns `None` if it is in flight or not in the window.
     pub fn remove(&mut self, id: MessageId) -> Option<WindowEntry<T>> {
         match self.entries.get(&id) {

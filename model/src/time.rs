@@ -74,6 +74,14 @@ impl fmt::Debug for Timestamp {
     }
 }
 
+/// RFC 3339, for sentences.
+impl fmt::Display for Timestamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let time = jiff::Timestamp::from_microsecond(self.as_micros());
+        fmt::Display::fmt(&time.unwrap_or(jiff::Timestamp::MAX), f)
+    }
+}
+
 impl From<i64> for Timestamp {
     fn from(micros: i64) -> Self {
         Self::from_micros(micros)

@@ -316,8 +316,9 @@ impl Client {
         let is_api = [DASHBOARD, INTEGRATION]
             .iter()
             .any(|root| url.starts_with(&format!("{}{root}/", self.api)));
-        // Only operator commands can take long, for example a backup.
-        let slow = method == Method::POST && !is_api;
+        // Operator commands can take long, for example a backup, and so can the retry of a batch.
+        let is_retry = url.ends_with("/retry") || url.ends_with("/retry/preview");
+        let slow = method == Method::POST && (!is_api || is_retry);
         let upload_time = Duration::from_secs(bytes / UPLOAD_RATE);
         let mut request = Request::builder()
             .method(method)

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use console::{Alignment, measure_text_width, pad_str};
 use serde_json::{Value, json};
+use zajil_model::time::Timestamp;
 
 /// Title of a column, and the JSON pointer to its values.
 pub type Column = (&'static str, &'static str);
@@ -164,6 +165,19 @@ pub fn format_value(thing: &Value, at: &str) -> String {
         }
         Some(other) => other.to_string(),
     }
+}
+
+/// Formats a time of the API for people, with the time until then if it is ahead.
+pub fn relative_time(time: &Value, now: Timestamp) -> Option<String> {
+    let time: jiff::Timestamp = time.as_str()?.parse().ok()?;
+    let text = time.strftime("%Y-%m-%d %H:%M:%S UTC");
+    let ahead = Timestamp::from_micros(time.as_microsecond()).since(now);
+    Some(match ahead.as_secs() {
+        0 => text.to_string(),
+        seconds @ ..120 => format!("{text} (in {seconds} s)"),
+        seconds @ ..7_200 => format!("{text} (in {} min)", (seconds + 30) / 60),
+        seconds => format!("{text} (in {} h)", (seconds + 1_800) / 3_600),
+    })
 }
 
 /// Formats rows as an aligned table.

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
 use zajil_model::address::Address;
+use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::{Chunk, Message};
@@ -83,9 +84,25 @@ pub struct Totals {
     pub all: StatusCounts,
     /// Contains only instances with matching messages.
     pub by_instance: Vec<(InstanceId, StatusCounts)>,
+    /// Only for a batch. Lacks the failures that version 0.2 has stored.
+    #[serde(default)]
+    pub failures: FailureCounts,
+    /// Only for a batch: `sent` messages that the channel holds back.
+    #[serde(default)]
+    pub held_back: u64,
 }
 
 impl Totals {
+    /// Adds the totals of other instances.
+    pub fn add(&mut self, part: Self) {
+        for (sum, count) in self.all.iter_mut().zip(part.all) {
+            *sum += count;
+        }
+        self.by_instance.extend(part.by_instance);
+        self.failures.add_all(&part.failures);
+        self.held_back += part.held_back;
+    }
+
     pub const fn of(&self, status: Status) -> u64 {
         self.all[status as usize]
     }

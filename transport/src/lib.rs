@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use zajil_model::advice::Advice;
 use zajil_model::channel_template::TemplateStatus;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::{Epoch, InstanceId};
@@ -19,7 +20,7 @@ use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::{Message, MessageRef};
 use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
-use zajil_model::refusal::Refusal;
+use zajil_model::refusal::{ChannelError, Failure, Refusal};
 use zajil_model::suppression::Cleared;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
@@ -145,7 +146,25 @@ pub enum TransportEvent {
         /// Time of the ack, by the clock of this node.
         at: Timestamp,
     },
+    /// Instead of `Acked`: the channel accepted the message, but decides later whether to send it.
+    /// Then it reports `Acked` or `Refused`.
+    HeldBack {
+        /// WhatsApp id of the message.
+        wa_id: WaId,
+        /// Time of the answer.
+        at: Timestamp,
+    },
+    /// The channel's own words about the refusal that follows.
+    Explained {
+        /// WhatsApp id of the message.
+        wa_id: WaId,
+        /// Code, text and trace id.
+        error: Box<ChannelError>,
+    },
     /// The server or the transport refused the message. It was certainly not delivered.
+    ///
+    /// After an ack, a permanent refusal fails the message. Any other leaves it as it is, and has
+    /// only its effect on other messages.
     Refused {
         /// WhatsApp id of the message.
         wa_id: WaId,
@@ -281,6 +300,11 @@ pub trait Transport: Send + Sync + fmt::Debug {
     /// process ends or the transport is dropped first.
     fn submit(&self, frames: Vec<Outbound>) -> Vec<Outbound>;
 
+    /// Whether the channel answers a request that sends no message. Returns within seconds.
+    async fn probe(&self) -> bool {
+        true
+    }
+
     /// Stops the transport.
     async fn stop(&self, mode: StopMode);
 }
@@ -298,6 +322,11 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     /// Pace of instances without pace settings of their own.
     fn default_pace(&self) -> PaceSpec {
         PaceSpec::per_second(DEFAULT_RATE)
+    }
+
+    /// What a failure with this channel's error code means to the sender.
+    fn advice(&self, failure: Failure) -> Advice {
+        Advice::of(failure.reason)
     }
 
     /// Settings and secrets that an instance of this channel can have.

@@ -62,7 +62,7 @@ impl TransportMetrics {
         let mut counts = [0_u64; 9];
         for event in events {
             let index = match event {
-                TransportEvent::Acked { .. } => 0,
+                TransportEvent::Acked { .. } | TransportEvent::HeldBack { .. } => 0,
                 TransportEvent::Refused { .. } => 1,
                 TransportEvent::Ambiguous { .. } => 2,
                 TransportEvent::Received { .. } => 3,
@@ -71,8 +71,8 @@ impl TransportMetrics {
                 TransportEvent::Played { .. } => 6,
                 TransportEvent::Inbound(_) | TransportEvent::Preference { .. } => 7,
                 TransportEvent::Quality(_) => 8,
-                // Comes with an ack, which is already counted.
-                TransportEvent::Named { .. } => continue,
+                // Comes with an ack or a refusal, which is already counted.
+                TransportEvent::Named { .. } | TransportEvent::Explained { .. } => continue,
                 // Comes with a `Restricted` or `Lifted` event, which is already counted.
                 TransportEvent::Template { .. } => continue,
             };

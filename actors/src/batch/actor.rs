@@ -12,14 +12,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use zajil_model::batch::{BatchCommand, BatchState, CommandEffect, CommandError};
+use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
 use zajil_model::time::Mono;
 use zajil_storage::{StoreError, Totals, WriteResult};
 
 use super::job::{BatchJob, BatchReply};
+use super::outlook::Outlooks;
 use super::record::BatchRecord;
 use super::reports::BatchReports;
-use super::{BatchError, BatchPorts, BatchShared, notify, rate, store};
+use super::watch::BatchWatch;
+use super::{BatchError, BatchPorts, BatchShared, notify, rate, retry, store};
 use crate::rows::Version;
 use crate::runtime::Barrier;
 
@@ -40,7 +43,7 @@ pub(super) enum BatchMsg {
     Command(BatchCommand, u64, BatchReply),
     /// Regular check, which the node requests every second.
     Review,
-    Counted(Result<Totals, StoreError>),
+    Counted(Result<Box<(Totals, Outlooks)>, BatchError>),
     Stored(Box<PendingUpdate>, Result<WriteResult, StoreError>),
     /// Instances were notified. Contains the names of the instances that have not confirmed.
     Notified(BatchJob, Vec<String>),
@@ -69,6 +72,9 @@ pub(super) struct BatchActorState {
     /// When to notify the instances that have not confirmed; `None` if all have.
     notify_at: Option<Mono>,
     reports: BatchReports,
+    watch: BatchWatch,
+    /// Why the batch must pause, as soon as the running job has ended.
+    must_pause: Option<PauseCause>,
 }
 
 impl Actor for BatchActor {
@@ -92,6 +98,8 @@ impl Actor for BatchActor {
             waiting: VecDeque::new(),
             notify_at: must_notify.then_some(now),
             reports: BatchReports::new(now),
+            watch: BatchWatch::new(state),
+            must_pause: None,
         })
     }
 
@@ -143,7 +151,7 @@ impl BatchActor {
         let mut record = BatchRecord::clone(&self.shared.record());
         match self.decide(&job, &mut record) {
             Err(refused) => {
-                job.answer(Err(refused.into()));
+                job.answer(Err(refused));
                 self.run_next(myself, state);
             }
             // Write the batch although nothing changes, to detect changes by another node.
@@ -164,16 +172,29 @@ impl BatchActor {
         &self,
         job: &BatchJob,
         record: &mut BatchRecord,
-    ) -> Result<CommandEffect, CommandError> {
-        let now = self.ports.clock.now();
-        match job {
+    ) -> Result<CommandEffect, BatchError> {
+        let (now, was) = (self.ports.clock.now(), record.life.state);
+        let effect = match job {
             BatchJob::Command(command, after, _) => {
-                record.life.command_after(*after, *command, now)
+                if *command == BatchCommand::Start && was == BatchState::Draft {
+                    retry::check_start(record, now)?;
+                }
+                record.life.command_after(*after, *command, now)?
             }
-            BatchJob::Start => Ok(record.life.start(now)?),
-            BatchJob::Tick(unsettled) => Ok(record.life.on_tick(*unsettled, now)),
-            BatchJob::RetryNotify => Ok(CommandEffect::Unchanged),
+            BatchJob::Start => record.life.start(now)?,
+            BatchJob::Tick(unsettled) => record.life.on_tick(*unsettled, now),
+            BatchJob::Pause(cause) if was == BatchState::Running => {
+                record.pause_cause = Some(*cause);
+                // It counts as a command, so that a late copy of a resume cannot undo it.
+                let (life, pause) = (&mut record.life, BatchCommand::Pause);
+                life.command_after(life.commands, pause, now)?
+            }
+            BatchJob::Pause(_) | BatchJob::RetryNotify => CommandEffect::Unchanged,
+        };
+        if record.life.state != BatchState::Paused {
+            record.pause_cause = None;
         }
+        Ok(effect)
     }
 
     fn store(
@@ -326,7 +347,9 @@ impl BatchActor {
 
     fn run_next(&self, myself: &ActorRef<BatchMsg>, state: &mut BatchActorState) {
         state.busy = false;
-        if let Some((command, after, reply)) = state.waiting.pop_front() {
+        if let Some(cause) = state.must_pause.take() {
+            self.begin(myself, state, BatchJob::Pause(cause), 0);
+        } else if let Some((command, after, reply)) = state.waiting.pop_front() {
             self.begin(myself, state, BatchJob::Command(command, after, reply), 0);
         }
     }
@@ -356,7 +379,7 @@ impl BatchActor {
                 myself.stop(None);
             }
         } else if !life.state.is_ended() {
-            self.count(myself, state, &record);
+            self.count(myself, state, record);
         } else if state.notify_at.is_none() && self.is_idle(mono) {
             myself.stop(None);
         }
@@ -370,14 +393,21 @@ impl BatchActor {
         &self,
         myself: &ActorRef<BatchMsg>,
         state: &mut BatchActorState,
-        record: &BatchRecord,
+        record: Arc<BatchRecord>,
     ) {
         state.counting = true;
-        let (queries, filter) = (Arc::clone(&self.ports.queries), record.totals_filter());
-        let myself = myself.clone();
+        let (ports, myself) = (self.ports.clone(), myself.clone());
         self.ports.tracker.spawn(async move {
-            let totals = queries.totals(filter).await;
-            myself.send_message(BatchMsg::Counted(totals)).ok();
+            let counted = async {
+                let outlooks = if BatchWatch::needs_outlooks(&record) {
+                    Outlooks::ask(&ports, &record).await?
+                } else {
+                    Outlooks::default()
+                };
+                let totals = ports.queries.totals(record.totals_filter()).await?;
+                Ok(Box::new((totals, outlooks)))
+            };
+            myself.send_message(BatchMsg::Counted(counted.await)).ok();
         });
     }
 
@@ -385,16 +415,17 @@ impl BatchActor {
         &self,
         myself: &ActorRef<BatchMsg>,
         state: &mut BatchActorState,
-        totals: Result<Totals, StoreError>,
+        counted: Result<Box<(Totals, Outlooks)>, BatchError>,
     ) {
         state.counting = false;
-        let counts = match totals {
-            Ok(totals) => totals.all,
+        let (totals, outlooks) = match counted {
+            Ok(counted) => *counted,
             Err(error) => {
                 tracing::warn!(%error, "cannot count the messages of a batch");
                 return;
             }
         };
+        let counts = totals.all;
         *self.shared.counts.lock() = counts;
         let (now, accepted_rows) = (self.ports.clock.mono(), self.accepted_rows());
         let record = self.shared.record();
@@ -407,8 +438,15 @@ impl BatchActor {
             .reports
             .on_counted(counts, &record, accepted_rows, now);
         let complete = counts.iter().sum::<u64>() >= accepted_rows;
+        let batch = (&*record, self.ports.directory.channels());
+        let cause = state.watch.judge(batch, &totals, &outlooks);
         if complete && rate::unsettled(&counts) == 0 && !state.busy && record.life.sealed {
             self.begin(myself, state, BatchJob::Tick(0), 0);
+        } else if cause.is_some() {
+            state.must_pause = cause;
+            if !state.busy {
+                self.run_next(myself, state);
+            }
         } else if let Some(event) = progress {
             self.ports.events.write_progress(&record, &event);
         }

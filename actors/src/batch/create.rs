@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
+use zajil_model::batch::auto_pause::AutoPause;
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{check_due, check_template, check_ttl};
@@ -18,7 +19,7 @@ const MAX_NAME: usize = 255;
 /// Maximum number of variables that a batch sets for all its rows.
 const MAX_VARIABLES: usize = 100;
 
-fn field(field: &'static str, message: impl Into<String>) -> BatchError {
+pub(super) fn field(field: &'static str, message: impl Into<String>) -> BatchError {
     BatchError::Field {
         field,
         message: message.into(),
@@ -92,6 +93,9 @@ impl NewBatch {
             country: self.country,
             recipient_column: self.recipient_column,
             life: Batch::draft(now),
+            auto_pause: self.auto_pause,
+            pause_cause: None,
+            retry_of: None,
         }
     }
 }
@@ -104,6 +108,11 @@ impl Batches {
     pub async fn create(&self, account: AccountId, new: NewBatch) -> Result<BatchView, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;
+        if new.auto_pause != AutoPause::default() && !self.0.ports.instances.are_upgraded().await {
+            let message =
+                "The auto pause field needs version 0.3 on all nodes: finish the upgrade.";
+            return Err(field("auto_pause", message));
+        }
         let record = new.into_record(self.0.ports.ids.allocate().await?, account, now);
         let id = record.id;
         match self.store().write(store::new_rows(&record)).await? {

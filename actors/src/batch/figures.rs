@@ -46,10 +46,10 @@ impl BatchShared {
         let counted: u64 = counts.iter().sum();
         let accepted = self.progress.lock().accepted;
         counts[Status::Pending as usize] += accepted.saturating_sub(counted);
-        let rate = if record.life.state.is_ended() {
-            0.0
-        } else {
+        let rate = if record.life.state == BatchState::Running {
             self.rate.lock().rate(now)
+        } else {
+            0.0
         };
         BatchFigures {
             id: record.id,

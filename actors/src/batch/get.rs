@@ -1,10 +1,18 @@
-//! Returns a batch with its progress, totals and rate.
+//! Returns a batch with its progress, its failures, and what it waits for.
+
+use std::cmp::Reverse;
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
+use zajil_model::batch::BatchState;
+use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId};
+use zajil_storage::StoreError;
 
-use super::{BatchError, BatchShared, BatchView, Batches, rate};
+use super::outlook::Outlooks;
+use super::{BatchError, BatchFailure, BatchShared, BatchView, Batches, rate};
+use crate::channel::errors;
+use crate::rows::read_all;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -41,6 +49,8 @@ impl Batches {
 
     pub(super) async fn view(&self, shared: &BatchShared) -> Result<BatchView, BatchError> {
         let record = shared.record();
+        // In this order, no row counts both as unsettled and as used of a limit.
+        let outlooks = Outlooks::ask(&self.0.ports, &record).await?;
         let totals = self.0.ports.queries.totals(record.totals_filter()).await?;
         *shared.counts.lock() = totals.all;
         let now = self.0.ports.clock.mono();
@@ -48,13 +58,15 @@ impl Batches {
             let mut meter = shared.rate.lock();
             let state = record.life.state;
             meter.note(state, now, rate::settled(&totals.all));
-            if state.is_ended() {
-                0.0
-            } else {
+            if state == BatchState::Running {
                 meter.rate(now)
+            } else {
+                0.0
             }
         };
-        let eta = rate::eta(&self.0.ports, &record, &totals).await?;
+        let eta = outlooks.eta(&record, &totals, self.0.ports.clock.now());
+        let waiting = outlooks.waiting(&record, &totals);
+        let failures = self.failures(&totals.failures).await?;
         let progress = *shared.progress.lock();
         let (counts, by_instance) = (totals.all, totals.by_instance);
         Ok(BatchView {
@@ -64,6 +76,22 @@ impl Batches {
             by_instance,
             rate,
             eta,
+            waiting,
+            failures,
+            held_back: totals.held_back,
         })
+    }
+
+    async fn failures(&self, counts: &FailureCounts) -> Result<Vec<BatchFailure>, StoreError> {
+        let explained = counts.iter().map(|it| async move {
+            Ok::<_, StoreError>(BatchFailure {
+                failure: it.failure,
+                count: it.count,
+                error: errors::of(self.store(), it.example, it.failure).await?,
+            })
+        });
+        let mut failures = read_all(explained).await?;
+        failures.sort_by_key(|it| Reverse(it.count));
+        Ok(failures)
     }
 }

@@ -2,6 +2,7 @@
 
 use tokio::sync::oneshot;
 use zajil_model::batch::BatchCommand;
+use zajil_model::batch::auto_pause::PauseCause;
 
 use super::BatchError;
 use crate::runtime::Barrier;
@@ -15,6 +16,8 @@ pub(super) enum BatchJob {
     Start,
     /// Regular check, with the number of unsettled messages.
     Tick(u64),
+    /// A rule demands a pause.
+    Pause(PauseCause),
     /// Some instances have not confirmed the state.
     RetryNotify,
 }
@@ -25,10 +28,10 @@ impl BatchJob {
     pub(super) fn answer(self, answer: Result<Barrier, BatchError>) {
         match (self, answer) {
             (Self::Command(_, _, reply), answer) => drop(reply.send(answer)),
-            (Self::Start | Self::Tick(_) | Self::RetryNotify, Err(error)) => {
+            (Self::Start | Self::Tick(_) | Self::Pause(_) | Self::RetryNotify, Err(error)) => {
                 tracing::warn!(%error, "cannot update a batch");
             }
-            (Self::Start | Self::Tick(_) | Self::RetryNotify, Ok(_)) => {}
+            (Self::Start | Self::Tick(_) | Self::Pause(_) | Self::RetryNotify, Ok(_)) => {}
         }
     }
 

@@ -6,10 +6,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use zajil_model::first_contacts::FirstContactUsage;
+use zajil_model::hold::HeldContent;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
-use zajil_model::message::MediaFile;
+use zajil_model::message::{MediaFile, Purpose};
+use zajil_model::pace::CapUsage;
+use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::time::Timestamp;
+use zajil_model::wait::WaitStatus;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -47,6 +52,57 @@ impl PartState {
     }
 }
 
+/// What decides whether a hold affects the rows of a batch.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PartContent {
+    /// Name and language.
+    pub template: Option<(String, String)>,
+    pub purpose: Purpose,
+}
+
+impl PartContent {
+    pub(crate) fn held(&self) -> HeldContent<'_> {
+        let template = self.template.as_ref();
+        HeldContent {
+            template: template.map(|(name, language)| (&**name, &**language)),
+            purpose: self.purpose,
+        }
+    }
+}
+
+/// What an instance knows about the future of its part.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct PartOutlook {
+    /// `None` if the rows wait only for their turn.
+    pub wait: Option<WaitStatus>,
+    /// The channel's words for the hold of `wait`.
+    pub error: Option<ChannelError>,
+    /// Messages per second.
+    pub rate: f64,
+    /// Messages that the limits count already, although they are not settled yet.
+    pub on_their_way: u64,
+    pub cap: Option<CapUsage>,
+    /// `None` if the limit of first contacts does not apply, or is not known.
+    pub people: Option<FirstContactUsage>,
+    /// Until when the channel may report the outcome of messages whose answer was lost.
+    pub reports_until: Option<Timestamp>,
+    /// Why the channel restricts the number, or has paused the template.
+    pub restriction: Option<Failure>,
+    pub is_rated_low: bool,
+    /// Opt-outs that people have sent to the instance. It begins again at 0 on another node.
+    pub opt_outs: u64,
+}
+
+impl PartOutlook {
+    /// Returns what the settings alone tell.
+    pub(crate) fn of_settings(instance: &Instance) -> Self {
+        Self {
+            rate: instance.pace.rate_per_second(),
+            ..Self::default()
+        }
+    }
+}
+
 /// The instances that send rows of batches.
 #[async_trait]
 pub trait BatchInstances: Send + Sync + fmt::Debug {
@@ -57,11 +113,14 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
     /// Uploads a file to the channel of an instance, unless the channel has it. Does not wait.
     fn upload_file(&self, _instance: InstanceId, _file: &MediaFile) {}
 
-    /// Returns how many first contacts an instance may have in a day: people to whom it writes
-    /// although they have not written to it. `None` if the channel has no such limit, or has not
-    /// reported it since the instance connected.
-    async fn people_a_day(&self, _instance: &Arc<Instance>) -> Option<u32> {
-        None
+    /// Returns how an instance is going to send its part. `None` if its owner does not say.
+    async fn outlook(&self, instance: &Arc<Instance>, _: PartContent) -> Option<PartOutlook> {
+        Some(PartOutlook::of_settings(instance))
+    }
+
+    /// Whether every node knows retries and the sender's rules for pausing.
+    async fn are_upgraded(&self) -> bool {
+        true
     }
 
     /// Sends a batch state to an instance, and returns whether the instance has confirmed it. After

@@ -20,6 +20,9 @@ use crate::opt_outs::SuppressionSet;
 /// Maximum number of messages in a preview.
 const SAMPLES: usize = 10;
 
+/// Number of recipients whose windows are looked up for a warning. Each needs up to three reads.
+pub const SAMPLED_PEOPLE: usize = 200;
+
 #[derive(Debug)]
 pub struct BatchPreview {
     record: BatchRecord,
@@ -32,6 +35,8 @@ pub struct BatchPreview {
     pub progress: Progress,
     /// The first messages, with their row numbers.
     pub samples: Vec<(u64, Message)>,
+    /// Recipients of the first messages, with their instances.
+    pub people: Vec<(InstanceId, Address)>,
     /// The first rows that would be refused, at most 100.
     pub refused: Vec<RefusedRow>,
 }
@@ -60,6 +65,7 @@ impl Batches {
             recipients: FxHashSet::default(),
             progress: Progress::default(),
             samples: Vec::new(),
+            people: Vec::new(),
             refused: Vec::new(),
         })
     }
@@ -91,6 +97,11 @@ impl BatchPreview {
         let room = SHOWN_REFUSALS.saturating_sub(self.refused.len());
         self.refused
             .extend(converted.refused.into_iter().take(room));
+        let people = converted.messages.iter().flat_map(|(instance, rows)| {
+            rows.iter().map(|(_, it)| (*instance, it.recipient.clone()))
+        });
+        let room = SAMPLED_PEOPLE - self.people.len();
+        self.people.extend(people.take(room));
         if self.samples.len() < SAMPLES {
             self.samples
                 .extend(converted.messages.into_values().flatten());

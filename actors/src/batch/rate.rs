@@ -1,19 +1,12 @@
-//! Sending rate of a batch, and its expected completion.
+//! Sending rate of a batch.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use rustc_hash::FxHashMap;
-use zajil_model::batch::{BatchState, RemainingPart, estimate_duration};
-use zajil_model::id::InstanceId;
+use zajil_model::batch::BatchState;
 use zajil_model::lifecycle::Status;
-use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::{StatusCounts, StoreError, Totals};
-
-use super::record::BatchRecord;
-use super::{BatchError, BatchPorts};
-use crate::directory::DirectoryError;
+use zajil_model::time::Mono;
+use zajil_storage::StatusCounts;
 
 /// Period over which the rate is measured.
 const RATE_PERIOD: Duration = Duration::from_secs(60);
@@ -74,71 +67,6 @@ impl RateMeter {
             return 0.0;
         }
         last.1.saturating_sub(first.1) as f64 / seconds
-    }
-}
-
-/// Returns the expected completion time of a batch, at the current pace and daily limits of its
-/// instances.
-pub(super) async fn eta(
-    ports: &BatchPorts,
-    record: &BatchRecord,
-    totals: &Totals,
-) -> Result<Option<Timestamp>, BatchError> {
-    if !matches!(record.life.state, BatchState::Draft | BatchState::Running) {
-        return Ok(None);
-    }
-    let left: FxHashMap<_, _> = totals
-        .by_instance
-        .iter()
-        .map(|(instance, counts)| (*instance, unsettled(counts)))
-        .collect();
-    let parts = record.senders.iter().map(|sender| {
-        let rows = left.get(&sender.instance).copied().unwrap_or(0);
-        remaining_part(ports, record, sender.instance, rows)
-    });
-    let parts: Result<Vec<_>, BatchError> = join_all(parts).await.into_iter().collect();
-    let duration = estimate_duration(&parts?);
-    Ok(duration.map(|left| record.sends_from(ports.clock.now()) + left))
-}
-
-async fn remaining_part(
-    ports: &BatchPorts,
-    record: &BatchRecord,
-    instance: InstanceId,
-    rows: u64,
-) -> Result<RemainingPart, BatchError> {
-    let instance = ports.directory.instance_of(record.account, instance);
-    let found = instance.await?;
-    let sending = found.filter(|instance| rows > 0 && !instance.paused && !instance.held);
-    let Some(instance) = sending else {
-        return Ok(RemainingPart {
-            rows,
-            rate: 0.0,
-            daily_limit: None,
-        });
-    };
-    // The daily limit of the channel applies only to templates, because all other messages are
-    // replies.
-    let people = match record.text.channel_template {
-        Some(_) => ports.instances.people_a_day(&instance).await,
-        None => None,
-    };
-    let limits = [instance.pace.daily_cap, people.map(u64::from)];
-    Ok(RemainingPart {
-        rows,
-        rate: instance.pace.rate_per_second(),
-        daily_limit: limits.into_iter().flatten().min(),
-    })
-}
-
-impl From<DirectoryError> for BatchError {
-    fn from(error: DirectoryError) -> Self {
-        match error {
-            DirectoryError::Field { field, message } => Self::Field { field, message },
-            DirectoryError::Store(error) => Self::Store(error),
-            DirectoryError::NotFound(_) => Self::NotFound,
-            DirectoryError::Busy => Self::Store(StoreError::Overloaded),
-        }
     }
 }
 

@@ -3,15 +3,20 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_model::advice::Advice;
+use zajil_model::batch::auto_pause::{AutoPause, PauseCause};
+use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::{Batch, BatchState};
 use zajil_model::channel_template::ChannelTemplate;
-use zajil_model::id::{AccountId, BatchId, InstanceId, TemplateId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
 use zajil_model::instance::TransportKind;
 use zajil_model::message::{MediaMessage, OnAmbiguous, Payload, Purpose};
 use zajil_model::phone::Country;
+use zajil_model::refusal::Failure;
 use zajil_model::time::Timestamp;
 
 use super::source::RowSource;
+use crate::channel::Channels;
 
 /// What to do with a recipient that occurs twice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -131,14 +136,30 @@ pub struct BatchRecord {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recipient_column: Option<String>,
     pub life: Batch,
+    #[serde(default)]
+    pub auto_pause: AutoPause,
+    /// Why the batch has paused by itself, until it is resumed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pause_cause: Option<PauseCause>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub retry_of: Option<RetryOf>,
 }
 
 impl BatchRecord {
+    /// Returns what a failure of a row means to the sender.
+    pub fn advice(&self, channels: &Channels, failure: Failure) -> Advice {
+        // Only real channels have codes of their own.
+        let mut kinds = self.senders.iter().map(|sender| sender.transport);
+        let kind = kinds.find(|kind| !is_simulator(kind));
+        channels.advice(kind.unwrap_or(TransportKind::SIMULATOR), failure)
+    }
+
     /// Returns the earliest time at which the unsent rows can be sent.
     pub fn sends_from(&self, now: Timestamp) -> Timestamp {
         let start = self
             .start_at
             .filter(|_| self.life.state == BatchState::Draft);
+        let start = start.or(self.retry_of.map(|retry| retry.not_before));
         start.map_or(now, |start| start.max(now))
     }
 
@@ -169,6 +190,9 @@ pub struct Progress {
     pub suppressed: u64,
     /// Rows with errors.
     pub refused: u64,
+    /// In a retry: the last message of the other batch that was copied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copied: Option<MessageId>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -96,7 +96,7 @@ impl Batches {
         Ok(Upload::Remote(upload))
     }
 
-    async fn begin_upload(
+    pub(super) async fn begin_upload(
         &self,
         account: AccountId,
         id: BatchId,

@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use zajil_model::batch::BatchState;
-use zajil_model::time::Mono;
+use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, StatusCounts, StoreError, WriteResult};
 
 use super::record::BatchRecord;
+use crate::audit::{AuditLine, AuditLog};
 use crate::feed::Feed;
 use crate::feed::events::{AccountEvent, BatchReport};
+use crate::metrics::Metrics;
 
 /// Minimum interval between two events about the progress of a batch.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
@@ -30,8 +33,16 @@ pub trait BatchEvents: Send + Sync + fmt::Debug {
     fn write_progress(&self, record: &BatchRecord, event: &AccountEvent);
 }
 
+/// Also records an automatic pause in the log of the node, the metrics and the audit log.
+#[derive(Debug)]
+pub(crate) struct BatchReporter {
+    pub(crate) feed: Feed,
+    pub(crate) audit_log: AuditLog,
+    pub(crate) metrics: Metrics,
+}
+
 #[async_trait]
-impl BatchEvents for Feed {
+impl BatchEvents for BatchReporter {
     async fn write_change(
         &self,
         record: &BatchRecord,
@@ -39,11 +50,36 @@ impl BatchEvents for Feed {
         rows: Vec<RowWrite>,
     ) -> Result<WriteResult, StoreError> {
         let writer = (record.id.shard(), record.account);
-        self.write_with(writer, event, rows).await
+        let written = self.feed.write_with(writer, event, rows).await?;
+        if let Some((cause, at)) = record.pause_cause.zip(record.life.paused_since)
+            && written == WriteResult::Applied
+        {
+            self.on_paused(record, cause, at).await;
+        }
+        Ok(written)
     }
 
     fn write_progress(&self, record: &BatchRecord, event: &AccountEvent) {
-        self.write_soon(record.account, event);
+        self.feed.write_soon(record.account, event);
+    }
+}
+
+impl BatchReporter {
+    async fn on_paused(&self, record: &BatchRecord, cause: PauseCause, at: Timestamp) {
+        let (batch, rule) = (record.id, cause.rule.label());
+        tracing::warn!(%batch, rule, failure = ?cause.failure, "a batch has paused by itself");
+        self.metrics.batch_paused(cause.rule);
+        let line = AuditLine {
+            at,
+            actor: "system".to_owned(),
+            action: "batch.paused".to_owned(),
+            subject: batch.to_string(),
+            address: None,
+            detail: Some(rule.to_owned()),
+        };
+        if let Err(error) = self.audit_log.append(record.account, &line).await {
+            tracing::warn!(%batch, %error, "cannot write to the audit log");
+        }
     }
 }
 
@@ -100,6 +136,7 @@ impl BatchReports {
             is_start,
             total,
             counts: self.counts,
+            pause: record.pause_cause,
         }))
     }
 }

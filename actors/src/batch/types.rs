@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use zajil_model::batch::auto_pause::AutoPause;
+use zajil_model::refusal::{ChannelError, Failure};
+use zajil_model::wait::WaitStatus;
 
 use tokio_util::task::TaskTracker;
 use zajil_cluster::ShardLocation;
@@ -16,7 +19,7 @@ use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreErr
 use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
-use crate::directory::Directory;
+use crate::directory::{Directory, DirectoryError};
 use crate::metrics::AcceptedMetrics;
 use crate::opt_outs::OptOutList;
 use crate::runtime::ids::{IdGenerator, ShardClocks};
@@ -46,6 +49,9 @@ pub enum BatchError {
     /// Another command changed the batch after this one was issued.
     #[error("the batch was changed meanwhile")]
     Outdated,
+    /// A retry cannot be made or started now. The sentences say why, and what to do.
+    #[error("{0}")]
+    NoRetry(String),
     /// The batch is sealed, finished or cancelled.
     #[error("the batch takes no more rows")]
     TakesNoRows,
@@ -76,6 +82,17 @@ impl From<CommandError> for BatchError {
         match error {
             CommandError::WrongState(wrong) => wrong.into(),
             CommandError::Outdated => Self::Outdated,
+        }
+    }
+}
+
+impl From<DirectoryError> for BatchError {
+    fn from(error: DirectoryError) -> Self {
+        match error {
+            DirectoryError::Field { field, message } => Self::Field { field, message },
+            DirectoryError::Store(error) => Self::Store(error),
+            DirectoryError::NotFound(_) => Self::NotFound,
+            DirectoryError::Busy => Self::Store(StoreError::Overloaded),
         }
     }
 }
@@ -113,6 +130,7 @@ pub struct NewBatch {
     pub country: Option<Country>,
     /// Column with the phone numbers. If `None`, the column is found by its name.
     pub recipient_column: Option<String>,
+    pub auto_pause: AutoPause,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -125,9 +143,35 @@ pub struct BatchView {
     pub by_instance: Vec<(InstanceId, StatusCounts)>,
     /// Messages per second that were settled recently.
     pub rate: f64,
-    /// Expected completion at the pace of the instances. `None` if the batch is paused or has
-    /// ended, or if an instance with remaining rows does not send.
+    /// Expected completion. `None` if the batch is paused or has ended, or if rows wait for
+    /// something whose end is not known.
     pub eta: Option<Timestamp>,
+    /// One entry for each instance that has unsettled rows.
+    #[serde(default)]
+    pub waiting: Vec<PartWait>,
+    /// The most frequent first.
+    #[serde(default)]
+    pub failures: Vec<BatchFailure>,
+    /// `sent` rows that the channel holds back.
+    #[serde(default)]
+    pub held_back: u64,
+}
+
+/// What the unsettled rows of one instance wait for.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct PartWait {
+    pub instance: InstanceId,
+    pub rows: u64,
+    pub wait: WaitStatus,
+    pub error: Option<ChannelError>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct BatchFailure {
+    pub failure: Failure,
+    pub count: u64,
+    /// The channel's words for one of these rows.
+    pub error: Option<ChannelError>,
 }
 
 /// Result of a command.

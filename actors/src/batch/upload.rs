@@ -17,6 +17,7 @@ use zajil_model::message::{Chunk, Message, Queue};
 use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 use zajil_transport::TransportFactory;
 
+use super::copy::{self, CopiedRow};
 use super::record::{BatchRecord, Duplicates, Progress, RefusedRow, Sender};
 use super::row_conversion::{ConvertedRows, RowConverter};
 use super::source::UploadRow;
@@ -147,31 +148,59 @@ impl LocalUpload {
                 "more rows than a block holds",
             )));
         }
-        let shared = Arc::clone(&self.shared);
-        let block = Arc::new(Arc::clone(&shared.block).lock_owned().await);
-        if shared.closed.load(Ordering::Acquire) {
+        if self.record.retry_of.is_some() {
+            return Err(BatchError::TakesNoRows);
+        }
+        let (block, before) = self.begin_block().await?;
+        let (from, count) = (self.next, rows.len() as u64);
+        if from > before.rows_received {
+            return Err(row_gap(&self.shared));
+        }
+        let converted = self.convert(before, from, rows).await?;
+        self.end_block(converted, &block).await?;
+        self.next = from + count;
+        Ok(self.progress())
+    }
+
+    /// Adds copies of another batch's messages, in the order of their ids. Skips those that were
+    /// added before.
+    pub(super) async fn append_copies(&mut self, rows: Vec<CopiedRow>) -> Result<(), BatchError> {
+        let (block, before) = self.begin_block().await?;
+        let suppressed = self.ports.opt_outs.suppressions(self.record.account);
+        let converted = copy::convert(&self.record, before, rows, &*suppressed.await?);
+        self.next = before.rows_received;
+        self.end_block(converted, &block).await
+    }
+
+    /// Returns the lock for the next block, and the progress before it.
+    async fn begin_block(&mut self) -> Result<(BlockLock, Progress), BatchError> {
+        let block = Arc::new(Arc::clone(&self.shared.block).lock_owned().await);
+        if self.shared.closed.load(Ordering::Acquire) {
             return Err(BatchError::Unavailable("the batch is being closed"));
         }
-        if !shared.record().life.takes_rows() {
+        if !self.shared.record().life.takes_rows() {
             return Err(BatchError::TakesNoRows);
         }
         self.load_progress().await?;
-        let (from, count) = (self.next, rows.len() as u64);
-        let before = *shared.progress.lock();
-        if from > before.rows_received {
-            return Err(row_gap(&shared));
-        }
-        let converted = self.convert(before, from, rows).await?;
+        Ok((block, *self.shared.progress.lock()))
+    }
+
+    async fn end_block(
+        &mut self,
+        converted: ConvertedRows,
+        block: &BlockLock,
+    ) -> Result<(), BatchError> {
+        let before = *self.shared.progress.lock();
         if converted.progress != before {
-            self.write(converted, &block).await?;
+            self.write(converted, block).await?;
         }
         // Confirm the block only with a valid lease. Otherwise the next owner may have read the
         // progress without this block.
-        if !self.ports.may_answer(self.record.id.shard(), self.epoch) {
-            return Err(BatchError::Moved);
+        if self.ports.may_answer(self.record.id.shard(), self.epoch) {
+            Ok(())
+        } else {
+            Err(BatchError::Moved)
         }
-        self.next = from + count;
-        Ok(self.progress())
     }
 
     pub fn progress(&self) -> UploadProgress {

@@ -9,7 +9,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::id::{Epoch, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
-use zajil_model::suppression::{AddressLink, OptOutRequest};
+use zajil_model::suppression::{AddressLink, OptOutRequest, Wish};
 use zajil_model::time::{Day, Mono};
 use zajil_storage::{Entry, RowWrite, StoreError, StoredFormat};
 
@@ -80,9 +80,12 @@ impl Callbacks {
         }
         if !(new.is_empty() && content.events.is_empty() && content.requests.is_empty()) {
             content.links = &links;
+            let is_stop = |request: &&OptOutRequest| matches!(request.wish, Wish::Stop(_));
+            let stops = content.requests.iter().filter(is_stop).count();
             let appended =
                 self.append_new((instance, epoch), new, content, remembered.count.take());
             remembered.count = appended.await?;
+            self.instances.count_opt_outs(instance, stops);
         }
         // Also for repeated replies, whose first attempt may have ended before this step.
         let requests = self.opt_outs.carried_by(instance.account, &links).await?;

@@ -10,13 +10,12 @@ use futures_util::future::try_join3;
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::instance::Instance;
+use zajil_storage::StoredFormat;
 use zajil_transport::TransportEvent;
 
-use super::Callbacks;
 use super::reply::Reply;
-use crate::channel::ids::ChannelId;
+use super::{Callbacks, late_failures};
 use crate::directory::to_engine_error;
-use crate::rows::RowGroup;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
@@ -55,7 +54,6 @@ struct Sorted {
     replies: Vec<Reply>,
     templates: Vec<TransportEvent>,
     for_actor: Vec<TransportEvent>,
-    channel_ids: RowGroup,
 }
 
 impl Callbacks {
@@ -69,10 +67,10 @@ impl Callbacks {
         instance: &Arc<Instance>,
         events: Vec<TransportEvent>,
     ) -> Result<(), EngineError> {
-        let sorted = self.sort(instance, events);
+        let sorted = Self::sort(events);
         let stored = try_join3(
             self.store_replies(instance, sorted.replies),
-            self.store_statuses(instance, sorted.for_actor, sorted.channel_ids),
+            self.store_statuses(instance, sorted.for_actor),
             self.store_templates(instance, sorted.templates),
         );
         stored.await.map(drop)
@@ -82,13 +80,18 @@ impl Callbacks {
     ///
     /// # Errors
     /// Those of [`Self::store`], or the owner does not respond.
-    pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
+    pub async fn send_to_owner(&self, mut request: ReportEvents) -> Result<(), EngineError> {
+        if self.node.format() < StoredFormat::V3 {
+            // An owner of version 0.2 could read none of the events.
+            let is_new = |event: &_| matches!(event, TransportEvent::Explained { .. });
+            request.events.retain(|event| !is_new(event));
+        }
         let shard = request.instance.id.shard();
         self.node.shard_router.execute(shard, request, self).await?
     }
 
-    fn sort(&self, instance: &Instance, events: Vec<TransportEvent>) -> Sorted {
-        let (mut sorted, format) = (Sorted::default(), self.node.format());
+    fn sort(events: Vec<TransportEvent>) -> Sorted {
+        let mut sorted = Sorted::default();
         for event in events {
             match event {
                 TransportEvent::Inbound(message) => sorted.replies.push(Reply::Message(message)),
@@ -100,22 +103,6 @@ impl Callbacks {
                     let preference = Reply::preference(sender, stop_marketing, at);
                     sorted.replies.push(preference);
                 }
-                TransportEvent::Named {
-                    wa_id,
-                    channel_id,
-                    at,
-                } => {
-                    let (instance, day, text) = (instance.id, at.day(), &*channel_id);
-                    let channel_id = ChannelId {
-                        instance,
-                        day,
-                        text,
-                    };
-                    if let Some(id) = self.node.wa_key.message_id(wa_id) {
-                        channel_id.put_ours(id, format, &mut sorted.channel_ids);
-                        channel_id.put_theirs(id, format, &mut sorted.channel_ids);
-                    }
-                }
                 TransportEvent::Template { .. } => sorted.templates.push(event),
                 _ => sorted.for_actor.push(event),
             }
@@ -126,16 +113,15 @@ impl Callbacks {
     async fn store_statuses(
         &self,
         instance: &Arc<Instance>,
-        events: Vec<TransportEvent>,
-        channel_ids: RowGroup,
+        mut events: Vec<TransportEvent>,
     ) -> Result<(), EngineError> {
-        let rows = channel_ids
-            .prepare(&*self.node.store, &self.periods)
-            .await?;
-        if events.is_empty() && rows.is_empty() {
+        if events.is_empty() {
             return Ok(());
         }
-        self.instances.report(instance, events, rows).await
+        if events.iter().any(late_failures::is_effect) {
+            events = Box::pin(self.resolve_effects(instance, events)).await?;
+        }
+        self.instances.report(instance, events).await
     }
 
     async fn store_templates(

@@ -22,7 +22,7 @@ const HASH_BYTES: usize = 16;
 
 /// Ids that differ only in these low bits share a partition, so that a group of messages mostly
 /// needs one write: those of about a second.
-const NEIGHBOUR_BITS: u32 = 22;
+pub(super) const NEIGHBOUR_BITS: u32 = 22;
 
 type Hash = [u8; HASH_BYTES];
 

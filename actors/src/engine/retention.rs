@@ -11,6 +11,7 @@ use crate::channel;
 use crate::directory::DirectoryError;
 use crate::feed::event_rows::EVENTS;
 use crate::inbound;
+use crate::instance::counted_people;
 
 /// Number of expired days that are searched for events and logs of webhooks.
 const SEARCHED_DAYS: i32 = 7;
@@ -48,6 +49,8 @@ impl Engine {
         }
         if self.0.node.ownership.owns(SHARED_TABLES) {
             channel::ids::delete_expired(self.rows(), now.day()).await?;
+            channel::errors::delete_before(self.rows(), (now - retention).day()).await?;
+            counted_people::delete_expired(self.rows(), now).await?;
             inbound::delete_old_indexes(self.rows(), now, (now - retention).day()).await?;
         }
         failures.pop().map_or(Ok(()), Err)

@@ -18,7 +18,7 @@ use super::features::Features;
 use super::{EnginePorts, StartError};
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
-use crate::batch::{BatchPorts, Batches};
+use crate::batch::{BatchPorts, BatchReporter, Batches};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
 use crate::channel_management::ChannelManagement;
@@ -63,7 +63,9 @@ impl Features {
             reports,
         );
         let instances = Instances::new(context, channel_management.clone());
-        let batches = start_batches(&node, &directory, &feed, &list, &instances).await;
+        let audit_log = AuditLog::new(node.clone());
+        let batches =
+            start_batches(&node, &directory, (&feed, &audit_log), &list, &instances).await;
         let opt_outs = OptOuts::new(node.clone(), list, Arc::new(instances.clone()));
         let callbacks = Callbacks::new(
             node.clone(),
@@ -72,7 +74,6 @@ impl Features {
             opt_outs.clone(),
             media.clone(),
         );
-        let audit_log = AuditLog::new(node.clone());
         let webhooks = Webhooks::new(
             node.clone(),
             directory.clone(),
@@ -164,7 +165,7 @@ fn create_media(node: &NodeContext, directory: &Directory) -> MediaLibrary {
 async fn start_batches(
     node: &NodeContext,
     directory: &Directory,
-    feed: &Feed,
+    (feed, audit_log): (&Feed, &AuditLog),
     opt_outs: &OptOutList,
     instances: &Instances,
 ) -> Batches {
@@ -176,7 +177,11 @@ async fn start_batches(
         clocks: node.clocks.clone(),
         ids: IdGenerator::new(node.clocks.clone()),
         directory: directory.clone(),
-        events: Arc::new(feed.clone()),
+        events: Arc::new(BatchReporter {
+            feed: feed.clone(),
+            audit_log: audit_log.clone(),
+            metrics: node.metrics.clone(),
+        }),
         opt_outs: opt_outs.clone(),
         instances: Arc::new(instances.clone()),
         shard_router: node.shard_router.clone(),

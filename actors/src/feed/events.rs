@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
+use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, BatchId, EndpointId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::instance::CloseReason;
@@ -70,6 +71,9 @@ pub struct BatchReport {
     pub total: u64,
     /// Messages by status. `None` if they were not counted yet.
     pub counts: Option<StatusCounts>,
+    /// Why the batch has paused by itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pause: Option<PauseCause>,
 }
 
 impl AccountEvent {

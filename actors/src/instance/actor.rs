@@ -26,15 +26,18 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::Mutex;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
+use zajil_model::late_errors::LateErrors;
 use zajil_model::time::{Mono, Timestamp};
 
 use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::arrived_events::ArrivedEvents;
 use crate::instance::actor::cancel_marks::CancelMarks;
+use crate::instance::actor::channel_notes::ChannelNotes;
 use crate::instance::actor::claims::OpenClaims;
 use crate::instance::actor::corruption::CorruptionTracker;
 pub use crate::instance::actor::daily_cap::CapReservationWritten;
 use crate::instance::actor::daily_cap::CapReservations;
+use crate::instance::actor::daily_limit::DailyLimit;
 use crate::instance::actor::expiry_scan::ExpiryScan;
 pub use crate::instance::actor::expiry_scan::ScannedPage;
 use crate::instance::actor::handle::InstanceHandle;
@@ -62,10 +65,12 @@ mod appender;
 mod arrived_events;
 mod cancel_marks;
 mod channel_events;
+mod channel_notes;
 mod checkpoint;
 mod claims;
 mod corruption;
 mod daily_cap;
+mod daily_limit;
 mod enqueue;
 mod expiry;
 mod expiry_index;
@@ -80,6 +85,7 @@ mod inbox;
 mod message;
 mod message_window;
 mod opt_outs;
+mod outage;
 mod outbox;
 mod outcome_buffer;
 mod outcomes;
@@ -99,6 +105,7 @@ mod session;
 pub(crate) mod status_reports;
 mod submit;
 mod tasks;
+mod waits;
 
 #[derive(Clone, Debug)]
 pub struct InstanceArgs {
@@ -135,6 +142,9 @@ pub struct InstanceState {
     session: SessionManager,
     holds: ActiveHolds,
     cap: CapReservations,
+    daily_limit: DailyLimit,
+    notes: ChannelNotes,
+    late_errors: LateErrors,
     claims: OpenClaims,
     /// Messages without an answer, each with the time until which the channel may still report its
     /// outcome. Earliest first. An entry stays until that time, which is minutes away at most.
@@ -182,6 +192,7 @@ impl Actor for InstanceActor {
             Some(parts) => parts,
             None => parts::read_unsettled(&context, instance.id).await,
         };
+        let daily_limit = DailyLimit::read(&context, instance.id, saved.people_a_day).await?;
         let mut inbox = Inbox::new(&parts);
         inbox.count_unseen(store, instance.id).await?;
         let arrived = context.handovers.take(instance.id, Some(epoch));
@@ -208,6 +219,9 @@ impl Actor for InstanceActor {
             outbox: Outbox::new(&me.instance.pace, &saved.pace, mono),
             opt_outs: OptOuts::default(),
             cap,
+            daily_limit,
+            notes: ChannelNotes::default(),
+            late_errors: LateErrors::default(),
             claims: OpenClaims::new(me.context.node.metrics.claims.clone()),
             awaited_reports: VecDeque::new(),
             outcomes: OutcomeBuffer::new(&me, epoch),
@@ -315,7 +329,12 @@ impl InstanceState {
             InstanceMsg::Opened(generation, result) => {
                 self.session.on_opened(&mut self.me, generation, result);
             }
-            InstanceMsg::FirstContacts(people) => self.limit_first_contacts(Some(people)),
+            InstanceMsg::FirstContacts(people) => self.limit_first_contacts(people),
+            InstanceMsg::WindowsRead(windows) => self.on_windows_read(windows),
+            InstanceMsg::Probed(is_good) => {
+                let mono = self.me.mono();
+                self.outbox.lost_answers_mut().on_probed(is_good, mono);
+            }
             InstanceMsg::CapWritten(written) => self.cap.on_written(*written),
             InstanceMsg::TransportEvents => self.process_events(),
             InstanceMsg::Apply(instance, reply) => self.on_apply(instance, reply),
@@ -326,6 +345,9 @@ impl InstanceState {
             InstanceMsg::Reload => self.reload(),
             InstanceMsg::Barrier(reply) => requests::answer(reply, ()),
             InstanceMsg::View(reply) => requests::answer(reply, self.view()),
+            InstanceMsg::Outlook(content, reply) => {
+                requests::answer(reply, self.outlook(&content));
+            }
             InstanceMsg::Figures(reply) => requests::answer(reply, self.figures()),
             InstanceMsg::Waiting(record, reply) => {
                 requests::answer(reply, self.waiting_for(&record));
@@ -354,13 +376,16 @@ impl InstanceState {
         self.expire(now);
         let may_send = self.me.may_send();
         let is_braked = self.braked_until(mono).is_some();
-        if self.can_send(now, may_send) && !is_braked && self.submit_due(now, mono) {
+        self.probe_when_due(mono);
+        let has_sent = self.can_send(now, may_send) && !is_braked && self.submit_due(now, mono);
+        if has_sent {
             // Answers may have arrived during the submission.
             self.process_events();
         }
         if self.can_send(now, may_send) {
             if !is_braked {
                 self.prepare(now, mono);
+                self.read_windows();
             }
         } else if self.claims.are_taken() {
             // Nothing can be sent now, so return the prepared messages to their queues. Otherwise,
@@ -381,6 +406,8 @@ impl InstanceState {
         let can_send = self.can_send(now, may_send);
         self.wake_when_needed(now, mono, may_send, can_send);
         self.finish_appends(mono, can_send);
+        let is_stuck = !has_sent && !is_braked && self.is_stuck(may_send);
+        self.me.handle.set_stuck(is_stuck, mono);
     }
 
     /// Whether the session is open, and the channel has not reported lately that the instance
@@ -408,7 +435,8 @@ impl InstanceState {
             && !self.me.instance.held
             && !self.me.context.node.is_sending_held()
             && self.is_online(now)
-            && self.holds.all_until(now).is_none()
+            && self.holds.of_all(now).is_none()
+            && !self.outbox.lost_answers().is_stopped()
             && self.opt_outs.are_known()
     }
 }

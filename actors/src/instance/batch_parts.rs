@@ -3,15 +3,16 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use zajil_model::first_contacts::share;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::message::MediaFile;
+use zajil_storage::StoredFormat;
 
 use super::Instances;
 use super::commands::part_appended::PartAppended;
+use super::commands::part_outlook::GetPartOutlook;
 use super::commands::part_state::SetPartState;
-use crate::batch::{BatchInstances, PartState};
+use crate::batch::{BatchInstances, PartContent, PartOutlook, PartState};
 use crate::media::upload_ahead::UploadAhead;
 
 #[async_trait]
@@ -50,13 +51,16 @@ impl BatchInstances for Instances {
         self.node.tasks.spawn_on(upload, &self.node.runtimes.main);
     }
 
-    async fn people_a_day(&self, instance: &Arc<Instance>) -> Option<u32> {
-        let status = self.session_status(instance).await;
-        let people = status.quality.people_a_day;
-        let people = people.filter(|people| *people != u32::MAX)?;
-        // The channel sets one limit for all numbers of a business.
-        let numbers = self.context.directory.numbers_of_business(instance).await;
-        Some(share(people, numbers.ok()?))
+    async fn outlook(&self, instance: &Arc<Instance>, content: PartContent) -> Option<PartOutlook> {
+        let (shard, instance) = (instance.id.shard(), Arc::clone(instance));
+        let request = GetPartOutlook { instance, content };
+        let outlook = self.node.shard_router.execute(shard, request, self).await;
+        outlook.ok().flatten()
+    }
+
+    async fn are_upgraded(&self) -> bool {
+        let readable = self.node.readable_format().await;
+        readable.is_ok_and(|format| format >= StoredFormat::V3)
     }
 
     async fn part_state(

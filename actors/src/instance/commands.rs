@@ -15,6 +15,7 @@ pub(crate) mod apply;
 pub(crate) mod cancel;
 pub(crate) mod connect;
 pub(crate) mod part_appended;
+pub(crate) mod part_outlook;
 pub(crate) mod part_state;
 pub(crate) mod purge;
 pub(crate) mod remove;

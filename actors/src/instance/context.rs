@@ -28,8 +28,8 @@ pub const WINDOW_BYTES: usize = 64 << 20;
 /// backlog needs a scan. Too many reads at once would fill the memory and delay sending.
 pub const MAX_CONCURRENT_EXPIRY_SCANS: usize = 4;
 
-/// Event of a channel that must be stored, with its instance: an inbound message, an opt-out, the
-/// status of a template, or the channel's id of a message.
+/// Event of a channel that must be stored, with its instance: an inbound message, an opt-out, or
+/// the status of a template.
 pub type Report = (Arc<Instance>, TransportEvent);
 
 pub struct InstanceContext {

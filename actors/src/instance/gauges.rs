@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use zajil_model::hold::HoldScope;
+use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{MessageRef, Queue};
+use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_storage::{QueueBacklog, QueuedChunk};
 
@@ -32,12 +33,18 @@ impl Instances {
         let context = &self.context;
         let (mut sessions, mut damaged) = ([0; 3], 0);
         let (mut restricted, now) = ([0; HoldScope::ALL.len()], context.node.clock.now());
+        let (mut blocked, mut stalled) = ([0; Reason::NEED_REPAIR.len()], 0);
         for handle in self.registry.all() {
             let status = handle.status();
             for (count, scope) in restricted.iter_mut().zip(HoldScope::ALL) {
                 let holds = status.holds.iter().filter(|hold| hold.until > now);
                 *count += usize::from(holds.into_iter().any(|hold| hold.scope == scope));
             }
+            for (count, reason) in blocked.iter_mut().zip(Reason::NEED_REPAIR) {
+                let has_it = |hold: &Hold| hold.until > now && hold.failure.reason == reason;
+                *count += usize::from(status.holds.iter().any(has_it));
+            }
+            stalled += usize::from(handle.is_stalled(context.node.clock.mono()));
             let index = match status.session {
                 SessionState::Open => 0,
                 SessionState::Connecting => 1,
@@ -51,6 +58,8 @@ impl Instances {
             instances: context.directory.instance_count(),
             damaged,
             restricted,
+            blocked,
+            stalled,
             window_bytes: self.window_bytes(),
             wake_ups: self.wake_ups(),
             shards: context.node.ownership.owned(),

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 use zajil_model::instance::Instance;
-use zajil_storage::RowWrite;
 use zajil_transport::TransportEvent;
 
 use super::Instances;
@@ -16,20 +15,23 @@ use crate::runtime::EngineError;
 use crate::runtime::shard_router::CONFIRM_TIMEOUT;
 
 impl Instances {
-    /// Returns when the outcomes that events report are durable, together with `rows`.
+    /// Counts opt-outs for the batches that pause at a share of them.
+    pub(crate) fn count_opt_outs(&self, instance: &Instance, people: usize) {
+        if people > 0 {
+            let totals = self.context.totals.of(instance.id);
+            totals.add_opt_outs(people as u64);
+        }
+    }
+
+    /// Returns when the outcomes that events report are durable.
     pub(crate) async fn report(
         &self,
         instance: &Arc<Instance>,
         events: Vec<TransportEvent>,
-        rows: Vec<RowWrite>,
     ) -> Result<(), EngineError> {
         let (guard, begun) = (self.guard(instance), self.node.clock.mono());
         let (stored, reply) = oneshot::channel();
-        let report = Report {
-            events,
-            rows,
-            stored,
-        };
+        let report = Report { events, stored };
         if let Some(at) = guard.reports.add(report, || self.node.clock.mono()) {
             self.context
                 .timer

@@ -24,6 +24,8 @@ pub struct TotalsByInstance(Mutex<FxHashMap<InstanceId, Arc<InstanceTotals>>>);
 pub struct InstanceTotals {
     sent: AtomicU64,
     failed: AtomicU64,
+    /// Opt-outs that people have sent to the instance.
+    opt_outs: AtomicU64,
     /// Figures of the last actor when it stopped. `None` while the first actor runs.
     last: Mutex<Option<InstanceFigures>>,
 }
@@ -76,7 +78,7 @@ impl TotalsByInstance {
 impl InstanceTotals {
     pub(crate) fn count(&self, event: &MessageEvent) {
         let total = match event {
-            MessageEvent::Acked => &self.sent,
+            MessageEvent::Acked | MessageEvent::HeldBack => &self.sent,
             MessageEvent::Failed(_)
             | MessageEvent::Rejected(_)
             | MessageEvent::Expired
@@ -99,6 +101,14 @@ impl InstanceTotals {
 
     pub(crate) fn failed(&self) -> u64 {
         self.failed.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn add_opt_outs(&self, people: u64) {
+        self.opt_outs.fetch_add(people, Ordering::Relaxed);
+    }
+
+    pub(crate) fn opt_outs(&self) -> u64 {
+        self.opt_outs.load(Ordering::Relaxed)
     }
 
     /// Stores the figures of an actor that stops.

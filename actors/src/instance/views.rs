@@ -8,7 +8,9 @@ use zajil_model::id::InstanceId;
 use zajil_model::instance::SessionState;
 use zajil_model::pace::CapUsage;
 use zajil_model::phone::Phone;
+use zajil_model::refusal::ChannelError;
 use zajil_model::time::Timestamp;
+use zajil_model::wait::WaitStatus;
 use zajil_transport::Quality;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -28,59 +30,12 @@ pub struct InstanceView {
     pub in_flight: u32,
     /// Messages per second that pacing allows now. Throttling lowers it.
     pub rate: f64,
-}
-
-/// Reason why an unsettled message has not been sent yet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum WaitReason {
-    Pace,
-    /// An earlier message to the same recipient.
-    Order,
-    /// The instance has no session, or its channel reports no outcomes.
-    Offline,
-    /// The daily cap of the instance.
-    Cap,
-    /// The message is not due yet.
-    Schedule,
-    /// The instance or batch is paused, or sending is on hold after a restore.
-    Paused,
-    /// The channel does not accept such messages now.
-    Restricted,
-}
-
-impl WaitReason {
-    pub const ALL: [Self; 7] = [
-        Self::Pace,
-        Self::Order,
-        Self::Offline,
-        Self::Cap,
-        Self::Schedule,
-        Self::Paused,
-        Self::Restricted,
-    ];
-
-    /// Value in API responses.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Pace => "pace",
-            Self::Order => "order",
-            Self::Offline => "offline",
-            Self::Cap => "cap",
-            Self::Schedule => "schedule",
-            Self::Paused => "paused",
-            Self::Restricted => "restricted",
-        }
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct WaitStatus {
-    pub reason: WaitReason,
-    /// The earliest time of the next attempt, if known.
-    pub next_attempt_at: Option<Timestamp>,
-    /// Whether the pace is lower than that of the instance, because callbacks back up.
+    /// What keeps the instance from sending any message.
     #[serde(default)]
-    pub is_slowed: bool,
+    pub waiting: Option<WaitStatus>,
+    /// The channel's latest words for the error codes of `holds`.
+    #[serde(default)]
+    pub errors: Vec<ChannelError>,
 }
 
 /// Figures of an instance for the metrics.

@@ -4,11 +4,14 @@ use std::time::Duration;
 
 use metrics::{Gauge, Unit, describe_gauge, gauge};
 use zajil_model::hold::HoldScope;
+use zajil_model::refusal::Reason;
 
 const RUNNING: &str = "zajil_instances_running";
 const INSTANCES: &str = "zajil_instances";
 const DAMAGED: &str = "zajil_instances_damaged";
 const RESTRICTED: &str = "zajil_instances_restricted";
+const BLOCKED: &str = "zajil_instances_blocked";
+const STALLED: &str = "zajil_instances_stalled";
 const WINDOW_BYTES: &str = "zajil_window_bytes";
 const WAKE_UPS: &str = "zajil_wake_ups_waiting";
 const QUEUE: &str = "zajil_queue_messages";
@@ -22,6 +25,8 @@ pub struct Gauges {
     asleep: Gauge,
     damaged: Gauge,
     restricted: [Gauge; HoldScope::ALL.len()],
+    blocked: [Gauge; Reason::NEED_REPAIR.len()],
+    stalled: Gauge,
     window_bytes: Gauge,
     wake_ups: Gauge,
     queue: [Gauge; 3],
@@ -47,6 +52,9 @@ pub struct LocalGauges {
     pub damaged: usize,
     /// Running instances with a hold, in the order of [`HoldScope::ALL`].
     pub restricted: [usize; HoldScope::ALL.len()],
+    /// Running instances with a hold for each of [`Reason::NEED_REPAIR`].
+    pub blocked: [usize; Reason::NEED_REPAIR.len()],
+    pub stalled: usize,
     /// Size of all send windows.
     pub window_bytes: usize,
     /// Pending wake-ups of actors.
@@ -83,6 +91,16 @@ impl Gauges {
             "running instances that the channel restricts, by scope of the restriction"
         );
         describe_gauge!(
+            BLOCKED,
+            Unit::Count,
+            "running instances that cannot send until their token, permission or payment is repaired"
+        );
+        describe_gauge!(
+            STALLED,
+            Unit::Count,
+            "instances that have due messages, know no reason to wait, and sent none for a minute"
+        );
+        describe_gauge!(
             WINDOW_BYTES,
             Unit::Bytes,
             "size of the messages in the send windows of all instances"
@@ -106,6 +124,8 @@ impl Gauges {
             asleep: gauge!(INSTANCES, "state" => "asleep"),
             damaged: gauge!(DAMAGED),
             restricted: HoldScope::ALL.map(|it| gauge!(RESTRICTED, "scope" => it.label())),
+            blocked: Reason::NEED_REPAIR.map(|it| gauge!(BLOCKED, "reason" => it.label())),
+            stalled: gauge!(STALLED),
             window_bytes: gauge!(WINDOW_BYTES),
             wake_ups: gauge!(WAKE_UPS),
             queue: ["scheduled", "pending", "processing"]
@@ -128,6 +148,10 @@ impl Gauges {
         for (gauge, count) in self.sessions.iter().zip(local.sessions) {
             gauge.set(count as f64);
         }
+        for (gauge, count) in self.blocked.iter().zip(local.blocked) {
+            gauge.set(count as f64);
+        }
+        self.stalled.set(local.stalled as f64);
         self.window_bytes.set(local.window_bytes as f64);
         self.wake_ups.set(local.wake_ups as f64);
         self.shards.set(f64::from(local.shards));

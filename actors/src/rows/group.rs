@@ -53,6 +53,21 @@ impl RowGroup {
         Ok(self.rows)
     }
 
+    /// Returns the rows together with those of the periods that are not `known`, for a writer that
+    /// cannot wait. It must clear `known` if the write fails.
+    pub(crate) fn with_periods(mut self, known: &mut BTreeSet<RowKey>) -> Vec<RowWrite> {
+        if known.len() >= MAX_KNOWN_PERIODS {
+            known.clear();
+        }
+        for key in self.periods {
+            if !known.contains(&key) {
+                known.insert(key.clone());
+                self.rows.push(RowWrite::put(key, Vec::new()));
+            }
+        }
+        self.rows
+    }
+
     /// Stores the rows outside of a log. Only for rows that are written again after a failure.
     pub(crate) async fn write(self, store: &dyn RowStore) -> Result<(), StoreError> {
         let rows = self.prepare(store, &KnownPeriods::default()).await?;

@@ -130,6 +130,7 @@ mod tests {
             is_start: false,
             total: 3,
             counts: Some([1; Status::COUNT]),
+            pause: None,
         };
         let finished = AccountEvent::Batch(Box::new(report));
         let mut queue = empty_queue(NOW);

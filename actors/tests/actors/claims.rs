@@ -10,9 +10,10 @@ use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second, silent, silent_once, text};
 use serde_json::{Value, json};
 use zajil_model::id::MessageId;
-use zajil_model::lease::shard::MAX_CLAIMS;
+use zajil_model::lease::shard::MIN_CLAIMS;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Message, OnAmbiguous};
+use zajil_model::pace::PaceSpec;
 use zajil_transport::TransportEvent;
 
 const ANNA: &str = "+966501234567";
@@ -211,7 +212,7 @@ async fn drained_owner_leaves_no_unknown_outcomes() {
 
 #[tokio::test(start_paused = true)]
 async fn instance_pauses_at_the_limit_of_open_claims() {
-    let world = World::new(per_second(1_000.0)).await;
+    let world = World::new(per_second(500.0)).await;
     let messages = to_many(400);
     let silent: Vec<_> = (0..200).map(|n| format!("{n:08}")).collect();
     let silent = json!({ "missing_acks": { "probability": 1, "recipients": silent } });
@@ -223,7 +224,7 @@ async fn instance_pauses_at_the_limit_of_open_claims() {
     }
 
     seconds(5).await;
-    assert_eq!(world.whatsapp.frames().len(), MAX_CLAIMS);
+    assert_eq!(world.whatsapp.frames().len(), MIN_CLAIMS);
     for id in &sent[200..] {
         world.wait_for_status(*id, Status::Sent).await;
     }
@@ -232,6 +233,23 @@ async fn instance_pauses_at_the_limit_of_open_claims() {
         world.wait_for_status(*id, Status::Unknown).await;
     }
     assert_eq!(world.whatsapp.frames().len(), 400);
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_responses_do_not_lower_the_rate() {
+    let world = World::new(PaceSpec::per_second(1_000.0)).await;
+    let slow = json!({ "latency": { "min_ms": 500, "max_ms": 500 } });
+    world.whatsapp.set_script(not_idempotent(slow));
+    for part in to_many(6_000).chunks(100) {
+        world.send(part.to_vec()).await;
+    }
+    seconds(2).await;
+    let before = world.whatsapp.frames().len();
+
+    seconds(3).await;
+
+    let sent = world.whatsapp.frames().len() - before;
+    assert!(sent >= 2_970, "{sent}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -3,6 +3,7 @@
 
 mod appends;
 mod audit;
+mod campaigns;
 mod channel_holds;
 mod channel_templates;
 mod checkpoints;

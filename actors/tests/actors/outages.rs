@@ -6,7 +6,8 @@ use serde_json::json;
 use tokio::time::sleep;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
-use zajil_model::pace::{MAX_OUTAGE_WAIT, OUTAGE_AFTER_LOST_ANSWERS};
+use zajil_model::pace::OUTAGE_AFTER_LOST_ANSWERS;
+use zajil_model::wait::WaitDetail;
 
 use crate::support::{World, per_second, text};
 
@@ -47,23 +48,53 @@ async fn sending_resumes_within_seconds_of_a_short_outage() {
     sleep(Duration::from_secs(10)).await;
 
     assert_eq!(count(&world, &ids, Status::Sent).await, MESSAGES - lost);
-    assert_eq!(lost, OUTAGE_AFTER_LOST_ANSWERS as usize + 2);
+    assert_eq!(lost, OUTAGE_AFTER_LOST_ANSWERS as usize);
     sleep(REPORT_TIMEOUT).await;
     assert_eq!(count(&world, &ids, Status::Unknown).await, lost);
     assert_eq!(world.whatsapp.frames().len(), MESSAGES);
 }
 
 #[tokio::test(start_paused = true)]
-async fn long_outage_costs_two_messages_a_minute() {
+async fn long_outage_costs_no_more_than_a_short_one() {
     let (world, ids) = in_outage().await;
     sleep(Duration::from_secs(3_600)).await;
     let lost = world.whatsapp.frames().len();
 
     world.whatsapp.set_gateway_down(false);
-    sleep(MAX_OUTAGE_WAIT + Duration::from_secs(5)).await;
+    sleep(Duration::from_secs(10)).await;
 
-    assert!((120..150).contains(&lost), "{lost}");
+    assert_eq!(lost, OUTAGE_AFTER_LOST_ANSWERS as usize);
     assert_eq!(count(&world, &ids, Status::Sent).await, MESSAGES - lost);
+}
+
+#[tokio::test(start_paused = true)]
+async fn outage_that_probes_miss_costs_few_messages() {
+    let (world, ids) = in_outage().await;
+    world.whatsapp.answers_probes();
+    sleep(Duration::from_secs(600)).await;
+    let lost = world.whatsapp.frames().len();
+
+    world.whatsapp.set_gateway_down(false);
+    sleep(Duration::from_secs(70)).await;
+
+    assert!((20..30).contains(&lost), "{lost}");
+    assert_eq!(count(&world, &ids, Status::Sent).await, MESSAGES - lost);
+}
+
+#[tokio::test(start_paused = true)]
+async fn messages_and_instance_name_the_outage() {
+    let (world, ids) = in_outage().await;
+    sleep(Duration::from_secs(90)).await;
+    let instances = world.engine.instances();
+    let detail = async |id| {
+        let record = world.store.message(id).await.unwrap().unwrap();
+        instances.waiting_for(&record).await.unwrap().detail
+    };
+
+    assert_eq!(detail(ids[0]).await, Some(WaitDetail::AnswerLost));
+    assert_eq!(detail(ids[MESSAGES - 1]).await, Some(WaitDetail::Outage));
+    let view = instances.instance_view(&world.instance).await;
+    assert_eq!(view.waiting.unwrap().detail, Some(WaitDetail::Outage));
 }
 
 #[tokio::test(start_paused = true)]

@@ -17,6 +17,7 @@ use zajil_actors::inbound::{self, InboundRecord};
 use zajil_model::id::{MessageId, Tick};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::lifecycle::Status;
+use zajil_model::wait::WaitDetail;
 use zajil_storage::{MemoryStore, RowKey, RowWrite, Table};
 use zajil_transport::TransportEvent;
 
@@ -171,7 +172,8 @@ async fn sending_slows_down_while_statuses_back_up_and_says_why() {
             .waiting_for(&record)
             .await
             .unwrap()
-            .is_slowed
+            .detail
+            == Some(WaitDetail::Slowed)
     };
     // Only the appends of another shard are slow, so nothing but the brake holds the sender back.
     faults.delay_appends_of(busy.id.shard(), Duration::from_millis(300));

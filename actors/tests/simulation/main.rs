@@ -10,6 +10,8 @@
 //! checks the final state. [`variant`] removes safeguards to show that the checks can fail, and
 //! [`rare`] lists states that many seeds together must reach.
 //!
+//! [`campaign`] runs the same engines against a channel that behaves like Meta.
+//!
 //! The random seed determines the whole run: `ZAJIL_TEST_SEED=n cargo test -p zajil-actors --test
 //! simulation` repeats the run with seed `n`. `cluster/tests/simulation` tests the crate `cluster`
 //! alone.
@@ -24,6 +26,7 @@ use crate::rare::Reached;
 use crate::variant::Variant;
 use crate::verdict::Verdict;
 
+mod campaign;
 mod clock;
 mod customers;
 mod database;
@@ -48,6 +51,9 @@ const SEEDS: std::ops::Range<u64> = 1..121;
 
 /// Number of seeds of a long test run (`ZAJIL_TEST_LONG`). The first one is random.
 const SEEDS_LONG: u64 = 2_000;
+
+/// One in this many seeds also runs a campaign, which has far more messages.
+const SEEDS_PER_CAMPAIGN: u64 = 10;
 
 /// Number of seeds that run without a safeguard. At least one of them must fail.
 const SEEDS_OF_VARIANT: u64 = 60;
@@ -160,6 +166,19 @@ fn accepted_messages_arrive_once_in_order_and_at_their_pace() {
         count == 1 || missing.is_empty(),
         "no run reached {missing:?}"
     );
+}
+
+#[test]
+fn campaign_goes_on_when_the_faults_of_meta_have_ended() {
+    let (first, count) = seeds();
+    let mut pauses = 0;
+
+    for seed in first..first + count.div_ceil(SEEDS_PER_CAMPAIGN) {
+        let paused = campaign::run(seed);
+        pauses += paused.unwrap_or_else(|what| panic!("ZAJIL_TEST_SEED={seed}: {what}"));
+    }
+
+    assert!(count == 1 || pauses > 0, "no batch has paused by itself");
 }
 
 /// Runs a seed in a new process and returns its trace. The lines are sorted because events at the

@@ -20,7 +20,9 @@ use zajil_model::lease::NodeId;
 use zajil_storage::{
     Budgets, ListFilter, ListRequest, MessageQueries as _, MessageRecord, RowKey, RowWrite, Table,
 };
+use zajil_transport::TransportFactory;
 
+use crate::campaign::meta::Meta;
 use crate::database::Database;
 use crate::link::Network;
 use crate::oracle::Oracle;
@@ -49,6 +51,8 @@ pub(crate) struct World {
     pub(crate) oracle: Arc<Oracle>,
     pub(crate) database: Arc<Database>,
     pub(crate) whatsapp: Arc<WhatsApp>,
+    /// Replaces `whatsapp` for the processes that start from now on.
+    pub(crate) meta: Option<Arc<Meta>>,
     pub(crate) network: Network,
     pub(crate) gossip: Arc<FakeGossip>,
     /// Data folder of each node. It outlives the processes of the node.
@@ -87,6 +91,7 @@ impl World {
             variant,
             random,
             whatsapp: WhatsApp::new(wire.clone(), Arc::clone(&oracle), forgets_ids),
+            meta: None,
             network: Network::new(wire.clone(), Arc::clone(&reached)),
             wire,
             reached,
@@ -129,6 +134,10 @@ impl World {
             end: End::Node(node),
             clock: Arc::clone(&clock),
         };
+        let transport: Arc<dyn TransportFactory> = match &self.meta {
+            Some(meta) => Arc::new(meta.seen_by(number, Arc::clone(&clock))),
+            None => Arc::new(transport),
+        };
         let parameters = StartParameters {
             number,
             node,
@@ -141,7 +150,7 @@ impl World {
                 ownership,
                 link: Some(Arc::new(link)),
             },
-            transport: Arc::new(transport),
+            transport,
             clock,
         };
         self.oracle

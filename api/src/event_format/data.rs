@@ -12,6 +12,7 @@ use zajil_model::suppression::OptOutScope;
 use zajil_model::webhook::{DisabledReason, Gap};
 
 use crate::api_time::ApiTime;
+use crate::integration::batches::troubles;
 use crate::integration::inbound::{Inbound, InboundFile};
 use crate::integration::instances::{HoldShown, InstanceName};
 use crate::integration::message_views::{InstanceNames, MessageStatus};
@@ -158,6 +159,15 @@ pub(super) struct BatchData {
     taken: u64,
     /// `None` if the messages were not counted yet.
     by_status: Option<Counts>,
+    /// The rule by which the batch has paused by itself, and the cause as a sentence.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pause: Option<PauseData>,
+}
+
+#[derive(Serialize)]
+struct PauseData {
+    rule: &'static str,
+    message: String,
 }
 
 impl From<&BatchReport> for BatchData {
@@ -167,6 +177,10 @@ impl From<&BatchReport> for BatchData {
             state: report.state.label(),
             taken: report.total,
             by_status: report.counts.as_ref().map(counts),
+            pause: report.pause.map(|cause| PauseData {
+                rule: cause.rule.label(),
+                message: troubles::sentence(cause),
+            }),
         }
     }
 }

@@ -118,6 +118,7 @@ fn batch_event(state: BatchState) -> AccountEvent {
         is_start: false,
         total: 100,
         counts: Some(counts),
+        pause: None,
     }))
 }
 

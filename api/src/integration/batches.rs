@@ -5,12 +5,11 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::batch::{BatchRecord, BatchUpdate, BatchView, Duplicates};
+use zajil_actors::batch::{BatchRecord, BatchUpdate, BatchView, Duplicates, PartWait};
 use zajil_actors::engine::StatusCounts;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
-use zajil_model::time::Timestamp;
 
 use super::stats::{Counts, InstanceStats, counts};
 use super::suppressions::status;
@@ -23,11 +22,17 @@ use crate::page::{self, PageQuery, Paged};
 use crate::request::{PathParam, RequestUrl, WriteRequest};
 use crate::state::ApiState;
 use crate::validate;
+use auto_pause::AutoPauseRules;
+use troubles::{BatchPause, BatchWait, FailedRows};
 
+pub(crate) mod auto_pause;
 pub(crate) mod create;
 pub(crate) mod new_batch;
 pub(crate) mod preview;
+pub(crate) mod retry;
 pub(crate) mod template;
+pub(crate) mod troubles;
+mod warnings;
 
 /// A batch in a list.
 #[derive(Debug, Serialize, ToSchema)]
@@ -72,6 +77,13 @@ pub(crate) struct BatchSummary {
     /// Time at which the batch was finished or cancelled.
     #[schema(value_type = Option<String>, format = DateTime)]
     ended_at: Option<ApiTime>,
+    /// Your own rules for pausing the batch.
+    auto_pause: Option<AutoPauseRules>,
+    /// Id of the batch whose rows this one sends again.
+    retry_of: Option<u64>,
+    /// Earliest start of a retry, if WhatsApp asks for a wait.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    not_before: Option<ApiTime>,
 }
 
 impl BatchSummary {
@@ -80,6 +92,7 @@ impl BatchSummary {
             id: sender.instance.get(),
             name: sender.name.clone(),
         };
+        let not_before = record.retry_of.map(|retry| retry.not_before);
         Self {
             id: record.id.get(),
             name: record.name.clone(),
@@ -99,6 +112,9 @@ impl BatchSummary {
             created_at: ApiTime(record.life.created_at),
             started_at: optional_time(record.life.started_at),
             ended_at: optional_time(record.life.ended_at),
+            auto_pause: AutoPauseRules::of(&record.auto_pause),
+            retry_of: record.retry_of.map(|retry| retry.batch.get()),
+            not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
         }
     }
 }
@@ -127,16 +143,28 @@ pub(crate) struct BatchDetail {
     per_instance: Vec<InstanceStats>,
     /// Messages per second that were sent lately.
     rate_now: f64,
-    /// Estimated completion time.
+    /// Estimated completion time. `null` while the batch is paused, or rows wait for something whose
+    /// end is not known.
     #[schema(value_type = Option<String>, format = DateTime)]
     eta: Option<ApiTime>,
+    /// Why the batch is paused.
+    pause: Option<BatchPause>,
+    /// What the unsettled rows of each instance wait for.
+    #[schema(required = false)]
+    waiting: Vec<BatchWait>,
+    /// Failed rows by reason and error code, the most frequent first.
+    #[schema(required = false)]
+    failures: Vec<FailedRows>,
+    /// Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.
+    #[schema(required = false)]
+    held_back: u64,
     /// With status 202: the instances that have not confirmed the change yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     missing: Vec<String>,
 }
 
 impl BatchDetail {
-    fn new(view: &BatchView, missing: Vec<String>) -> Self {
+    fn new(api: &ApiState, view: &BatchView, missing: Vec<String>) -> Self {
         let name_of = |id| {
             let sender = view
                 .record
@@ -146,6 +174,9 @@ impl BatchDetail {
             let name = sender.map(|sender| sender.name.clone()).unwrap_or_default();
             InstanceName { id: id.get(), name }
         };
+        let advice = |failure| view.record.advice(api.engine.channels(), failure);
+        let wait = |part: &PartWait| BatchWait::new(name_of(part.instance), part, advice);
+        let failed = |rows| FailedRows::new(rows, advice);
         let is_draft = view.record.life.state == BatchState::Draft;
         let of_instance = |(id, counts): &(InstanceId, StatusCounts)| {
             let pending = counts[Status::Pending as usize];
@@ -163,6 +194,10 @@ impl BatchDetail {
             per_instance: view.by_instance.iter().map(of_instance).collect(),
             rate_now: view.rate,
             eta: optional_time(view.eta),
+            pause: BatchPause::of(&view.record, advice),
+            waiting: view.waiting.iter().map(wait).collect(),
+            failures: view.failures.iter().map(failed).collect(),
+            held_back: view.held_back,
             missing,
         }
     }
@@ -233,7 +268,7 @@ pub(crate) async fn get_batch(
 ) -> HandlerResult {
     let id = find(&api, &caller, &id).await?;
     let view = api.engine.batches().get(caller.account, id).await?;
-    envelope::data(BatchDetail::new(&view, Vec::new())).answer()
+    envelope::data(BatchDetail::new(&api, &view, Vec::new())).answer()
 }
 
 /// Starts a batch.
@@ -353,34 +388,16 @@ async fn change(
             caller
                 .audit(api, &format!("batch.{}", command.participle()), id, None)
                 .await;
+            let mut warnings = warnings::late(&view, api.now());
+            if command == BatchCommand::Start {
+                warnings.extend(warnings::at_start(api, &view).await);
+            }
             let code = status(&barrier, StatusCode::OK);
-            envelope::data(BatchDetail::new(&view, barrier.missing))
+            envelope::data(BatchDetail::new(api, &view, barrier.missing))
                 .status(code)
                 .message(format!("Batch {}", command.participle()))
-                .warnings(late_warnings(&view, api.now()))
+                .warnings(warnings)
                 .answer()
         })
         .await
-}
-
-/// Warns if the batch is expected to finish after its deadline, or after its rows have expired.
-fn late_warnings(view: &BatchView, now: Timestamp) -> Vec<String> {
-    let Some(eta) = view.eta else {
-        return Vec::new();
-    };
-    let mut warnings = Vec::new();
-    if view.record.deadline.is_some_and(|deadline| eta > deadline) {
-        let eta = ApiTime(eta);
-        warnings.push(format!("late: the estimated completion time is {eta}"));
-    }
-    let expiry = view.record.rows_expire_at(now);
-    if let Some(expiry) = expiry.filter(|expiry| eta > *expiry) {
-        warnings.push(format!(
-            "The instances are too slow: rows that are not sent by {} expire, and the estimated \
-             completion time is {}. Add instances, raise their limits, or use several batches.",
-            ApiTime(expiry),
-            ApiTime(eta)
-        ));
-    }
-    warnings
 }

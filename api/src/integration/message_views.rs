@@ -7,26 +7,28 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 use zajil_actors::engine::MessageRecord;
-use zajil_actors::instance::WaitStatus;
+use zajil_actors::instance::Particulars;
 use zajil_model::address::Address;
+use zajil_model::advice::Advice;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::{List, Payload};
+use zajil_model::refusal::Failure;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
+use zajil_model::wait::WaitStatus;
 
 use crate::api_time::{ApiTime, optional_time};
 use crate::auth::Caller;
 use crate::error::ApiError;
 use crate::integration::instances::InstanceName;
 use crate::integration::message_key::MessageKey;
+use crate::integration::waits;
 use crate::state::ApiState;
 
 /// Number of instances in one read.
 const INSTANCE_BATCH_SIZE: usize = 1_000;
-
-const SLOWED: &str = "Sending is slowed down, because statuses arrive faster than they are stored.";
 
 /// Returns all instances that the caller may use.
 pub(crate) async fn instances_of(
@@ -135,6 +137,15 @@ pub(crate) struct MessageFailure {
     /// Error code of the channel, if it gave one.
     #[serde(skip_serializing_if = "Option::is_none")]
     channel_code: Option<u32>,
+    /// The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    detail: Option<Box<str>>,
+    /// The id of the refused request, which the channel's support asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trace_id: Option<Box<str>>,
+    /// What you can do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    remedy: Option<&'static str>,
 }
 
 fn message_failure(state: &MessageState) -> Option<MessageFailure> {
@@ -142,6 +153,9 @@ fn message_failure(state: &MessageState) -> Option<MessageFailure> {
         code: failure.reason.label(),
         message: failure.reason.message(),
         channel_code: (failure.code != 0).then_some(failure.code),
+        detail: None,
+        trace_id: None,
+        remedy: None,
     })
 }
 
@@ -171,6 +185,10 @@ pub(crate) struct MessageStatus {
     error: Option<MessageFailure>,
     /// WhatsApp's key of the message, for replies and reactions.
     message_key: MessageKey,
+    /// `true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It
+    /// then delivers the message or drops it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    held_back: bool,
     /// Your reference for the message.
     client_ref: Option<Box<str>>,
 }
@@ -188,6 +206,7 @@ impl MessageStatus {
             failed_at: optional_time(state.ended_at.filter(|_| state.status == Status::Failed)),
             error: message_failure(state),
             message_key: message_key(record, wa_id),
+            held_back: state.held_back,
             client_ref: message.client_ref.clone(),
         }
     }
@@ -196,6 +215,7 @@ impl MessageStatus {
     pub(crate) fn with_status(self, status: Status) -> Self {
         Self {
             status: status.label(),
+            held_back: self.held_back && status == Status::Sent,
             ..self
         }
     }
@@ -254,6 +274,12 @@ pub(crate) struct MessageDetail {
     error: Option<MessageFailure>,
     /// WhatsApp's key of the message, for replies and reactions.
     message_key: MessageKey,
+    /// The channel's own id of the message, such as Meta's `wamid.…`. It is kept for eight days.
+    channel_message_id: Option<Box<str>>,
+    /// `true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It
+    /// then delivers the message or drops it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    held_back: bool,
     /// Time at which the message was accepted.
     #[schema(value_type = String, format = DateTime)]
     created_at: ApiTime,
@@ -265,6 +291,9 @@ pub(crate) struct MessageDetail {
     /// A sentence that says more about the wait, if there is more to say.
     #[serde(skip_serializing_if = "Option::is_none")]
     waiting_detail: Option<&'static str>,
+    /// What you can do, if the wait does not end by itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    waiting_remedy: Option<&'static str>,
     /// Earliest time of the next attempt, if it is known.
     #[schema(value_type = Option<String>, format = DateTime)]
     next_attempt_at: Option<ApiTime>,
@@ -286,13 +315,26 @@ impl MessageDetail {
     pub(crate) fn new(
         api: &ApiState,
         record: &MessageRecord,
-        names: &InstanceNames,
-        waiting: Option<WaitStatus>,
+        instance: Option<&Arc<Instance>>,
+        waiting: Option<&WaitStatus>,
+        particulars: Particulars,
     ) -> Self {
         let (message, state) = (record.message(), &record.state);
         let next = waiting
             .and_then(|waiting| waiting.next_attempt_at)
             .or(state.next_at);
+        let names = InstanceNames::of(instance.map(std::slice::from_ref).unwrap_or_default());
+        let advice = |failure: Failure| match instance {
+            Some(instance) => api.engine.channels().advice(instance.transport, failure),
+            None => Advice::of(failure.reason),
+        };
+        let (detail, trace_id) = particulars.error.map(|it| (it.text, it.trace_id)).unzip();
+        let error = message_failure(state).map(|error| MessageFailure {
+            detail,
+            trace_id: trace_id.flatten(),
+            remedy: state.final_failure().map(|failure| advice(failure).remedy),
+            ..error
+        });
         Self {
             id: record.id().get(),
             recipient_number: message.recipient.to_string(),
@@ -308,11 +350,16 @@ impl MessageDetail {
             on_ambiguous: super::send_common::on_ambiguous_word(message.on_ambiguous),
             attempts: state.attempts,
             history: history(record.chunk.created_at, message.send_at, state),
-            error: message_failure(state),
+            error,
             message_key: message_key(record, api.engine.wa_id(record.id())),
+            channel_message_id: particulars.channel_id,
+            held_back: state.held_back,
             created_at: ApiTime(record.chunk.created_at),
             waiting_for: waiting.map(|waiting| waiting.reason.label()),
-            waiting_detail: waiting.filter(|waiting| waiting.is_slowed).map(|_| SLOWED),
+            waiting_detail: waiting
+                .filter(|it| it.detail.is_some())
+                .map(waits::sentence),
+            waiting_remedy: waiting.and_then(|waiting| waits::remedy(waiting, advice)),
             next_attempt_at: optional_time(next.filter(|_| !state.status.is_settled())),
         }
     }

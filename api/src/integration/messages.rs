@@ -2,6 +2,7 @@
 
 use axum::extract::{Request, State};
 use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord, TotalsFilter};
+use zajil_actors::instance::Particulars;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
@@ -294,8 +295,19 @@ async fn message_detail(api: &ApiState, record: &MessageRecord) -> HandlerResult
         .directory()
         .instance_by_id(record.chunk.instance)
         .await?;
-    let names = InstanceNames::of(instance.as_slice());
-    envelope::data(MessageDetail::new(api, record, &names, waiting)).answer()
+    let particulars = match &instance {
+        Some(instance) => api.engine.instances().particulars(instance, record).await?,
+        None => Particulars::default(),
+    };
+    let (instance, waiting) = (instance.as_ref(), waiting.as_ref());
+    envelope::data(MessageDetail::new(
+        api,
+        record,
+        instance,
+        waiting,
+        particulars,
+    ))
+    .answer()
 }
 
 /// Shows the status of a message.

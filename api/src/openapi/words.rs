@@ -9,14 +9,15 @@
 use std::collections::BTreeSet;
 
 use zajil_actors::directory::Permission;
-use zajil_actors::instance::WaitReason;
 use zajil_model::batch::BatchState;
+use zajil_model::batch::auto_pause::PauseRule;
 use zajil_model::channel_template::{TemplateCategory, TemplateStatus};
 use zajil_model::hold::HoldScope;
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, MediaKind};
 use zajil_model::refusal::Reason;
+use zajil_model::wait::WaitReason;
 use zajil_model::webhook::{EventKind, StatusEvents};
 
 use crate::error::ERROR_CODES;
@@ -104,6 +105,8 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
             vec!["api", "dashboard", "operator", "reply", "channel"],
         ),
         ("Direction", DIRECTIONS.into()),
+        ("PausedBy", vec!["client", "rule"]),
+        ("PauseRule", PauseRule::ALL.map(PauseRule::label).into()),
         ("Permission", Permission::ALL.map(Permission::label).into()),
         ("Priority", words_of(PRIORITIES)),
         ("Purpose", words_of(PURPOSES)),

@@ -9,6 +9,7 @@ use hdrhistogram::Histogram;
 use serde_json::{Value, json};
 use zajil_actors::batch::{BLOCK_ROWS, BatchText, Duplicates, NewBatch, NewRow, RowErrors};
 use zajil_model::batch::BatchCommand;
+use zajil_model::batch::auto_pause::AutoPause;
 use zajil_model::id::BatchId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
@@ -144,6 +145,7 @@ async fn upload(node: &TestNode, big: &Arc<Instance>, rows: usize) -> Result<Bat
         on_ambiguous: OnAmbiguous::default(),
         country: None,
         recipient_column: None,
+        auto_pause: AutoPause::default(),
     };
     let batches = node.engine.batches();
     let batch = batches.create(node.account, new).await?.record.id;

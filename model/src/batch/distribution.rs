@@ -55,27 +55,63 @@ pub struct RemainingPart {
     pub rows: u64,
     /// Messages per second.
     pub rate: f64,
-    /// Maximum number of messages in a day.
-    pub daily_limit: Option<u64>,
+    /// The instance's own cap of messages, which begins again when its day ends.
+    pub cap: Option<DailyLimit>,
+    /// The channel's limit of people, each of whom counts for 24 hours.
+    pub people: Option<DailyLimit>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct DailyLimit {
+    pub limit: u64,
+    pub used: u64,
+    /// Times until the first and the last of the used part are free again.
+    pub frees_in: (Duration, Duration),
+}
+
+impl DailyLimit {
+    /// Returns the seconds until the last row is sent, if the whole limit is free at one time.
+    fn by_calendar(&self, rows: u64, rate: f64) -> f64 {
+        let limit = self.limit.max(1);
+        let later = rows.saturating_sub(limit.saturating_sub(self.used));
+        if later == 0 {
+            return 0.0;
+        }
+        let full_days = (later - 1) / limit;
+        let last_day = (later - full_days * limit) as f64 / rate;
+        self.frees_in.0.as_secs_f64() + full_days as f64 * SECONDS_PER_DAY + last_day
+    }
+
+    /// Returns the same if each place is free a day after its use. Assumes that the used ones were
+    /// taken evenly.
+    fn rolling(&self, rows: u64, rate: f64) -> f64 {
+        let limit = self.limit.max(1);
+        // Places that are used beyond the limit must end before any row gets one.
+        let before = self.used.saturating_sub(limit);
+        let (full_days, place) = ((rows - 1) / limit, (rows - 1) % limit);
+        let (first, last) = (self.frees_in.0.as_secs_f64(), self.frees_in.1.as_secs_f64());
+        let free_in = match place.checked_sub(limit.saturating_sub(self.used)) {
+            Some(used) => first + (last - first) * (before + used + 1) as f64 / self.used as f64,
+            None => 0.0,
+        };
+        full_days as f64 * SECONDS_PER_DAY + free_in.max((place + 1) as f64 / rate)
+    }
 }
 
 impl RemainingPart {
     /// Returns the seconds until the last row is sent. `None` if there are rows but no rate.
-    /// Assumes that messages outside the batch do not use up the daily limit.
+    /// Assumes that no further messages outside the batch use the instance.
     fn seconds(&self) -> Option<f64> {
-        if self.rows == 0 {
+        let (rows, rate) = (self.rows, self.rate);
+        if rows == 0 {
             return Some(0.0);
         }
-        if self.rate.is_nan() || self.rate <= 0.0 {
+        if rate.is_nan() || rate <= 0.0 {
             return None;
         }
-        let at_rate = self.rows as f64 / self.rate;
-        let Some(limit) = self.daily_limit.map(|limit| limit.max(1)) else {
-            return Some(at_rate);
-        };
-        let full_days = (self.rows - 1) / limit;
-        let last_day = (self.rows - full_days * limit) as f64 / self.rate;
-        Some(at_rate.max(full_days as f64 * SECONDS_PER_DAY + last_day))
+        let by_cap = self.cap.map_or(0.0, |cap| cap.by_calendar(rows, rate));
+        let by_people = self.people.map_or(0.0, |it| it.rolling(rows, rate));
+        Some((rows as f64 / rate).max(by_cap).max(by_people))
     }
 }
 
@@ -166,8 +202,36 @@ mod tests {
         RemainingPart {
             rows,
             rate,
-            daily_limit,
+            cap: None,
+            people: daily_limit.map(|limit| used(limit, 0, (0, 0))),
         }
+    }
+
+    fn used(limit: u64, used: u64, (first, last): (u64, u64)) -> DailyLimit {
+        let frees_in = (Duration::from_secs(first), Duration::from_secs(last));
+        DailyLimit {
+            limit,
+            used,
+            frees_in,
+        }
+    }
+
+    #[test]
+    fn used_part_of_a_limit_delays_the_end() {
+        let seconds = |rows, cap, people| {
+            let part = RemainingPart {
+                cap,
+                people,
+                ..part(rows, 10.0, None)
+            };
+            estimate_duration(&[part]).unwrap().as_secs()
+        };
+        let (cap, people) = (used(250, 200, (900, 900)), used(250, 200, (1_000, 3_000)));
+
+        assert_eq!(seconds(50, Some(cap), Some(people)), 5);
+        assert_eq!(seconds(150, Some(cap), None), 910);
+        assert_eq!(seconds(150, None, Some(people)), 2_000);
+        assert_eq!(seconds(310, Some(cap), None), 900 + 86_400 + 1);
     }
 
     #[test]

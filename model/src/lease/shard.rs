@@ -2,6 +2,7 @@
 //! send attempts.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
@@ -9,8 +10,23 @@ use super::{Incarnation, LeaseRow, NodeId, NodeState};
 use crate::id::{Epoch, MessageId};
 
 /// Maximum number of claimed attempts of an instance (a WhatsApp number) that have no outcome yet.
-/// After a crash, this many messages can end as `unknown`.
-pub const MAX_CLAIMS: usize = 200;
+/// After a crash, this many messages can end as `unknown`. It allows 1,000 messages a second while
+/// the channel responds within 0.8 s.
+pub const MAX_CLAIMS: usize = 1_024;
+
+/// Number of claims that every instance may have, also before the channel has responded once.
+pub const MIN_CLAIMS: usize = 200;
+
+/// Ratio of the limit of claims to their mean number. Above 1, because responses do not arrive
+/// evenly.
+const CLAIM_HEADROOM: f64 = 1.5;
+
+/// Returns how many claims an instance may have, if each is open for `lifetime`. Only responses
+/// change that estimate, so the limit does not grow while they are missing.
+pub fn claim_limit(rate_per_second: f64, lifetime: Duration) -> usize {
+    let needed = rate_per_second * lifetime.as_secs_f64() * CLAIM_HEADROOM;
+    (needed as usize).clamp(MIN_CLAIMS, MAX_CLAIMS)
+}
 
 /// One incarnation (run) of a node, as the owner of shards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -9,6 +9,7 @@
 use jiff::ToSpan;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
+use serde::{Deserialize, Serialize};
 
 use super::{PaceSpec, SavedDailyCap};
 use crate::time::Timestamp;
@@ -34,7 +35,7 @@ pub enum CapWait {
 }
 
 /// Used part of a daily cap.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CapUsage {
     pub cap: u64,
     /// Messages that were counted on this day. After a crash, all reserved messages count.

@@ -1,23 +1,30 @@
-//! Slows an instance down while the attempts on its channel end without an outcome.
+//! Stops an instance while the attempts on its channel end without an outcome.
 //!
 //! On a channel that cannot detect repeated ids, each such attempt is a message that ends as
-//! `unknown`. At full pace, an outage would cost the whole backlog. So after a run of them the
-//! instance sends one message at a time, with growing waits, until the channel acks one.
+//! `unknown`. So after a run of them the instance stops, and probes the channel with a request that
+//! sends no message. After a good probe it risks one message. If that is lost too, it waits longer.
 
 use std::time::Duration;
 
 use crate::time::Mono;
 
-/// Lost answers in a row that count as an outage. Even if the channel loses every second answer,
-/// chance gives such a run once in a million messages.
-pub const OUTAGE_AFTER_LOST_ANSWERS: u32 = 20;
+/// Lost answers in a row that count as an outage. A false alarm costs little: the next answer of a
+/// message in flight ends it.
+pub const OUTAGE_AFTER_LOST_ANSWERS: u32 = 5;
 
-/// First wait in an outage. Many outages of a gateway last only seconds.
-const MIN_WAIT: Duration = Duration::from_secs(1);
+/// Time between probes that fail, and so about the time from the end of an outage to the next send.
+const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Longest wait in an outage. An hour of outage costs 120 messages, and sending resumes at most
-/// this long after its end.
-pub const MAX_OUTAGE_WAIT: Duration = Duration::from_secs(30);
+/// Wait before the first probe. It doubles with each lost trial message, up to [`DOUBLED_WAIT`].
+const FIRST_WAIT: Duration = Duration::from_secs(1);
+
+const DOUBLED_WAIT: Duration = Duration::from_secs(30);
+
+/// In a long outage that the probe does not show, the wait is its age divided by this. Such an
+/// outage costs about 20 messages in ten minutes, 40 in an hour and 180 in a day.
+const AGE_PER_WAIT: u32 = 10;
+
+const MAX_WAIT: Duration = Duration::from_secs(600);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LostAnswers {
@@ -28,34 +35,80 @@ pub struct LostAnswers {
 #[derive(Clone, Copy, Debug)]
 struct Outage {
     since: Mono,
-    next_attempt_at: Mono,
+    wait: Duration,
+    phase: Phase,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Phase {
+    ProbeAt(Mono),
+    Probing,
+    /// One message at a time may be sent.
+    Trial,
 }
 
 impl LostAnswers {
     /// Counts an attempt without an outcome. Returns `true` if an outage begins with it.
     pub fn on_lost(&mut self, now: Mono) -> bool {
         self.in_a_row = self.in_a_row.saturating_add(1);
-        if self.in_a_row < OUTAGE_AFTER_LOST_ANSWERS {
-            return false;
-        }
-        // The wait grows with time, not with the count: hanging requests time out all at once.
-        let since = self.outage.map_or(now, |outage| outage.since);
-        let next_attempt_at = now + now.since(since).clamp(MIN_WAIT, MAX_OUTAGE_WAIT);
-        let outage = Outage {
-            since,
-            next_attempt_at,
+        let Some(outage) = &mut self.outage else {
+            self.outage = (self.in_a_row >= OUTAGE_AFTER_LOST_ANSWERS).then_some(Outage {
+                since: now,
+                wait: FIRST_WAIT,
+                phase: Phase::ProbeAt(now + FIRST_WAIT),
+            });
+            return self.outage.is_some();
         };
-        self.outage.replace(outage).is_none()
+        // In the other phases, the attempt is one from before the outage.
+        if outage.phase == Phase::Trial {
+            let by_age = (now.since(outage.since) / AGE_PER_WAIT).min(MAX_WAIT);
+            outage.wait = (outage.wait * 2).min(DOUBLED_WAIT).max(by_age);
+            outage.phase = Phase::ProbeAt(now + outage.wait);
+        }
+        false
     }
 
-    /// Ends the run. Returns `true` if that ends an outage.
-    pub fn on_ack(&mut self) -> bool {
+    /// Ends the run, because an attempt has an outcome. Returns `true` if that ends an outage.
+    pub fn on_answer(&mut self) -> bool {
         std::mem::take(self).outage.is_some()
     }
 
-    /// In an outage, returns the earliest time for the next single attempt.
-    pub fn next_attempt_at(&self) -> Option<Mono> {
-        self.outage.map(|outage| outage.next_attempt_at)
+    /// Returns `true` if a probe is due. The caller reports its result to [`Self::on_probed`].
+    pub fn begin_probe(&mut self, now: Mono) -> bool {
+        let is_due = self.probes_at().is_some_and(|at| at <= now);
+        if let Some(outage) = self.outage.as_mut().filter(|_| is_due) {
+            outage.phase = Phase::Probing;
+        }
+        is_due
+    }
+
+    pub fn on_probed(&mut self, is_good: bool, now: Mono) {
+        if let Some(outage) = &mut self.outage
+            && outage.phase == Phase::Probing
+        {
+            outage.phase = if is_good {
+                Phase::Trial
+            } else {
+                Phase::ProbeAt(now + PROBE_INTERVAL)
+            };
+        }
+    }
+
+    pub fn probes_at(&self) -> Option<Mono> {
+        match self.outage?.phase {
+            Phase::ProbeAt(at) => Some(at),
+            Phase::Probing | Phase::Trial => None,
+        }
+    }
+
+    /// Whether at most one message may be in flight.
+    pub const fn is_outage(&self) -> bool {
+        self.outage.is_some()
+    }
+
+    /// Whether nothing may be sent.
+    pub fn is_stopped(&self) -> bool {
+        self.outage.is_some_and(|it| it.phase != Phase::Trial)
     }
 }
 
@@ -73,26 +126,45 @@ mod tests {
         answers
     }
 
-    #[test]
-    fn ack_ends_the_run() {
-        let mut answers = after(OUTAGE_AFTER_LOST_ANSWERS - 1);
-
-        assert!(!answers.on_ack());
-
-        assert!(!answers.on_lost(START));
-        assert_eq!(answers.next_attempt_at(), None);
+    /// Returns how many trial messages an outage of this length costs.
+    fn cost(seconds: u64, is_probe_good: bool) -> usize {
+        let (mut answers, mut trials) = (after(200), 0);
+        while let Some(at) = answers.probes_at()
+            && at.since(START).as_secs() < seconds
+        {
+            assert!(answers.is_stopped() && answers.begin_probe(at));
+            answers.on_probed(is_probe_good, at);
+            if !answers.is_stopped() {
+                trials += 1;
+                answers.on_lost(at);
+            }
+        }
+        trials
     }
 
     #[test]
-    fn waits_double_up_to_their_limit() {
-        let mut answers = after(200);
+    fn answer_ends_the_run() {
+        let mut answers = after(OUTAGE_AFTER_LOST_ANSWERS - 1);
 
-        let waits = [(); 7].map(|()| {
-            let attempt = answers.next_attempt_at().unwrap();
-            answers.on_lost(attempt);
-            answers.next_attempt_at().unwrap().since(attempt).as_secs()
-        });
+        assert!(!answers.on_answer());
 
-        assert_eq!(waits, [1, 2, 4, 8, 16, 30, 30]);
+        assert!(!answers.on_lost(START));
+        assert!(!answers.is_outage());
+    }
+
+    #[test]
+    fn failing_probes_cost_no_message() {
+        assert_eq!(cost(86_400, false), 0);
+    }
+
+    #[test]
+    fn cost_grows_slowly_if_only_messages_fail() {
+        let costs = [600, 3_600, 86_400].map(|seconds| cost(seconds, true));
+
+        assert!(
+            costs[0] <= 22 && costs[1] <= 42 && costs[2] <= 182,
+            "{costs:?}"
+        );
+        assert!(costs[0] >= 15, "{costs:?}");
     }
 }

@@ -62,6 +62,11 @@ impl Default for PrepareLead {
 }
 
 impl PrepareLead {
+    /// Returns the longest time from preparing a message to submitting it.
+    pub const fn longest(self) -> Duration {
+        self.max
+    }
+
     /// Returns the lead times of claims, for a store that takes `lag` longer to store a claim than
     /// a plain append. So claims are made earlier by `lag`. All messages that are due within
     /// [`MAX_PREPARE_LEAD`] plus twice `lag` are claimed together. Claims do not wait in memory for

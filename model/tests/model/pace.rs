@@ -359,6 +359,7 @@ fn all_errors_of_a_spec_are_returned() {
         daily_cap: Some(0),
         time_zone: Some("Mars/Olympus".to_owned()),
         follows_channel: false,
+        singles_percent: 0,
     };
 
     let fields: Vec<&str> = spec.check().into_iter().map(|(field, _)| field).collect();

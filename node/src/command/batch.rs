@@ -13,8 +13,11 @@ use crate::cli::Settings;
 use crate::client::{Client, RequestError};
 use crate::output::{self, Column};
 
+mod auto_pause;
 mod preview;
 mod progress;
+mod retry;
+mod screen;
 mod send;
 
 const LIST_COLUMNS: [Column; 5] = [
@@ -23,22 +26,6 @@ const LIST_COLUMNS: [Column; 5] = [
     ("state", "/state"),
     ("sealed", "/sealed"),
     ("created", "/created_at"),
-];
-
-const DETAIL_COLUMNS: [Column; 13] = [
-    ("id", "/id"),
-    ("name", "/name"),
-    ("state", "/state"),
-    ("sealed", "/sealed"),
-    ("rows", "/rows_received"),
-    ("taken", "/taken"),
-    ("duplicates", "/duplicate_rows"),
-    ("suppressed", "/suppressed"),
-    ("refused", "/refused"),
-    ("messages", "/by_status"),
-    ("rate now", "/rate_now"),
-    ("done by", "/eta"),
-    ("not confirmed", "/missing"),
 ];
 
 /// Subcommands of `zajil batch`.
@@ -52,15 +39,25 @@ pub enum BatchAction {
     Send(Box<send::SendArgs>),
     /// List batches, newest first.
     List,
-    /// Show the progress of a batch.
+    /// Show the progress of a batch, what it waits for, why rows have failed, and what to do.
     Show {
         /// Id of the batch.
         #[arg(value_parser = id)]
         id: u64,
-        /// Wait until the batch is finished or cancelled.
+        /// Wait until the batch has ended. If it pauses by itself, the exit code is 1.
         #[arg(long)]
         follow: bool,
     },
+    /// Start a draft, such as a retry.
+    Start {
+        /// Id of the batch.
+        #[arg(value_parser = id)]
+        id: u64,
+    },
+    /// Make a new draft of the rows of an ended batch that can be sent again.
+    ///
+    /// No row is taken twice, and none that the person may have got.
+    Retry(retry::RetryArgs),
     /// Pause a batch.
     Pause {
         /// Id of the batch.
@@ -104,12 +101,10 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             let answer = client.call_shared(Method::GET, "/batches", None).await?;
             output::print_table(&answer["data"]["data"], &LIST_COLUMNS, json)?;
         }
-        BatchAction::Show { id, follow } => {
-            if follow {
-                progress::follow(&client, id).await?;
-            }
-            output::print_record(&read(&client, id).await?, &DETAIL_COLUMNS, json)?;
-        }
+        BatchAction::Show { id, follow: true } => progress::follow(&client, id, json).await?,
+        BatchAction::Show { id, .. } => screen::print(&read(&client, id).await?, json)?,
+        BatchAction::Start { id } => run_action(&client, id, "start", json).await?,
+        BatchAction::Retry(args) => retry::run(&client, args, json).await?,
         BatchAction::Pause { id } => run_action(&client, id, "pause", json).await?,
         BatchAction::Resume { id } => run_action(&client, id, "resume", json).await?,
         BatchAction::Cancel { id } => run_action(&client, id, "cancel", json).await?,
@@ -143,6 +138,7 @@ async fn post(client: &Client, id: u64, verb: &str) -> Result<Value, RequestErro
 
 async fn run_action(client: &Client, id: u64, verb: &str, json: bool) -> Result<()> {
     let answer = post(client, id, verb).await?;
-    output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
+    output::warnings(&answer);
+    screen::print(&answer["data"], json)?;
     Ok(())
 }

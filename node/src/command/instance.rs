@@ -25,7 +25,7 @@ const LIST_COLUMNS: [Column; 5] = [
     ("created", "/created_at"),
 ];
 
-const DETAIL_COLUMNS: [Column; 17] = [
+const DETAIL_COLUMNS: [Column; 19] = [
     ("id", "/id"),
     ("name", "/instance_name"),
     ("session", "/connection_status"),
@@ -38,6 +38,8 @@ const DETAIL_COLUMNS: [Column; 17] = [
     ("paused", "/paused"),
     ("held", "/held"),
     ("restrictions", "/holds"),
+    ("cannot send", "/waiting/message"),
+    ("to do", "/waiting/remedy"),
     ("quality", "/quality"),
     ("messaging limit", "/messaging_limit"),
     ("webhook", "/webhook_url"),
@@ -92,8 +94,11 @@ pub enum InstanceAction {
         /// Id or name of the instance.
         instance: String,
         /// Maximum rate, such as 10/s, 12/min or 500/h.
-        #[arg(value_parser = rate::parse)]
-        rate: Rate,
+        #[arg(value_parser = rate::parse, required_unless_present = "singles_percent")]
+        rate: Option<Rate>,
+        /// Percent of WhatsApp's daily limit of people that batches leave to single messages.
+        #[arg(long, value_name = "0..90")]
+        singles_percent: Option<u8>,
     },
     /// Pause an instance. It sends nothing until it is resumed.
     Pause {
@@ -188,8 +193,13 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             let body = json!({ "secrets": secrets::read("--secret", secrets)? });
             change(&client, &instance, body, json).await?
         }
-        InstanceAction::Pace { instance, rate } => {
-            let body = json!({ "pacing": { "rate": rate.to_json() } });
+        InstanceAction::Pace {
+            instance,
+            rate,
+            singles_percent,
+        } => {
+            let rate = rate.map(Rate::to_json);
+            let body = json!({ "pacing": { "rate": rate, "singles_percent": singles_percent } });
             change(&client, &instance, body, json).await?
         }
         InstanceAction::Pause { instance } => run_action(&client, &instance, "pause", json).await?,

@@ -20,7 +20,7 @@ const SENT: [Column; 4] = [
     ("instance", "/instance/name"),
 ];
 
-const STATUS: [Column; 11] = [
+const STATUS: [Column; 15] = [
     ("message", "/message_id"),
     ("status", "/status"),
     ("recipient", "/recipient"),
@@ -29,9 +29,23 @@ const STATUS: [Column; 11] = [
     ("read", "/read_at"),
     ("failed", "/failed_at"),
     ("waiting for", "/waiting_for"),
+    ("because", "/waiting_detail"),
+    ("to do", "/waiting_remedy"),
+    ("held back", "/held_back"),
     ("next attempt", "/next_attempt_at"),
     ("error", "/error"),
-    ("WhatsApp id", "/message_key/id"),
+    ("message key", "/message_key/id"),
+    ("WhatsApp id", "/channel_message_id"),
+];
+
+/// Fields of a message that its status lacks, or has only in part.
+const DETAILS: [&str; 6] = [
+    "waiting_for",
+    "waiting_detail",
+    "waiting_remedy",
+    "next_attempt_at",
+    "error",
+    "channel_message_id",
 ];
 
 /// Subcommands of `zajil message`.
@@ -130,11 +144,11 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
         MessageAction::Status { id } => {
             let path = format!("/messages/{id}/status");
             let mut answer = client.call_shared(Method::GET, &path, None).await?;
-            // Two fields come from another route. An API key that may only send messages cannot
+            // Some fields come from another route. An API key that may only send messages cannot
             // call that route. If the call fails, leave these fields out.
             let path = format!("/messages/{id}");
             if let Ok(message) = client.call_shared(Method::GET, &path, None).await {
-                for name in ["waiting_for", "next_attempt_at"] {
+                for name in DETAILS {
                     answer["data"][name] = message["data"][name].clone();
                 }
             }

@@ -57,6 +57,7 @@ fn put_event(out: &mut Vec<u8>, event: MessageEvent, at: i64) {
         MessageEvent::Cancelled => out.push(10),
         MessageEvent::Suppressed => out.push(11),
         MessageEvent::Unknown => out.push(12),
+        MessageEvent::HeldBack => out.push(13),
     }
 }
 
@@ -115,6 +116,7 @@ fn read_event(reader: &mut Reader<'_>, at: i64) -> Result<MessageEvent, StoreErr
         10 => MessageEvent::Cancelled,
         11 => MessageEvent::Suppressed,
         12 => MessageEvent::Unknown,
+        13 => MessageEvent::HeldBack,
         kind => return Err(reader.fault(format!("event {kind}"))),
     })
 }

@@ -62,6 +62,7 @@ fn outcomes() -> Vec<Outcome> {
         MessageEvent::Read,
         MessageEvent::Rejected(failure),
         MessageEvent::Failed(failure),
+        MessageEvent::HeldBack,
         MessageEvent::Expired,
         MessageEvent::Cancelled,
         MessageEvent::Suppressed,

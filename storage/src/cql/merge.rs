@@ -19,11 +19,7 @@ pub(super) fn by_shard(instances: &[InstanceId]) -> BTreeMap<Shard, Vec<Instance
 pub(super) fn totals(filter: &TotalsFilter, parts: Vec<Totals>) -> Totals {
     let mut all = Totals::default();
     for part in parts {
-        all.all
-            .iter_mut()
-            .zip(part.all)
-            .for_each(|(sum, count)| *sum += count);
-        all.by_instance.extend(part.by_instance);
+        all.add(part);
     }
     let position =
         |instance: InstanceId| filter.instances.iter().position(|named| *named == instance);

@@ -3,8 +3,11 @@
 //! Consecutive changes mostly concern one chunk (messages that were accepted together). Such a
 //! *run* needs only one lookup of its block, its queue head and its counts.
 
+use zajil_model::failure_counts::FailureCount;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageState, Outcome, Status};
+use zajil_model::message::Queue;
+use zajil_model::refusal::Failure;
 use zajil_model::time::{Day, Timestamp};
 
 use super::apply::Applier;
@@ -46,6 +49,10 @@ struct RunEffects {
     entered: StatusCounts,
     /// Number of messages that left each status.
     left: StatusCounts,
+    /// Messages whose failure has changed, with the old and the new one.
+    failures: Vec<(MessageId, Option<Failure>, Option<Failure>)>,
+    /// Change of the number of messages that the channel holds back.
+    held_back: i64,
     feed: Vec<StatusChange>,
     /// Messages whose place in the schedule has changed, with the old and the new due time.
     rescheduled: Vec<(MessageId, Option<Timestamp>, Option<Timestamp>)>,
@@ -68,7 +75,12 @@ fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange])
         effects.len += 1;
         let state = &mut states[index as usize];
         let (before, was_due) = (state.status, due_of(state));
+        let (failure, was_held_back) = (state.final_failure(), state.held_back);
         change.apply_to(state);
+        if state.final_failure() != failure {
+            effects.failures.push((id, failure, state.final_failure()));
+        }
+        effects.held_back += i64::from(state.held_back) - i64::from(was_held_back);
         let (status, due) = (state.status, due_of(state));
         if due != was_due {
             effects.rescheduled.push((id, was_due, due));
@@ -154,6 +166,10 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         if effects.entered != effects.left {
             self.move_counts(key.queue, day, &effects)?;
         }
+        let has_setbacks = effects.held_back != 0 || !effects.failures.is_empty();
+        if has_setbacks && matches!(key.queue.queue, Queue::Part(_)) {
+            self.count_setbacks(key.queue, day, &effects)?;
+        }
         for (id, old, new) in effects.rescheduled {
             self.reschedule(key.queue.instance, chunk, id, old, new)?;
         }
@@ -162,6 +178,31 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         }
         self.record_changes(account, &effects.feed);
         Ok(effects.len)
+    }
+
+    /// Counts failures by their kind, and messages that the channel holds back.
+    fn count_setbacks(
+        &mut self,
+        queue: QueueKey,
+        day: Day,
+        effects: &RunEffects,
+    ) -> Result<(), StoreError> {
+        let cell = self.cell(queue, day)?;
+        cell.held_back = cell.held_back.saturating_add_signed(effects.held_back);
+        for &(example, old, new) in &effects.failures {
+            if let Some(failure) = old {
+                cell.failures.remove_one(failure);
+            }
+            if let Some(failure) = new {
+                cell.failures.add(FailureCount {
+                    failure,
+                    count: 1,
+                    example,
+                });
+            }
+        }
+        cell.dirty = true;
+        Ok(())
     }
 
     fn move_counts(

@@ -50,7 +50,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             let cached: Vec<_> = state
                 .cells
                 .range(cached)
-                .map(|(key, cell)| (*key, *cell))
+                .map(|(key, cell)| (*key, cell.clone()))
                 .collect();
             let changes = state
                 .overlay
@@ -103,6 +103,10 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                     sum.iter_mut()
                         .zip(cell.counts)
                         .for_each(|(sum, count)| *sum += count);
+                    if filter.batch.is_some() {
+                        totals.held_back += cell.held_back;
+                        totals.failures.add_all(&cell.failures);
+                    }
                 }
             }
             if sum.iter().any(|count| *count > 0) {

@@ -82,7 +82,7 @@ impl FlushBatch {
             .filter(|(_, cell)| cell.dirty)
             .map(|(key, cell)| {
                 cell.dirty = false;
-                (*key, *cell)
+                (*key, cell.clone())
             });
         let (heads, cells) = (heads.collect(), cells.collect());
         // Start with room for as many chunks, so that the list is not copied under the lock.

@@ -1,8 +1,10 @@
 //! Summary of a queue (its head), and message counts of a queue by day.
 
+use zajil_model::failure_counts::{FailureCount, FailureCounts};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
 
+use crate::codec::outcomes::{put_failure, read_failure};
 use crate::codec::varint::{self, Reader};
 use crate::codec::{read_account, read_message};
 use crate::{StatusCounts, StoreError};
@@ -105,9 +107,13 @@ impl QueueHead {
 }
 
 /// Counts of a queue for one day.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DayCounts {
     pub(crate) counts: StatusCounts,
+    /// Only for parts of batches, like `failures`. Both are stored behind the counts, where earlier
+    /// versions do not read.
+    pub(crate) held_back: u64,
+    pub(crate) failures: FailureCounts,
     /// Whether the next flush has to write the counts.
     pub(crate) dirty: bool,
 }
@@ -124,6 +130,12 @@ impl DayCounts {
         self.counts
             .iter()
             .for_each(|count| varint::put(&mut out, *count));
+        varint::put(&mut out, self.held_back);
+        for one in self.failures.iter() {
+            put_failure(&mut out, one.failure);
+            varint::put(&mut out, one.count);
+            varint::put(&mut out, one.example.get());
+        }
         out
     }
 
@@ -135,6 +147,16 @@ impl DayCounts {
         let mut cell = Self::default();
         for count in &mut cell.counts {
             *count = reader.number()?;
+        }
+        if !reader.is_empty() {
+            cell.held_back = reader.number()?;
+        }
+        while !reader.is_empty() {
+            cell.failures.add(FailureCount {
+                failure: read_failure(&mut reader)?,
+                count: reader.number()?,
+                example: read_message(&mut reader)?,
+            });
         }
         Ok(cell)
     }

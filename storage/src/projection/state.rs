@@ -26,6 +26,9 @@ const DOUBTFUL: u8 = 64;
 /// number of attempts.
 const FORGIVEN: u8 = 128;
 
+/// Flag beside those of the six times: the channel holds the message back.
+const HELD_BACK: u8 = 64;
+
 /// Encodes times relative to `base`.
 pub(crate) fn encode(out: &mut Vec<u8>, states: &[MessageState], base: Timestamp) {
     let untouched = MessageState::default();
@@ -70,7 +73,8 @@ fn encode_one(out: &mut Vec<u8>, state: &MessageState, base: Timestamp) {
     }
     let times = times(state);
     let present = (0..6).fold(0_u8, |bits, i| bits | u8::from(times[i].is_some()) << i);
-    out.extend([head, state.attempts, present]);
+    let held_back = if state.held_back { HELD_BACK } else { 0 };
+    out.extend([head, state.attempts, present | held_back]);
     let mut from = base.as_micros();
     for time in times.into_iter().flatten() {
         varint::put_signed(out, time.as_micros() - from);
@@ -145,6 +149,7 @@ fn decode_one(
         forgiven,
         doubtful: head & DOUBTFUL != 0,
         by_channel: head & BY_CHANNEL != 0,
+        held_back: present & HELD_BACK != 0,
         failure,
         first_attempt_at,
         next_at,

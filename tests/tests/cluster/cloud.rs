@@ -8,7 +8,7 @@ use anyhow::Result;
 use http::Method;
 use serde_json::json;
 use tokio::task::JoinSet;
-use zajil_model::lease::shard::MAX_CLAIMS;
+use zajil_model::lease::shard::MIN_CLAIMS;
 use zajil_model::lifecycle::Status;
 use zajil_tests::batches::{RecipientFile, with_batch_messages};
 use zajil_tests::checker::{self, Evidence};
@@ -175,7 +175,7 @@ async fn campaign_with_replies_survives_a_kill_and_a_drain() -> Result<()> {
         with_status(Status::Suppressed),
     );
     println!("{} unknown, {} suppressed", unknown.len(), suppressed.len());
-    assert!(unknown.len() <= 2 * NUMBERS as usize * MAX_CLAIMS);
+    assert!(unknown.len() <= 2 * NUMBERS as usize * MIN_CLAIMS);
     assert!(!suppressed.is_empty());
     assert!(suppressed.is_subset(&stops.iter().map(|stop| &stop.recipient).collect()));
     let shown = evidence.frames.iter().filter(|frame| frame.shown);

@@ -10,6 +10,7 @@ mod claims;
 mod clock_jump;
 mod cloud_bad_input;
 mod cloud_callbacks;
+mod cloud_campaigns;
 mod cloud_kills;
 mod cloud_media;
 mod cloud_messages;

@@ -12,6 +12,10 @@ use zajil_model::refusal::{Reason, Refusal};
 /// The recipient opted out of marketing messages from this business.
 pub(crate) const MARKETING_STOPPED: u32 = 131_050;
 
+/// In a status: Meta has dropped a message that it held back. In a response, the code means that a
+/// parameter is wrong.
+pub(crate) const DROPPED: u32 = 135_000;
+
 /// The access token is invalid, or has expired.
 pub(crate) const INVALID_TOKEN: u32 = 190;
 
@@ -60,7 +64,7 @@ pub(crate) fn refusal(code: u32, subcode: u32) -> Refusal {
         (132_015, _) => hold(Template, 3 * HOUR),
         (132_016, _) => hold(Template, DAY),
 
-        (100 | 131_008 | 131_009 | 131_021 | 131_051 | 131_062 | 135_000, _)
+        (100 | 131_008 | 131_009 | 131_021 | 131_051 | 131_062 | DROPPED, _)
         | (131_052 | 131_053, _)
         | (132_000 | 132_005 | 132_007 | 132_012 | 132_018 | 134_100, _) => {
             Refusal::Permanent(Reason::InvalidContent)

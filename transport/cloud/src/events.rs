@@ -7,11 +7,12 @@ use zajil_model::time::Timestamp;
 use zajil_transport::{Outbound, TransportEvent};
 
 use crate::errors::{self, MARKETING_STOPPED};
-use crate::outcome::Outcome;
+use crate::outcome::{Outcome, Particulars};
 
 pub(crate) fn of(
     frame: &Outbound,
     outcome: Outcome,
+    particulars: Particulars,
     at: Timestamp,
 ) -> impl Iterator<Item = TransportEvent> {
     let wa_id = frame.wa_id;
@@ -22,6 +23,7 @@ pub(crate) fn of(
         at,
     };
     let (event, code) = match outcome {
+        Outcome::Acked if particulars.is_held_back => (TransportEvent::HeldBack { wa_id, at }, 0),
         Outcome::Acked => (TransportEvent::Acked { wa_id, at }, 0),
         Outcome::Ambiguous => (TransportEvent::Ambiguous { wa_id, at }, 0),
         // After this refusal, the instance waits until it is online again. The attempt does not
@@ -41,7 +43,16 @@ pub(crate) fn of(
         stop_marketing: true,
         at,
     });
-    std::iter::once(event).chain(preference)
+    let explained = particulars.error.filter(|error| error.code == code);
+    let explained = explained.map(|error| TransportEvent::Explained { wa_id, error });
+    let named = particulars.id.map(|channel_id| TransportEvent::Named {
+        wa_id,
+        channel_id,
+        at,
+    });
+    [explained, Some(event), named, preference]
+        .into_iter()
+        .flatten()
 }
 
 fn person(address: &Address) -> Sender {

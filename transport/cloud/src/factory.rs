@@ -6,9 +6,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio_util::task::TaskTracker;
 use zajil_egress::Egress;
+use zajil_model::advice::Advice;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::pace::PaceSpec;
+use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
 use zajil_transport::metrics::TransportMetrics;
 use zajil_transport::{
@@ -113,6 +115,10 @@ impl TransportFactory for CloudFactory {
             reply_window: Some(REPLY_WINDOW),
             names_messages: true,
         }
+    }
+
+    fn advice(&self, failure: Failure) -> Advice {
+        crate::advice::of(failure)
     }
 
     fn default_pace(&self) -> PaceSpec {

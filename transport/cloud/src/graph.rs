@@ -32,7 +32,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Maximum number of idle connections: enough for an upgraded number with 1,000 messages per
 /// second.
-const MAX_IDLE: usize = 512;
+const MAX_IDLE: usize = zajil_model::send_window::MAX_IN_FLIGHT;
 
 /// While an upload has more unsent bytes than this, no further part of its file is read. The limit
 /// is smaller than a part, so that each upload has only one part in memory.

@@ -13,6 +13,7 @@ use zajil_model::id::InstanceId;
 use zajil_model::message::Payload;
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{Reason, Refusal};
+use zajil_model::send_window::MAX_IN_FLIGHT;
 use zajil_transport::event_queue::EventQueue;
 use zajil_transport::{
     EventSink, MediaIds, Outbound, SessionEvent, StopMode, Transport, TransportEvent, TransportSpec,
@@ -23,7 +24,7 @@ use crate::fields::Access;
 use crate::graph::{MAX_ANSWER, request};
 use crate::numbers::{Number, Numbers};
 use crate::outage::Outage;
-use crate::outcome::Outcome;
+use crate::outcome::{Outcome, Particulars};
 use crate::payload;
 use crate::service_errors::ServiceErrors;
 use crate::shared::Shared;
@@ -33,9 +34,8 @@ mod media;
 
 pub(crate) use media::ATTEMPT_TIMEOUT;
 
-/// Maximum number of concurrent requests of an instance. An upgraded number sends 1,000 messages
-/// per second, and a response takes up to half a second.
-const MAX_IN_FLIGHT: usize = 512;
+/// Time limit of a probe. Meta responds within two seconds.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// State of an open instance, shared by its requests.
 #[derive(Debug)]
@@ -121,7 +121,7 @@ impl Transport for CloudTransport {
             let at = instance.shared.clock.now();
             let refused = frames
                 .iter()
-                .flat_map(|frame| events::of(frame, outcome, at));
+                .flat_map(|frame| events::of(frame, outcome, Particulars::default(), at));
             instance.report(refused.collect());
             instance.release(frames.len());
             return rejected;
@@ -131,6 +131,17 @@ impl Transport for CloudTransport {
         }
         instance.refresh_profile();
         rejected
+    }
+
+    /// Reads the id of the number. An error from Meta itself also shows that requests arrive.
+    async fn probe(&self) -> bool {
+        let (instance, graph) = (&self.0, &self.0.shared.graph);
+        let Some(uri) = graph.uri(&format!("{}?fields=id", instance.number.id)) else {
+            return true;
+        };
+        let request = request(Method::GET, uri, instance.authorization.clone(), Vec::new());
+        let reply = tokio::time::timeout(PROBE_TIMEOUT, graph.call(request, MAX_ANSWER)).await;
+        matches!(reply, Ok(Ok(reply)) if !reply.status.is_server_error())
     }
 
     async fn stop(&self, mode: StopMode) {
@@ -160,10 +171,13 @@ impl Instance {
     }
 
     async fn send(self: Arc<Self>, frame: Outbound) {
+        let mut particulars = Particulars::default();
         let outcome = match &frame.message.get().message().payload {
             // Boxed, so that the tasks of other messages stay small.
-            Payload::Media(message) => Box::pin(self.send_file(&frame, &message.file)).await,
-            _ => self.post(&frame, None).await,
+            Payload::Media(message) => {
+                Box::pin(self.send_file(&frame, &message.file, &mut particulars)).await
+            }
+            _ => self.post(&frame, None, &mut particulars).await,
         };
         self.release(1);
         let is_template = matches!(frame.message.get().message().payload, Payload::Template(_));
@@ -171,7 +185,7 @@ impl Instance {
         let outcome = self.service_errors.note(outcome, is_template, now);
         self.hold_account(outcome);
         let at = self.shared.clock.now();
-        self.report(events::of(&frame, outcome, at).collect());
+        self.report(events::of(&frame, outcome, particulars, at).collect());
         if outcome == Outcome::NotSent {
             self.go_offline();
         }
@@ -214,7 +228,12 @@ impl Instance {
     }
 
     /// Sends a message to Meta. `file` is Meta's id of the file in the message, if there is one.
-    async fn post(&self, frame: &Outbound, file: Option<&str>) -> Outcome {
+    async fn post(
+        &self,
+        frame: &Outbound,
+        file: Option<&str>,
+        particulars: &mut Particulars,
+    ) -> Outcome {
         let message = frame.message.get().message();
         let Some(body) = payload::body(message, frame.wa_id, file) else {
             return Outcome::Refused {
@@ -227,7 +246,7 @@ impl Instance {
         let reply = self.shared.graph.call(request, MAX_ANSWER);
         tokio::select! {
             biased;
-            reply = reply => Outcome::of(&reply),
+            reply = reply => Outcome::of(&reply, particulars),
             () = self.aborted.cancelled() => Outcome::Ambiguous,
         }
     }

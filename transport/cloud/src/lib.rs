@@ -7,6 +7,7 @@
 //! Reading order: `factory`, `instance` and `outcome` for sending, `webhook` for receiving.
 
 mod accounts;
+mod advice;
 mod callback;
 mod config;
 mod errors;

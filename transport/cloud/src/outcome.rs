@@ -7,9 +7,8 @@ use std::time::Duration;
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use zajil_model::hold::HoldScope;
-use zajil_model::refusal::Refusal;
+use zajil_model::refusal::{ChannelError, Refusal};
 
 use crate::errors;
 use crate::graph::{NoReply, Reply};
@@ -17,6 +16,8 @@ use crate::json::{Items, Lenient, Scalar};
 
 /// Header with the minutes until Meta accepts requests again, per account.
 const USAGE: &str = "x-business-use-case-usage";
+
+const HELD_BACK: &str = "held_for_quality_assessment";
 
 /// Seconds to hold an instance after a refusal that does not come from Meta, but for example from a
 /// proxy. The pause limits the load on the proxy, and sending resumes automatically.
@@ -58,9 +59,9 @@ struct GraphError<'a> {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-struct ErrorData<'a> {
+pub(crate) struct ErrorData<'a> {
     #[serde(borrow)]
-    details: Scalar<'a>,
+    pub(crate) details: Scalar<'a>,
 }
 
 /// The fields of a response that determine the outcome.
@@ -69,7 +70,27 @@ struct ErrorData<'a> {
 struct Answer<'a> {
     #[serde(borrow)]
     error: Option<GraphError<'a>>,
-    messages: Option<Vec<IgnoredAny>>,
+    #[serde(borrow)]
+    messages: Option<Vec<Lenient<Accepted<'a>>>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Accepted<'a> {
+    #[serde(borrow)]
+    id: Scalar<'a>,
+    #[serde(borrow)]
+    message_status: Scalar<'a>,
+}
+
+/// What a response says beside the outcome.
+#[derive(Debug, Default)]
+pub(crate) struct Particulars {
+    /// Meta's id of an accepted message.
+    pub(crate) id: Option<Box<str>>,
+    /// Whether Meta waits for the reactions of earlier recipients before it sends the message.
+    pub(crate) is_held_back: bool,
+    pub(crate) error: Option<Box<ChannelError>>,
 }
 
 impl GraphError<'_> {
@@ -112,7 +133,9 @@ impl GraphError<'_> {
 }
 
 impl Outcome {
-    pub(crate) fn of(reply: &Result<Reply, NoReply>) -> Self {
+    /// Replaces `particulars` by those of this response.
+    pub(crate) fn of(reply: &Result<Reply, NoReply>, particulars: &mut Particulars) -> Self {
+        *particulars = Particulars::default();
         let reply = match reply {
             Ok(reply) => reply,
             Err(NoReply::NotSent) => return Self::NotSent,
@@ -122,7 +145,8 @@ impl Outcome {
         if let Some(error) = &answer.error
             && let Some(code) = error.code()
         {
-            tracing::debug!(code, trace = error.fbtrace_id.text(), "message refused");
+            let explained = ChannelError::new(code, error.error_text(), error.fbtrace_id.get());
+            particulars.error = Some(Box::new(explained));
             if error.is_about_file(code) {
                 return Self::UnknownFile { code };
             }
@@ -131,8 +155,12 @@ impl Outcome {
             let reaction = wait.map_or(reaction, |wait| errors::with_wait(reaction, wait));
             return refusal(reaction, code);
         }
-        let is_accepted = answer.messages.is_some_and(|messages| !messages.is_empty());
-        if reply.status.is_success() && is_accepted {
+        if reply.status.is_success()
+            && let Some(accepted) = answer.messages.iter().flatten().next()
+        {
+            particulars.id = accepted.and_then(|it| it.id.boxed());
+            let is_held = |it: &Accepted<'_>| it.message_status.text() == HELD_BACK;
+            particulars.is_held_back = accepted.0.as_ref().is_some_and(is_held);
             return Self::Acked;
         }
         foreign(reply.status)
@@ -209,7 +237,7 @@ mod tests {
             headers: headers.iter().map(pair).collect(),
             body: body.into(),
         };
-        Outcome::of(&Ok(reply))
+        Outcome::of(&Ok(reply), &mut Particulars::default())
     }
 
     #[test]

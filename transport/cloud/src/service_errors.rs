@@ -87,7 +87,7 @@ impl ErrorRow {
 
 /// Whether the code means that the service is down or overloaded. With codes 1 and 131000, and with
 /// unknown codes, the message may also be the cause.
-const fn is_of_service(code: u32) -> bool {
+pub(crate) const fn is_of_service(code: u32) -> bool {
     matches!(code, 2 | 131_016 | 133_004)
 }
 

@@ -178,6 +178,8 @@ impl WireEvent {
             },
             TransportEvent::Played { .. }
             | TransportEvent::Named { .. }
+            | TransportEvent::HeldBack { .. }
+            | TransportEvent::Explained { .. }
             | TransportEvent::Template { .. }
             | TransportEvent::Inbound(_)
             | TransportEvent::Preference { .. }

@@ -7,8 +7,10 @@ use rand::rngs::SmallRng;
 use zajil_model::hold::Hold;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;
+use zajil_model::refusal::Failure;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
+use zajil_storage::StoredFormat;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::arrived_events::ArrivedEvents;
@@ -85,6 +87,21 @@ impl ActorContext {
             self.context.node.metrics.unknown_id();
         }
         own_id
+    }
+
+    /// Gives a failure the most exact reason that every node can read.
+    pub(super) fn exact(&self, failure: Failure) -> Failure {
+        if self.context.node.format() < StoredFormat::V3 {
+            return failure;
+        }
+        let advice = self
+            .context
+            .channels
+            .advice(self.instance.transport, failure);
+        Failure {
+            reason: advice.reason,
+            ..failure
+        }
     }
 
     pub(super) fn publish_holds(&self, holds: Vec<Hold>) {

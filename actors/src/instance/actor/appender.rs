@@ -38,7 +38,8 @@ pub(super) struct AppendContent {
     pub(super) resolved_claims: Vec<Claim>,
     /// Callers that wait until the outcomes are durable.
     pub(super) waiting: Vec<oneshot::Sender<()>>,
-    /// Channel ids of messages. After a failure, the callers that wait report them again.
+    /// What is noted beside the outcomes, such as channel ids. After a failure, only callers that
+    /// wait report it again.
     pub(super) rows: Vec<RowWrite>,
     pub(super) checkpoint: Option<RowWrite>,
     /// When the append has to start. If `None`, the time is set after the actor has processed the

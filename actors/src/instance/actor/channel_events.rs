@@ -3,10 +3,13 @@
 
 use std::sync::Arc;
 
+use zajil_model::first_contacts::UNLIMITED;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::MessageEvent;
+use zajil_model::refusal::Refusal;
 use zajil_model::time::Timestamp;
+use zajil_storage::StoredFormat;
 use zajil_transport::{EventBatch, Quality, SessionEvent, TransportEvent};
 
 use crate::instance::actor::InstanceState;
@@ -29,9 +32,15 @@ impl InstanceState {
         let (now, generation) = (self.me.now(), self.session.generation());
         for report in self.me.handle.reports.take() {
             for event in report.events {
-                self.on_event(generation, event, now);
+                match event {
+                    TransportEvent::Refused {
+                        refusal: Refusal::Temporary,
+                        code,
+                        ..
+                    } => self.on_late_error(code, now),
+                    event => self.on_event(generation, event, now),
+                }
             }
-            self.outcomes.add_rows(report.rows);
             self.outcomes.reply_when_durable(report.stored);
         }
     }
@@ -41,7 +50,28 @@ impl InstanceState {
             TransportEvent::Acked { wa_id, at } => {
                 let oldest = self.outbox.oldest_with(wa_id);
                 if let Some(id) = oldest.or_else(|| self.me.message_of(wa_id)) {
-                    self.on_acked(id, at);
+                    self.on_acked(id, at, MessageEvent::Acked);
+                }
+            }
+            TransportEvent::HeldBack { wa_id, at } => {
+                let is_known = self.me.context.node.format() >= StoredFormat::V3;
+                let event = is_known.then_some(MessageEvent::HeldBack);
+                if let Some(id) = self.me.message_of(wa_id) {
+                    self.on_acked(id, at, event.unwrap_or(MessageEvent::Acked));
+                }
+            }
+            TransportEvent::Named {
+                wa_id,
+                channel_id,
+                at,
+            } => {
+                if let Some(id) = self.me.context.node.wa_key.message_id(wa_id) {
+                    self.on_named(id, &channel_id, at);
+                }
+            }
+            TransportEvent::Explained { wa_id, error } => {
+                if let Some(id) = self.me.message_of(wa_id) {
+                    self.on_explained(id, *error);
                 }
             }
             TransportEvent::Refused {
@@ -62,6 +92,7 @@ impl InstanceState {
             TransportEvent::Received { wa_id, at } => {
                 if let Some(id) = self.me.message_of(wa_id) {
                     self.me.measure_delivery(id, at);
+                    self.late_errors.on_delivered();
                     self.on_outcome_reported(id, at, MessageEvent::Delivered);
                 }
             }
@@ -72,7 +103,6 @@ impl InstanceState {
             }
             TransportEvent::Quality(quality) => self.rated(quality),
             event @ (TransportEvent::Inbound(_)
-            | TransportEvent::Named { .. }
             | TransportEvent::Template { .. }
             | TransportEvent::Preference { .. }) => {
                 let report = (Arc::clone(&self.me.instance), event);
@@ -124,7 +154,7 @@ impl InstanceState {
         }
         match quality.people_a_day {
             None => {}
-            Some(u32::MAX) => self.limit_first_contacts(None),
+            Some(UNLIMITED) => self.limit_first_contacts(UNLIMITED),
             Some(people) => self.me.share_first_contacts(people),
         }
         self.me.handle.update_status(|status| {
@@ -136,14 +166,19 @@ impl InstanceState {
         });
     }
 
-    pub(super) fn add_hold(&mut self, hold: Hold, now: Timestamp) {
-        tracing::warn!(
-            instance = %self.me.id(),
-            scope = hold.scope.label(),
-            reason = hold.failure.reason.label(),
-            code = hold.failure.code,
-            "the channel restricts sending"
-        );
+    pub(super) fn add_hold(&mut self, mut hold: Hold, now: Timestamp) {
+        hold.failure = self.me.exact(hold.failure);
+        // Every message in flight may bring the same hold.
+        let is_same = |other: &Hold| (other.scope, other.failure) == (hold.scope, hold.failure);
+        if !self.holds.saved().active(now).any(is_same) {
+            tracing::warn!(
+                instance = %self.me.id(),
+                scope = hold.scope.label(),
+                reason = hold.failure.reason.label(),
+                code = hold.failure.code,
+                "the channel restricts sending"
+            );
+        }
         self.holds.add(hold, now);
         self.me.publish_holds(self.holds.active(now));
     }
@@ -161,10 +196,9 @@ impl InstanceState {
         }
     }
 
-    /// Limits the first contacts of the instance: people to whom it writes although they have not
-    /// written to it. `people` is their maximum number in 24 hours. `None` means no limit.
-    pub(super) fn limit_first_contacts(&mut self, people: Option<u32>) {
-        if self.holds.limit_first_contacts(people) {
+    /// Lets the messages try again that wait for the daily limit.
+    pub(super) fn lift_own_limit(&mut self) {
+        if self.holds.lift_own_limit() {
             self.on_lifted(self.me.now());
         }
     }
@@ -173,5 +207,9 @@ impl InstanceState {
     fn on_lifted(&mut self, now: Timestamp) {
         self.me.publish_holds(self.holds.active(now));
         self.schedule.request_held_messages(now);
+        for id in self.window.waiting() {
+            self.window
+                .hasten(id, now, |item| std::mem::take(&mut item.is_delayed));
+        }
     }
 }

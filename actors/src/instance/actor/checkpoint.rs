@@ -22,6 +22,9 @@ pub(super) struct InstanceCheckpoint {
     pub(super) closed: Option<CloseReason>,
     #[serde(default, skip_serializing_if = "Holds::is_empty")]
     pub(super) holds: Holds,
+    /// The instance's share of the daily limit, which applies until the channel states it again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) people_a_day: Option<u32>,
 }
 
 pub(super) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> =

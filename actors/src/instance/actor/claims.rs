@@ -3,22 +3,22 @@
 //! On such a channel, a message is submitted only when its attempt is in the log and every later
 //! owner is certain to see it. So a new owner finds every message that may have been sent. If the
 //! outcome is missing, the `on_ambiguous` setting of the message decides whether to send it again.
-//! An instance has at most [`MAX_CLAIMS`] claims at a time. A claim ends with its outcome, or when
+//! The number of claims at a time has a [limit](claim_limit). A claim ends with its outcome, or when
 //! its answer is lost. Other channels need no claims.
-//!
-//! [`MAX_CLAIMS`]: zajil_model::lease::shard::MAX_CLAIMS
 
 use std::time::Duration;
 
 use zajil_model::id::MessageId;
-use zajil_model::lease::shard::{Claim, ClaimError, Claims};
+use zajil_model::lease::shard::{Claim, ClaimError, Claims, MAX_CLAIMS, MIN_CLAIMS, claim_limit};
 use zajil_model::pace::PrepareLead;
 
+use crate::instance::actor::outcome_buffer::FLUSH_AFTER;
 use crate::metrics::ClaimMeters;
 
 pub(super) struct OpenClaims {
     /// Claims without an outcome. `None` if the channel detects repeated ids.
     claims: Option<Claims>,
+    limit: usize,
     lead: PrepareLead,
     meters: ClaimMeters,
 }
@@ -27,6 +27,7 @@ impl OpenClaims {
     pub(super) fn new(meters: ClaimMeters) -> Self {
         Self {
             claims: None,
+            limit: MIN_CLAIMS,
             lead: PrepareLead::default(),
             meters,
         }
@@ -68,7 +69,21 @@ impl OpenClaims {
 
     /// Number of attempts that may still be claimed. It rises when an open claim gets an outcome.
     pub(super) fn remaining(&self) -> usize {
-        self.claims.as_ref().map_or(usize::MAX, Claims::remaining)
+        if self.are_taken() {
+            self.limit.saturating_sub(self.open())
+        } else {
+            usize::MAX
+        }
+    }
+
+    pub(super) fn open(&self) -> usize {
+        let claims = self.claims.as_ref();
+        claims.map_or(0, |claims| MAX_CLAIMS - claims.remaining())
+    }
+
+    /// Adapts the limit. `latency` is the time in which the channel has answered lately.
+    pub(super) fn follow(&mut self, rate: f64, latency: Duration) {
+        self.limit = claim_limit(rate, self.lead.longest() + latency + FLUSH_AFTER);
     }
 
     /// Claims an attempt, if the channel requires that.
@@ -78,7 +93,7 @@ impl OpenClaims {
         };
         claims.claim(id, attempt)?;
         self.meters.claimed();
-        if claims.remaining() == 0 {
+        if self.remaining() == 0 {
             self.meters.full();
         }
         Ok(())

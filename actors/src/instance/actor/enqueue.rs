@@ -11,6 +11,7 @@ use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::Timestamp;
 
 use crate::instance::actor::InstanceState;
+use crate::instance::actor::daily_limit::ReplyWindow;
 use crate::instance::actor::message_window::QueuedMessage;
 
 impl InstanceState {
@@ -66,6 +67,8 @@ impl InstanceState {
             doubtful: state.may_have_been_sent(),
             undecided: false,
             forgiven: state.forgiven,
+            is_delayed: false,
+            window: ReplyWindow::Unread,
         };
         if state.status == Status::Processing {
             // A former actor made the last attempt, and stopped before it recorded the outcome.

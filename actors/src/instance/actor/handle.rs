@@ -18,7 +18,8 @@ use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
 use zajil_model::instance::{CloseReason, SessionState};
 use zajil_model::message::{Chunk, Lane};
 use zajil_model::phone::Phone;
-use zajil_model::time::Timestamp;
+use zajil_model::time::{Mono, Timestamp};
+use zajil_model::wait::STALLED_AFTER;
 use zajil_transport::Quality;
 
 use crate::instance::actor::InstanceMsg;
@@ -81,6 +82,8 @@ pub struct InstanceHandle {
     credits: [NotifyCredit; 2],
     status: Mutex<SessionStatus>,
     damaged: AtomicBool,
+    /// Since when the instance has due messages, sends none, and knows no reason.
+    stuck_since: Mutex<Option<Mono>>,
     actor: RwLock<Option<ActorRef<InstanceMsg>>>,
     pub(crate) reports: PendingReports,
 }
@@ -136,6 +139,7 @@ impl InstanceHandle {
                 phone: None,
             }),
             damaged: AtomicBool::new(false),
+            stuck_since: Mutex::new(None),
             actor: RwLock::new(None),
             reports: PendingReports::default(),
         }
@@ -294,6 +298,16 @@ impl InstanceHandle {
 
     pub(super) fn set_damaged(&self, damaged: bool) {
         self.damaged.store(damaged, Ordering::Relaxed);
+    }
+
+    pub(super) fn set_stuck(&self, is_stuck: bool, now: Mono) {
+        let mut since = self.stuck_since.lock();
+        *since = is_stuck.then(|| since.unwrap_or(now));
+    }
+
+    pub fn is_stalled(&self, now: Mono) -> bool {
+        let since = *self.stuck_since.lock();
+        since.is_some_and(|since| now.since(since) >= STALLED_AFTER)
     }
 
     /// Returns the reason if the session is logged out or banned. The instance then accepts no

@@ -3,41 +3,28 @@
 
 use std::time::Duration;
 
-use zajil_model::first_contacts::FirstContacts;
 use zajil_model::hold::{Hold, HoldScope, Holds};
-use zajil_model::message::{MessageRef, Payload, Queue};
-use zajil_model::refusal::{Failure, Reason};
-use zajil_model::send_window::WindowEntry;
+use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
-
-use crate::instance::actor::message_window::QueuedMessage;
 
 /// How long nothing is sent after the channel reported that the instance cannot send. If the
 /// channel reports before the end of this time that the instance can send again, sending continues
 /// at once.
 const BLOCK_TIME: Duration = Duration::from_secs(30);
 
-/// Interval between checks of held batch rows, because the channel may lift a hold early. The rows
-/// stay in memory, so a check costs almost nothing.
+/// Interval between checks of held batch rows, because the daily limit frees its places one by one.
+/// The rows stay in memory, so a check costs almost nothing.
 const ROW_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Interval between checks of held single messages. It is longer than for rows, because each check
 /// writes two records.
 pub(super) const MESSAGE_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 
-/// Minimum length of a hold after the instance has reached its limit of first contacts: people to
-/// whom it writes although they have not written to it. Each person counts for 24 hours, so the
-/// limit makes room for one person at a time. With this minimum, several messages go out together
-/// after a hold.
-const MIN_LIMIT_HOLD: Duration = Duration::from_secs(300);
-
-/// Holds of the instance, and the limit of first contacts, which causes a hold when it is reached.
 #[derive(Debug)]
 pub(super) struct ActiveHolds {
     holds: Holds,
     /// End of a pause after the channel reported that the instance cannot send.
     blocked_until: Option<Timestamp>,
-    first_contacts: FirstContacts,
 }
 
 /// Where a message waits for the end of a hold, or for the next check.
@@ -55,7 +42,6 @@ impl ActiveHolds {
         Self {
             holds: saved,
             blocked_until: None,
-            first_contacts: FirstContacts::default(),
         }
     }
 
@@ -90,15 +76,16 @@ impl ActiveHolds {
         self.blocked_until.is_some_and(|until| until > now)
     }
 
-    /// Returns until when a hold affects the whole instance.
-    pub(super) fn all_until(&self, now: Timestamp) -> Option<Timestamp> {
-        self.holds.all_until(now)
+    /// Returns the hold that affects the whole instance.
+    pub(super) fn of_all(&self, now: Timestamp) -> Option<&Hold> {
+        self.holds.of_all(now)
     }
 
     /// Returns when the instance may be able to send again.
     pub(super) fn wakes_at(&self, now: Timestamp) -> Option<Timestamp> {
         let blocked = self.blocked_until.filter(|until| *until > now);
-        [blocked, self.all_until(now)].into_iter().flatten().min()
+        let held = self.of_all(now).map(|hold| hold.until);
+        [blocked, held].into_iter().flatten().min()
     }
 
     /// Returns the hold that affects a message.
@@ -106,48 +93,19 @@ impl ActiveHolds {
         self.holds.of(message.message(), message.purpose(), now)
     }
 
-    pub(super) fn delay(
-        &self,
-        ready: &WindowEntry<QueuedMessage>,
-        now: Timestamp,
-    ) -> Option<Delayed> {
-        let until = self.of(&ready.item.message, now)?.until;
-        Some(match ready.queue {
-            Queue::Part(_) => Delayed::InQueue(until.min(now + ROW_CHECK_INTERVAL)),
+    /// Ends the hold that shows the daily limit. Returns whether it existed.
+    pub(super) fn lift_own_limit(&mut self) -> bool {
+        self.holds.lift_own_limit()
+    }
+}
+
+impl Delayed {
+    pub(super) fn new(queue: Queue, until: Timestamp, now: Timestamp) -> Self {
+        match queue {
+            Queue::Part(_) => Self::InQueue(until.min(now + ROW_CHECK_INTERVAL)),
             Queue::High | Queue::Normal => {
-                Delayed::InSchedule(until.min(now + MESSAGE_CHECK_INTERVAL))
+                Self::InSchedule(until.min(now + MESSAGE_CHECK_INTERVAL))
             }
-        })
-    }
-
-    /// Counts the recipient of a template message as a first contact. If the instance has reached
-    /// its limit of first contacts, returns a hold for template messages.
-    pub(super) fn count_first_contact(
-        &mut self,
-        ready: &WindowEntry<QueuedMessage>,
-        now: Timestamp,
-    ) -> Option<Hold> {
-        if !matches!(ready.item.message.message().payload, Payload::Template(_)) {
-            return None;
         }
-        let person = ready.recipient.stable_hash();
-        let free_at = self.first_contacts.take(person, now).err()?;
-        Some(Hold {
-            scope: HoldScope::FirstContacts,
-            template: None,
-            failure: Failure {
-                // Marks a hold that Zajil itself sets. A restriction by the channel has another
-                // reason.
-                reason: Reason::Throttled,
-                code: 0,
-            },
-            until: free_at.max(now + MIN_LIMIT_HOLD),
-        })
-    }
-
-    /// Sets the limit of first contacts. Returns whether messages that waited because of the old
-    /// limit may be sent.
-    pub(super) fn limit_first_contacts(&mut self, people: Option<u32>) -> bool {
-        self.first_contacts.set_limit(people) && self.holds.lift_own_limit()
     }
 }

@@ -81,7 +81,7 @@ impl Housekeeping {
         due
     }
 
-    /// Whether the close reason or the holds differ from the last checkpoint. If so, a checkpoint
+    /// Whether close reason, holds or limit differ from the last checkpoint. If so, a checkpoint
     /// is written even if there is nothing else to append. For example, another client may have
     /// replaced this session. If the next actor did not know that, it would open the session again,
     /// and so disconnect that client.
@@ -89,10 +89,12 @@ impl Housekeeping {
         &mut self,
         closed: Option<CloseReason>,
         holds: &Holds,
+        people_a_day: Option<u32>,
         mono: Mono,
     ) -> bool {
         if let Some(saved) = &self.saved {
-            return saved.closed != closed || saved.holds != *holds;
+            return (saved.closed, saved.people_a_day) != (closed, people_a_day)
+                || saved.holds != *holds;
         }
         // The last append failed. A stopping actor does not repeat it, because it could not stop
         // before the append succeeds, and a node that has lost the shard can append nothing.
@@ -158,7 +160,7 @@ mod tests {
         let mut housekeeping = Housekeeping::new(start, InstanceCheckpoint::default());
         let is_needed = |housekeeping: &mut Housekeeping, intervals: u32| {
             let mono = start + SAVE_INTERVAL * intervals;
-            housekeeping.needs_checkpoint_alone(reason, &Holds::default(), mono)
+            housekeeping.needs_checkpoint_alone(reason, &Holds::default(), None, mono)
         };
 
         assert!(is_needed(&mut housekeeping, 0));

@@ -28,6 +28,7 @@ impl InstanceState {
             }
         };
         sooner(self.outbox.times_out_at());
+        sooner(self.outbox.lost_answers().probes_at());
         sooner(self.awaited_reports.front().map(|(by, _)| from_wall(*by)));
         sooner(self.session.wakes_at(&self.me).map(from_wall));
         sooner(self.holds.wakes_at(now).map(from_wall));

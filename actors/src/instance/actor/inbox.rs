@@ -251,6 +251,12 @@ impl Inbox {
             .all(|(queue, entry)| entry.is_idle(*queue))
     }
 
+    /// Whether a queue that may send has messages that were not read yet.
+    pub(super) fn has_unread(&self) -> bool {
+        let mut queues = self.queues.iter();
+        queues.any(|(queue, entry)| !entry.reader.is_at_end() && entry.runs(*queue))
+    }
+
     /// Returns the lowest number of `ready` messages among the queues that have unread messages,
     /// but no read in progress. `None` if there is no such queue.
     pub(super) fn min_ready(&self, ready: impl Fn(Queue) -> usize) -> Option<usize> {

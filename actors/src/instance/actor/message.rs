@@ -9,16 +9,17 @@ use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
+use zajil_model::wait::WaitStatus;
 use zajil_storage::{MessageRecord, StoreError};
 use zajil_transport::{OpenError, Transport};
 
-use crate::batch::PartState;
+use crate::batch::{PartContent, PartOutlook, PartState};
 use crate::instance::actor::daily_cap::CapReservationWritten;
 use crate::instance::actor::expiry_scan::ScannedPage;
 use crate::instance::actor::handover::InstanceHandover;
 use crate::instance::actor::inbox::LoadedChunks;
 use crate::instance::actor::schedule::DueMessages;
-use crate::instance::{InstanceFigures, InstanceView, WaitStatus};
+use crate::instance::{InstanceFigures, InstanceView};
 use crate::opt_outs::SuppressionSet;
 
 /// Every mailbox message takes the memory of the largest variant, so large and rare variants are
@@ -56,6 +57,10 @@ pub enum InstanceMsg {
     /// Maximum number of first contacts in 24 hours: people to whom the instance writes although
     /// they have not written to it.
     FirstContacts(u32),
+    /// For each of these messages, until when its recipient's window is open.
+    WindowsRead(Vec<(MessageId, Option<Timestamp>)>),
+    /// Whether the channel has answered a probe.
+    Probed(bool),
     CapWritten(Box<CapReservationWritten>),
     /// Events of a transport have arrived.
     TransportEvents,
@@ -75,6 +80,7 @@ pub enum InstanceMsg {
     /// checked again.
     Barrier(oneshot::Sender<()>),
     View(oneshot::Sender<InstanceView>),
+    Outlook(Box<PartContent>, oneshot::Sender<PartOutlook>),
     Figures(oneshot::Sender<InstanceFigures>),
     Waiting(Box<MessageRecord>, oneshot::Sender<Option<WaitStatus>>),
     /// The shard is about to move to another node. Replies when nothing is in flight.

@@ -9,6 +9,7 @@ use zajil_model::message::{MessageRef, Queue};
 use zajil_model::send_window::{Dequeued, SendWindow, WindowEntry};
 use zajil_model::time::Timestamp;
 
+use crate::instance::actor::daily_limit::ReplyWindow;
 use crate::instance::actor::queue_reader::LAST;
 
 /// A message in the send window, with the history of its attempts.
@@ -23,6 +24,9 @@ pub(super) struct QueuedMessage {
     pub(super) undecided: bool,
     /// Number of attempts that do not count towards the limit of retries.
     pub(super) forgiven: u8,
+    /// Whether the message waits only for a hold or a read, which may end early.
+    pub(super) is_delayed: bool,
+    pub(super) window: ReplyWindow,
 }
 
 impl QueuedMessage {
@@ -118,6 +122,15 @@ impl MessageWindow {
 
     pub(super) fn retry(&mut self, entry: WindowEntry<QueuedMessage>, now: Timestamp) {
         self.window.retry(entry, now);
+    }
+
+    pub(super) fn hasten(
+        &mut self,
+        id: MessageId,
+        now: Timestamp,
+        change: impl FnOnce(&mut QueuedMessage) -> bool,
+    ) {
+        self.window.hasten(id, now, change);
     }
 
     pub(super) fn complete(&mut self, id: MessageId) {

@@ -125,23 +125,23 @@ impl Outbox {
     }
 
     fn max_in_flight(&self) -> usize {
-        match self.outage_until() {
-            Some(_) => 1,
-            None => max_in_flight(self.rate(), self.flights.latency()),
+        if self.lost_answers.is_outage() {
+            1
+        } else {
+            max_in_flight(self.rate(), self.latency())
         }
     }
 
-    /// While the channel loses all answers, returns the earliest time for the next attempt.
-    pub(super) fn outage_until(&self) -> Option<Mono> {
-        self.lost_answers.next_attempt_at()
+    pub(super) const fn latency(&self) -> Duration {
+        self.flights.latency()
     }
 
-    pub(super) const fn lost_answers(&mut self) -> &mut LostAnswers {
+    pub(super) const fn lost_answers(&self) -> &LostAnswers {
+        &self.lost_answers
+    }
+
+    pub(super) const fn lost_answers_mut(&mut self) -> &mut LostAnswers {
         &mut self.lost_answers
-    }
-
-    fn blocked_until(&self) -> Option<Mono> {
-        self.blocked_until.max(self.outage_until())
     }
 
     /// Returns how many more messages to prepare now.
@@ -159,7 +159,8 @@ impl Outbox {
         self.prepared.len() + self.recording
     }
 
-    fn busy(&self) -> usize {
+    /// Number of messages that are prepared or in flight.
+    pub(super) fn busy(&self) -> usize {
         self.waiting() + self.flights.len()
     }
 
@@ -175,7 +176,7 @@ impl Outbox {
     }
 
     fn is_blocked(&self, mono: Mono) -> bool {
-        self.blocked_until().is_some_and(|until| until > mono)
+        self.blocked_until.is_some_and(|until| until > mono)
     }
 
     /// Returns when a prepared message may be submitted. `None` if no message is prepared, or if so
@@ -188,7 +189,7 @@ impl Outbox {
         if none || self.flights.len() >= self.max_in_flight() {
             return None;
         }
-        Some(ready.max(self.blocked_until().unwrap_or(mono)))
+        Some(ready.max(self.blocked_until.unwrap_or(mono)))
     }
 
     /// Returns when the attempt of the next message has to be recorded. `None` if too many attempts
@@ -197,7 +198,7 @@ impl Outbox {
         let has_room = self.busy() < self.max_in_flight() && claims.remaining() > 0;
         has_room.then(|| {
             let by = prepare_at(mono + self.next_turn(mono), claims.lead());
-            by.max(self.blocked_until().unwrap_or(mono)).max(mono)
+            by.max(self.blocked_until.unwrap_or(mono)).max(mono)
         })
     }
 
@@ -228,7 +229,7 @@ impl Outbox {
     /// Whether the next submission is so far ahead that the results of appends must not wait for
     /// it.
     pub(super) fn is_far_ahead(&self, mono: Mono) -> bool {
-        self.outage_until().is_some() || self.paced_at(mono) > mono + MAX_RESULT_DELAY
+        self.lost_answers.is_outage() || self.paced_at(mono) > mono + MAX_RESULT_DELAY
     }
 
     /// Ends the recording of attempts, failed or not.

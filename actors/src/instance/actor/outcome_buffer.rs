@@ -5,6 +5,7 @@
 //! actor (the processing of one mailbox message). Between turns, the [`Appender`] holds them, so
 //! that the timer can append them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,15 +15,16 @@ use zajil_model::lease::shard::Claim;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::pace::{align_append, may_append_early};
 use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::{RowWrite, StoreError};
+use zajil_storage::{RowKey, RowWrite, StoreError};
 
 use crate::instance::actor::actor_context::ActorContext;
 use crate::instance::actor::appender::{AppendContent, AppendResult, Appender};
 use crate::instance::actor::outbox::PreparedMessage;
 use crate::instance::actor::requests::answer;
+use crate::rows::RowGroup;
 
 /// Maximum delay of an outcome, so that many share one append (`docs/ARCHITECTURE.md#limits`).
-const FLUSH_AFTER: Duration = Duration::from_millis(50);
+pub(super) const FLUSH_AFTER: Duration = Duration::from_millis(50);
 
 /// Delay before outcomes are written again after a failure.
 const RETRY_AFTER: Duration = Duration::from_millis(200);
@@ -47,6 +49,8 @@ pub(super) struct OutcomeBuffer {
     spare: Option<Box<AppendContent>>,
     /// Empty list of results, whose memory is reused.
     results: Vec<AppendResult>,
+    /// Periods of expiring tables that an append of this actor has stored.
+    periods: BTreeSet<RowKey>,
 }
 
 impl OutcomeBuffer {
@@ -59,6 +63,7 @@ impl OutcomeBuffer {
             failed: false,
             spare: None,
             results: Vec::new(),
+            periods: BTreeSet::new(),
         }
     }
 
@@ -156,10 +161,10 @@ impl OutcomeBuffer {
         }
     }
 
-    pub(super) fn add_rows(&mut self, mut rows: Vec<RowWrite>) {
-        if !rows.is_empty() {
-            self.open().rows.append(&mut rows);
-        }
+    /// Adds rows that are lost if the append fails.
+    pub(super) fn add_rows(&mut self, group: RowGroup) {
+        let rows = group.with_periods(&mut self.periods);
+        self.open().rows.extend(rows);
     }
 
     /// Adds the state of the instance for its next actor.
@@ -216,6 +221,7 @@ impl OutcomeBuffer {
     /// to the window.
     pub(super) fn on_failed(&mut self, mut content: Box<AppendContent>, mono: Mono) {
         self.failed = true;
+        self.periods.clear();
         content.prepared.clear();
         content.claimed = false;
         content

@@ -15,14 +15,16 @@ use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::outbox::PreparedMessage;
 
 impl InstanceState {
-    pub(super) fn on_acked(&mut self, id: MessageId, at: Timestamp) {
-        if let Some(took) = self.outbox.on_ack(id, self.me.mono()) {
+    /// `event` is `Acked` or `HeldBack`.
+    pub(super) fn on_acked(&mut self, id: MessageId, at: Timestamp, event: MessageEvent) {
+        let took = self.outbox.on_ack(id, self.me.mono());
+        if let Some(took) = took {
             self.me.context.node.metrics.waits.acked(took);
         }
-        if self.outbox.lost_answers().on_ack() {
-            tracing::info!(instance = %self.me.id(), "the channel takes messages again");
+        if took.is_some() || self.window.get(id).is_some_and(|it| it.item.undecided) {
+            self.on_answer();
         }
-        self.on_outcome_reported(id, at, MessageEvent::Acked);
+        self.on_outcome_reported(id, at, event);
     }
 
     /// Settles a message after a report of the channel, even if the message already waits for
@@ -62,11 +64,14 @@ impl InstanceState {
             // A message may still fail in the channel after an ack. Other late refusals change
             // nothing.
             if let Refusal::Permanent(reason) = refusal {
-                let failure = Failure { reason, code };
+                let failure = self.me.exact(Failure { reason, code });
                 self.on_outcome_reported(id, now, MessageEvent::Rejected(failure));
             }
             return;
         };
+        if matches!(refusal, Refusal::Permanent(_)) {
+            self.on_answer();
+        }
         let random = self.me.random.random();
         let counted = prepared.ready.item.counted(prepared.attempt);
         match decide_retry(refusal, code, counted, now, random) {
@@ -84,6 +89,7 @@ impl InstanceState {
                 failure,
                 until,
             } => {
+                let failure = self.me.exact(failure);
                 let message = prepared.ready.item.message.message();
                 if let Some(hold) = Hold::from_refusal(scope, message, failure, until) {
                     self.add_hold(hold, now);
@@ -91,6 +97,7 @@ impl InstanceState {
                 self.put_back(prepared, failure, until, now);
             }
             RetryDecision::Reject(failure) => {
+                let failure = self.me.exact(failure);
                 self.settle(&prepared.ready, MessageEvent::Rejected(failure), now)
             }
             RetryDecision::Fail(failure) => {
@@ -126,12 +133,7 @@ impl InstanceState {
             return;
         };
         self.me.context.node.metrics.ambiguous();
-        if self.claims.are_taken() && self.outbox.lost_answers().on_lost(self.me.mono()) {
-            tracing::warn!(
-                instance = %self.me.id(),
-                "the channel reports no outcomes; sending one message at a time until it does"
-            );
-        }
+        self.on_answer_lost();
         let reported_by = now + self.session.report_timeout();
         if reported_by > now {
             // The channel may still report the outcome. Until `reported_by`, the message keeps its

@@ -8,7 +8,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use zajil_model::time::Mono;
-use zajil_storage::RowWrite;
 use zajil_transport::TransportEvent;
 
 /// Longest wait for a turn of the actor. It is short beside the 50 ms that an outcome may wait for
@@ -19,9 +18,7 @@ const TAKEN_WITHIN: Duration = Duration::from_millis(10);
 #[derive(Debug)]
 pub(crate) struct Report {
     pub(crate) events: Vec<TransportEvent>,
-    /// Rows that share the append of the outcomes.
-    pub(crate) rows: Vec<RowWrite>,
-    /// Gets a reply when both are durable.
+    /// Gets a reply when their outcomes are durable.
     pub(crate) stored: oneshot::Sender<()>,
 }
 
@@ -62,12 +59,8 @@ mod tests {
 
     fn add(pending: &PendingReports, millis: u64) -> (Option<Mono>, oneshot::Receiver<()>) {
         let (stored, caller) = oneshot::channel();
-        let (events, rows) = (Vec::new(), Vec::new());
-        let report = Report {
-            events,
-            rows,
-            stored,
-        };
+        let events = Vec::new();
+        let report = Report { events, stored };
         (pending.add(report, || at(millis)), caller)
     }
 

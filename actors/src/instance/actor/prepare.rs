@@ -12,6 +12,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoreError;
 
 use crate::instance::actor::InstanceState;
+use crate::instance::actor::daily_limit::Admission;
 use crate::instance::actor::holds::Delayed;
 use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::outbox::{PreparedMessage, RETRY_DELAY};
@@ -22,6 +23,8 @@ impl InstanceState {
         if self.cap.until(now).is_some() {
             return;
         }
+        self.claims
+            .follow(self.outbox.rate(), self.outbox.latency());
         let count = self.outbox.wants(mono, &self.claims);
         if count == 0 {
             return;
@@ -134,22 +137,27 @@ impl InstanceState {
         acquired
     }
 
-    /// Returns the message if no hold affects it. Otherwise delays it and returns `None`.
+    /// Returns the message unless a hold or the daily limit delays it.
     fn unless_held(
         &mut self,
         mut ready: WindowEntry<QueuedMessage>,
         now: Timestamp,
     ) -> Option<WindowEntry<QueuedMessage>> {
-        if let Some(hold) = self.holds.count_first_contact(&ready, now) {
-            self.add_hold(hold, now);
-        }
-        match self.holds.delay(&ready, now) {
-            None => return Some(ready),
-            Some(Delayed::InQueue(until)) => {
+        ready.item.is_delayed = false;
+        let held_until = self.holds.of(&ready.item.message, now).map(|it| it.until);
+        let admission = held_until.map_or_else(|| self.admit(&mut ready, now), Admission::Full);
+        let delayed = match admission {
+            Admission::Granted => return Some(ready),
+            Admission::Reading(until) => Delayed::InQueue(until),
+            Admission::Full(until) => Delayed::new(ready.queue, until, now),
+        };
+        match delayed {
+            Delayed::InQueue(until) => {
                 ready.not_before = until;
+                ready.item.is_delayed = true;
                 self.window.retry(ready, now);
             }
-            Some(Delayed::InSchedule(until)) => {
+            Delayed::InSchedule(until) => {
                 self.window.complete(ready.id);
                 self.outcome(ready.id, now, MessageEvent::Scheduled(until));
                 self.schedule.due_at(until);

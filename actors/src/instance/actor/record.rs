@@ -21,6 +21,7 @@ impl InstanceState {
         let ends = !stays && self.reads.remember(id);
         let claim = self.claims.get(id);
         self.outcomes.add(Outcome { id, at, event }, claim, ends);
+        self.count_delivery(id, event);
     }
 
     /// Settles a message that was taken from the window. If the message may have been sent, it gets
@@ -46,6 +47,7 @@ impl InstanceState {
             pace: self.outbox.saved(),
             closed: self.session.kept_closed(),
             holds: self.holds.saved().clone(),
+            people_a_day: self.daily_limit.limit(),
         };
         if !self.housekeeping.is_new_checkpoint(&checkpoint) {
             return None;
@@ -67,6 +69,7 @@ impl InstanceState {
             if let Err(error) = result {
                 tracing::warn!(instance = %self.me.id(), %error, "cannot write outcomes yet");
                 self.housekeeping.forget_checkpoint();
+                self.notes.forget_written();
                 self.outcomes.on_failed(content, mono);
                 continue;
             }
@@ -83,10 +86,10 @@ impl InstanceState {
     /// notification of the next result if the actor cannot continue without it.
     pub(super) fn finish_appends(&mut self, mono: Mono, can_send: bool) {
         let (closed, holds) = (self.session.kept_closed(), self.holds.saved());
-        let is_due = self
-            .housekeeping
-            .needs_checkpoint_alone(closed, holds, mono)
-            || (self.outcomes.is_open() && self.housekeeping.needs_checkpoint(mono));
+        let is_due =
+            self.housekeeping
+                .needs_checkpoint_alone(closed, holds, self.daily_limit.limit(), mono)
+                || (self.outcomes.is_open() && self.housekeeping.needs_checkpoint(mono));
         if is_due && let Some(row) = self.new_checkpoint() {
             self.outcomes.add_checkpoint(row);
         }

@@ -1,5 +1,4 @@
-//! Requests to an instance actor: apply settings, cancel a message, return figures, and explain why
-//! a message waits.
+//! Requests to an instance actor: apply settings, cancel a message, and return figures.
 
 use std::sync::Arc;
 
@@ -8,13 +7,11 @@ use zajil_model::hold::HoldScope;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
-use zajil_model::message::MessageRef;
 use zajil_model::send_window::BlockedBy;
-use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::{MessageRecord, StoreError};
+use zajil_storage::StoreError;
 
 use crate::instance::actor::InstanceState;
-use crate::instance::{InstanceFigures, InstanceView, WaitReason, WaitStatus};
+use crate::instance::{InstanceFigures, InstanceView};
 
 /// Sends a reply to a caller that may have stopped waiting.
 pub(super) fn answer<T>(reply: oneshot::Sender<T>, value: T) {
@@ -29,6 +26,7 @@ impl InstanceState {
         if before.pace != self.me.instance.pace {
             self.outbox.set_pace(&self.me.instance, mono);
             self.cap.set(&self.me.instance, now);
+            self.lift_own_limit();
         }
         let settings_changed = before.settings != self.me.instance.settings
             || before.secrets != self.me.instance.secrets;
@@ -77,11 +75,17 @@ impl InstanceState {
 
     pub(super) fn view(&self) -> InstanceView {
         let (now, status) = (self.me.now(), self.me.handle.status());
+        let holds = self.holds.active(now);
+        let errors = holds
+            .iter()
+            .filter_map(|hold| self.notes.error(hold.failure.code));
         InstanceView {
             session: status.session,
             since: status.since,
-            restricted_until: self.holds.all_until(now),
-            holds: self.holds.active(now),
+            restricted_until: self.holds.of_all(now).map(|hold| hold.until),
+            waiting: self.instance_wait(),
+            errors: errors.cloned().collect(),
+            holds,
             quality: status.quality,
             phone: status.phone,
             depth: [0; 3],
@@ -108,63 +112,5 @@ impl InstanceState {
 
     fn in_flight(&self) -> u32 {
         u32::try_from(self.outbox.in_flight()).unwrap_or(u32::MAX)
-    }
-
-    /// Returns why an unsettled message was not sent yet.
-    pub(super) fn waiting_for(&self, record: &MessageRecord) -> Option<WaitStatus> {
-        if record.state.status.is_settled() {
-            return None;
-        }
-        let (reason, next_attempt_at) = self.wait_reason(record)?;
-        let is_slowing = self
-            .me
-            .context
-            .callback_brake
-            .lock()
-            .is_slowing(self.me.mono());
-        Some(WaitStatus {
-            reason,
-            next_attempt_at,
-            is_slowed: is_slowing && reason == WaitReason::Pace && self.claims.are_taken(),
-        })
-    }
-
-    fn wait_reason(&self, record: &MessageRecord) -> Option<(WaitReason, Option<Timestamp>)> {
-        let (now, mono) = (self.me.now(), self.me.mono());
-        let message = MessageRef::new(record.chunk.clone(), record.index);
-        let hold = message.and_then(|message| self.holds.of(&message, now));
-        // `next_at` of a held message may be earlier than the end of the hold: the message is
-        // checked repeatedly, because the channel may lift the hold.
-        let next_at = record.state.next_at.max(hold.map(|hold| hold.until));
-        if record.state.status == Status::Scheduled {
-            let reason = hold.map_or(WaitReason::Schedule, |_| WaitReason::Restricted);
-            return Some((reason, next_at));
-        }
-        let instance = &self.me.instance;
-        let held = instance.held || self.me.context.node.is_sending_held();
-        if instance.paused || held || self.inbox.is_held(record.chunk.queue) {
-            return Some((WaitReason::Paused, None));
-        }
-        if !self.is_online(now) {
-            return Some((WaitReason::Offline, None));
-        }
-        if let Some(until) = self.cap.until(now) {
-            return Some((WaitReason::Cap, Some(until)));
-        }
-        if hold.is_some() {
-            return Some((WaitReason::Restricted, next_at));
-        }
-        let wall = |point: Mono| now + point.since(mono);
-        if let Some(until) = self.outbox.outage_until() {
-            return Some((WaitReason::Offline, Some(wall(until))));
-        }
-        Some(match self.window.blocked_reason(record.id()) {
-            BlockedBy::Order => (WaitReason::Order, None),
-            BlockedBy::Paused => (WaitReason::Paused, None),
-            BlockedBy::NotBefore => (WaitReason::Schedule, next_at),
-            BlockedBy::Ready => (WaitReason::Pace, Some(wall(self.outbox.paced_at(mono)))),
-            BlockedBy::InFlight => (WaitReason::Pace, Some(wall(self.outbox.submits_at(mono)?))),
-            BlockedBy::Absent => (WaitReason::Pace, None),
-        })
     }
 }

@@ -84,6 +84,11 @@ impl SessionManager {
         self.channel.report_timeout
     }
 
+    /// How long after a person's message they may get free-form ones. `None`: always.
+    pub(super) const fn reply_window(&self) -> Option<Duration> {
+        self.channel.reply_window
+    }
+
     /// Decides whether to send a message again after an attempt without an answer.
     pub(super) fn decide_ambiguous(
         &self,

@@ -5,7 +5,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
-use zajil_model::instance::Instance;
+use zajil_model::instance::{Instance, SessionState};
+use zajil_model::wait::{WaitReason, WaitStatus};
 
 use crate::instance::InstanceView;
 use crate::instance::actor::InstanceMsg;
@@ -51,6 +52,19 @@ impl Instances {
         }
     }
 
+    /// Returns what would keep an instance without an actor from sending.
+    pub(super) fn idle_wait(&self, instance: &Instance) -> Option<WaitStatus> {
+        let is_closed = matches!(
+            self.known_status(instance).session,
+            SessionState::Closed { .. }
+        );
+        if instance.paused || instance.held || self.node.is_sending_held() {
+            Some(WaitStatus::new(WaitReason::Paused, None))
+        } else {
+            is_closed.then_some(WaitStatus::new(WaitReason::Offline, None))
+        }
+    }
+
     fn idle_view(&self, instance: &Instance) -> InstanceView {
         let status = self.known_status(instance);
         InstanceView {
@@ -63,6 +77,8 @@ impl Instances {
             depth: [0; 3],
             in_flight: 0,
             rate: instance.pace.rate_per_second(),
+            waiting: self.idle_wait(instance),
+            errors: Vec::new(),
         }
     }
 }

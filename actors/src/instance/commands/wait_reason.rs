@@ -5,11 +5,11 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::lifecycle::Status;
+use zajil_model::wait::{WaitReason, WaitStatus};
 use zajil_storage::MessageRecord;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
-use crate::instance::{WaitReason, WaitStatus};
 use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -30,11 +30,7 @@ impl OwnerRequest for GetWaitReason {
             } else {
                 WaitReason::Paused
             };
-            return Some(WaitStatus {
-                reason,
-                next_attempt_at: record.state.next_at,
-                is_slowed: false,
-            });
+            return Some(WaitStatus::new(reason, record.state.next_at));
         };
         let msg = |reply| InstanceMsg::Waiting(Box::new(record.clone()), reply);
         call_actor(&handle, msg).await.flatten()

@@ -14,6 +14,7 @@ use zajil_actors::directory::Account;
 use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::metrics::AcceptedMetrics;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
+use zajil_model::batch::auto_pause::AutoPause;
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
@@ -145,6 +146,7 @@ impl BatchFixture {
             on_ambiguous: OnAmbiguous::default(),
             country: None,
             recipient_column: None,
+            auto_pause: AutoPause::default(),
         }
     }
 

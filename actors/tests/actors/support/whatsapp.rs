@@ -9,9 +9,11 @@ use async_trait::async_trait;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio_util::task::TaskTracker;
+use zajil_model::advice::{Advice, Resend};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::phone::Phone;
+use zajil_model::refusal::Failure;
 use zajil_model::time::{Clock, Mono};
 use zajil_model::wa_id::WaId;
 use zajil_simulator::{Script, SimulatorFactory};
@@ -22,6 +24,11 @@ use zajil_transport::{
 
 use super::channel_files::ChannelFiles;
 use super::phone;
+
+/// Code of the failure after which a person must not get the message again for a day.
+pub(crate) const PERSON_LIMITED: u32 = 49;
+
+const DAY: Duration = Duration::from_secs(86_400);
 
 /// A submitted attempt.
 #[derive(Clone, Debug)]
@@ -49,7 +56,10 @@ struct Inside {
     hides_capabilities: bool,
     /// Whether every attempt ends at once without an outcome.
     is_gateway_down: bool,
+    /// Whether probes succeed even while the gateway is down.
+    answers_probes: bool,
     report_timeout: Duration,
+    reply_window: Option<Duration>,
     stores_files: bool,
     /// Nodes that crashed. Their messages are ignored.
     crashed_nodes: HashSet<u64>,
@@ -149,6 +159,16 @@ impl WhatsApp {
         self.inside.lock().is_gateway_down = is_down;
     }
 
+    /// Lets an outage affect only messages.
+    pub(crate) fn answers_probes(&self) {
+        self.inside.lock().answers_probes = true;
+    }
+
+    /// Allows free-form messages only for a day after a person has written, as Meta does.
+    pub(crate) fn has_windows(&self) {
+        self.inside.lock().reply_window = Some(DAY);
+    }
+
     /// Requires that files are uploaded before a message can refer to them, as Meta does.
     pub(crate) fn stores_files(&self) {
         self.inside.lock().stores_files = true;
@@ -230,6 +250,11 @@ impl Transport for Session {
         Vec::new()
     }
 
+    async fn probe(&self) -> bool {
+        let inside = self.whatsapp.inside.lock();
+        inside.answers_probes || !inside.is_gateway_down
+    }
+
     async fn stop(&self, mode: StopMode) {
         self.simulated.stop(mode).await;
     }
@@ -248,8 +273,17 @@ impl TransportFactory for WhatsApp {
         }
         Capabilities {
             report_timeout: inside.report_timeout,
+            reply_window: inside.reply_window,
             ..self.simulator.capabilities(&inside.settings)
         }
+    }
+
+    fn advice(&self, failure: Failure) -> Advice {
+        let mut advice = Advice::of(failure.reason);
+        if failure.code == PERSON_LIMITED {
+            advice.resend = Resend::After(DAY);
+        }
+        advice
     }
 
     fn management(&self) -> Option<&dyn Management> {

@@ -9,6 +9,7 @@ use rand::Rng;
 use rand::rngs::SmallRng;
 use zajil_actors::batch::{BatchText, Duplicates, NewBatch, NewRow, Progress};
 use zajil_model::batch::BatchState;
+use zajil_model::batch::auto_pause::AutoPause;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::message::OnAmbiguous;
@@ -147,6 +148,7 @@ impl SimulatedBatch {
             on_ambiguous: OnAmbiguous::Unknown,
             country: None,
             recipient_column: None,
+            auto_pause: AutoPause::default(),
         }
     }
 
@@ -198,6 +200,7 @@ impl SimulatedBatch {
             duplicates,
             suppressed: 0,
             refused: refused.len() as u64,
+            copied: None,
         };
         (accepted, refused, progress)
     }

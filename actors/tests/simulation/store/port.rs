@@ -290,11 +290,7 @@ impl MessageQueries for NodeStore {
         for (projection, instances) in self.by_shard(&filter.instances).await? {
             let mut part = filter.clone();
             part.instances = instances;
-            let part = projection.totals(part).await?;
-            for (sum, count) in all.all.iter_mut().zip(part.all) {
-                *sum += count;
-            }
-            all.by_instance.extend(part.by_instance);
+            all.add(projection.totals(part).await?);
         }
         Ok(all)
     }

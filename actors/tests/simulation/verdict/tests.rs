@@ -30,6 +30,7 @@ fn instance() -> Instance {
             daily_cap: None,
             time_zone: None,
             follows_channel: false,
+            singles_percent: 0,
         },
         queue_while_disconnected: false,
         paused: false,

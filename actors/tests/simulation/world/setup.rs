@@ -65,6 +65,7 @@ impl World {
             daily_cap: None,
             time_zone: None,
             follows_channel: false,
+            singles_percent: 0,
         }
     }
 }
@@ -80,7 +81,7 @@ pub(crate) fn new_instance(name: String, pace: PaceSpec) -> NewInstance {
     }
 }
 
-async fn create_instances(
+pub(crate) async fn create_instances(
     engine: &Engine,
     paces: Vec<PaceSpec>,
 ) -> (AccountId, Vec<Arc<Instance>>) {
@@ -108,7 +109,7 @@ async fn create_instances(
 /// on a shard of this cluster.
 const DRAFTS: usize = 64;
 
-async fn create_batches(
+pub(crate) async fn create_batches(
     engine: &Engine,
     account: AccountId,
     plans: Vec<(Plan, Vec<Arc<Instance>>)>,

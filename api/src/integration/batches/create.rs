@@ -48,7 +48,7 @@ pub(crate) async fn create_batch(
             caller
                 .audit(&api, "batch.created", view.record.id, None)
                 .await;
-            envelope::data(BatchDetail::new(&view, Vec::new()))
+            envelope::data(BatchDetail::new(&api, &view, Vec::new()))
                 .status(StatusCode::CREATED)
                 .message("Batch created successfully")
                 .warnings(warnings)
@@ -111,6 +111,7 @@ impl NewBatch {
             on_ambiguous: self.on_ambiguous.unwrap_or(defaults.on_ambiguous),
             country: self.country.or(defaults.country),
             recipient_column: self.recipient_column.map(|column| column.0),
+            auto_pause: self.auto_pause.unwrap_or_default().into(),
         };
         Ok((new, warnings))
     }

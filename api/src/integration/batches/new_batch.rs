@@ -8,6 +8,7 @@ use zajil_model::message::{OnAmbiguous, Purpose, limits};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 
+use super::auto_pause::AutoPauseRules;
 use super::template::BatchTemplate;
 use crate::error::ApiError;
 use crate::integration::media::choice::MediaChoice;
@@ -83,6 +84,8 @@ request_body! {
         /// its category decides.
         #[schema(value_type = Option<String>, format = "Purpose", example = "marketing")]
         purpose: Option<Purpose>,
+        /// Your own rules for pausing the batch.
+        auto_pause: Option<AutoPauseRules>,
     }
 }
 

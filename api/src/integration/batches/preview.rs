@@ -11,6 +11,7 @@ use zajil_lists::{ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
 
 use super::new_batch::{NewBatch, parse};
+use super::warnings::closed_windows;
 use crate::auth::{Authorized, SendGrant};
 use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
@@ -74,6 +75,7 @@ impl Preview {
             duplicates,
             suppressed,
             refused,
+            ..
         } = preview.progress;
         let template = preview.record().text.channel_template.as_deref();
         let sample = |(row, message): &(u64, Message)| Sample::new(*row, message, template);
@@ -130,13 +132,15 @@ pub(crate) async fn preview_batch(
 ) -> HandlerResult {
     let form = PreviewForm::read(&api, request).await?;
     let (body, report) = parse(&form.batch, api.now())?;
-    let (new, warnings) = body.complete(&api, &caller, report, None).await?;
+    let (new, mut warnings) = body.complete(&api, &caller, report, None).await?;
     let options = ListOptions {
         recipient_column: new.recipient_column.clone(),
         worksheet: form.worksheet.clone(),
     };
     let preview = api.engine.batches().preview(caller.account, new).await?;
     let (list, preview) = try_out(&api, preview, form, options).await?;
+    let (people, rows) = (&preview.people, preview.progress.accepted);
+    warnings.extend(closed_windows(&api, preview.record(), people, rows).await);
     envelope::data(Preview::new(list, preview))
         .warnings(warnings)
         .answer()

@@ -2,7 +2,7 @@
 
 use serde::{Serialize, Serializer};
 use utoipa::ToSchema;
-use zajil_model::pace::{PaceSpec, Per};
+use zajil_model::pace::{MAX_SINGLES_PERCENT, PaceSpec, Per};
 
 use crate::json::JsonValue;
 use crate::validate::typed::{FromValue, request_body};
@@ -20,6 +20,8 @@ const MAX_ZONE: usize = 100;
 
 /// Largest number that a burst can be stored as. The `model` crate has a lower limit.
 const MAX_BURST: i64 = u32::MAX as i64;
+
+const MAX_SINGLES: i64 = MAX_SINGLES_PERCENT as i64;
 
 request_body! {
     /// How fast an instance may send.
@@ -53,6 +55,10 @@ request_body! {
         /// off.
         #[schema(value_type = bool, required = false)]
         follows_channel: Option<bool>,
+        /// Percent of the channel's daily limit of people that batches leave to single messages: 0
+        /// (default) to 90.
+        #[schema(value_type = u8, required = false)]
+        singles_percent: Option<Whole<0, MAX_SINGLES>>,
     }
 }
 
@@ -88,6 +94,9 @@ impl Pacing {
         }
         spec.follows_channel = self.follows_channel.unwrap_or(spec.follows_channel);
         spec.jitter = self.jitter.unwrap_or(spec.jitter);
+        if let Some(percent) = self.singles_percent {
+            spec.singles_percent = percent.0 as u8;
+        }
         if let Some(burst) = self.burst {
             spec.burst = burst.and_then(|burst| u32::try_from(burst.0).ok());
         }
@@ -116,6 +125,7 @@ impl From<&PaceSpec> for Pacing {
             daily_cap: Some(pace.daily_cap.map(cap)),
             time_zone: Some(pace.time_zone.clone().map(Text)),
             follows_channel: Some(pace.follows_channel),
+            singles_percent: Some(Whole(pace.singles_percent.into())),
         }
     }
 }

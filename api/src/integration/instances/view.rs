@@ -9,9 +9,11 @@ use zajil_actors::instance::SessionStatus;
 use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::phone::Phone;
+use zajil_model::refusal::ChannelError;
 
 use super::pacing::Pacing;
 use crate::api_time::{ApiTime, optional_time};
+use crate::integration::waits::Wait;
 use crate::state::ApiState;
 
 /// Id and name of an instance.
@@ -109,6 +111,8 @@ pub(crate) struct InstanceDetail {
     restricted_until: Option<ApiTime>,
     /// Restrictions: messages that the channel does not accept for a while.
     holds: Vec<HoldShown>,
+    /// What keeps the instance from sending any message.
+    waiting: Option<Wait>,
     /// Quality rating of the number, in the channel's own words.
     quality: Option<Box<str>>,
     /// Number of people to whom the number may write first within a day, in the channel's own
@@ -142,6 +146,23 @@ pub(crate) struct HoldShown {
     /// Time at which sending is tried again.
     #[schema(value_type = String, format = DateTime)]
     until: ApiTime,
+    /// The channel's own explanation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    detail: Option<Box<str>>,
+    /// The id of the refused request, which the channel's support asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    trace_id: Option<Box<str>>,
+}
+
+impl HoldShown {
+    pub(crate) fn explained(self, error: Option<&ChannelError>) -> Self {
+        let error = error.filter(|error| error.code == self.channel_code);
+        Self {
+            detail: error.map(|error| error.text.clone()),
+            trace_id: error.and_then(|error| error.trace_id.clone()),
+            ..self
+        }
+    }
 }
 
 impl From<&Hold> for HoldShown {
@@ -153,6 +174,8 @@ impl From<&Hold> for HoldShown {
             channel_code: hold.failure.code,
             template: template.map(|(name, language)| format!("{name} ({language})")),
             until: ApiTime(hold.until),
+            detail: None,
+            trace_id: None,
         }
     }
 }
@@ -233,6 +256,10 @@ impl InstanceDetail {
         missing: Vec<String>,
     ) -> Self {
         let [high, normal, bulk] = view.depth;
+        let error = |hold: &Hold| view.errors.iter().find(|it| it.code == hold.failure.code);
+        let advice = |failure| api.engine.channels().advice(instance.transport, failure);
+        let shown = |hold| HoldShown::from(hold).explained(error(hold));
+        let waiting = view.waiting.as_ref();
         Self {
             id: instance.id.get(),
             instance_name: instance.name.clone(),
@@ -249,7 +276,8 @@ impl InstanceDetail {
             in_flight: view.in_flight,
             rate_now: view.rate,
             restricted_until: optional_time(view.restricted_until),
-            holds: view.holds.iter().map(HoldShown::from).collect(),
+            holds: view.holds.iter().map(shown).collect(),
+            waiting: waiting.map(|wait| Wait::new(wait, wait.hold().and_then(error), advice)),
             quality: view.quality.rating.clone(),
             messaging_limit: view.quality.messaging_limit.clone(),
             webhook_url: webhook_url(api, instance),

@@ -187,7 +187,7 @@ async fn begin(
     Ok((download, names))
 }
 
-const REPORT_HEADER: [&str; 10] = [
+const REPORT_HEADER: [&str; 11] = [
     "message_id",
     "recipient",
     "instance",
@@ -198,6 +198,7 @@ const REPORT_HEADER: [&str; 10] = [
     "delivered_at",
     "read_at",
     "error",
+    "channel_code",
 ];
 
 fn report(
@@ -211,6 +212,7 @@ fn report(
     };
     for record in records {
         let (message, state) = (record.message(), &record.state);
+        let code = state.failure.map(|it| it.code).filter(|code| *code != 0);
         csv.write([
             record.id().to_string(),
             message.recipient.to_string(),
@@ -225,6 +227,7 @@ fn report(
                 .failure
                 .map(|failure| failure.reason.label().to_owned())
                 .unwrap_or_default(),
+            code.map(|code| code.to_string()).unwrap_or_default(),
         ])?;
     }
     Ok(())

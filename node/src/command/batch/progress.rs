@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use serde_json::Value;
+use zajil_model::time::Clock;
 
-use super::read;
+use super::{read, screen};
 use crate::client::{Client, RequestError};
+use crate::clock::SystemClock;
 use crate::command::UNSETTLED;
 use crate::output;
 use crate::progress::Progress;
@@ -16,30 +18,47 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// Maximum number of failed requests in a row. While a node restarts, fewer fail.
 const MAX_FAILURES: u32 = 60;
 
-/// Shows the progress of a batch until it is finished or cancelled.
-pub(super) async fn follow(client: &Client, id: u64) -> Result<()> {
+/// Shows the progress of a batch until it has ended or paused by itself, and then the batch.
+///
+/// # Errors
+/// Also if the batch has paused by itself, or if all its messages have failed.
+pub(super) async fn follow(client: &Client, id: u64, json: bool) -> Result<()> {
     let mut progress = Progress::new(Some(0), "messages settled");
     let mut silent = 0;
-    loop {
+    let batch = loop {
         match read(client, id).await {
             Ok(batch) => {
                 silent = 0;
                 let (settled, total) = counts(&batch["by_status"]);
                 progress.set_total(total);
                 progress.set(settled, &note(&batch));
-                if ["finished", "cancelled"]
-                    .iter()
-                    .any(|end| batch["state"] == *end)
-                {
-                    break;
+                let is_ended = matches!(batch["state"].as_str(), Some("finished" | "cancelled"));
+                if is_ended || batch["pause"]["by"] == "rule" {
+                    break batch;
                 }
             }
             Err(error) if is_transient(&error) && silent < MAX_FAILURES => silent += 1,
             Err(error) => return Err(error.into()),
         }
         tokio::time::sleep(POLL_INTERVAL).await;
-    }
+    };
     progress.finish();
+    screen::print(&batch, json)?;
+    ensure!(
+        batch["pause"]["by"] != "rule",
+        "batch {id} has paused by itself"
+    );
+    let (failed, (_, all)) = (
+        batch["by_status"]["failed"].as_u64(),
+        counts(&batch["by_status"]),
+    );
+    ensure!(
+        all == 0 || failed != Some(all),
+        "all messages of batch {id} have failed"
+    );
+    if let Some(failed @ 1..) = failed {
+        eprintln!("{failed} failed. The reasons: zajil batch report {id}");
+    }
     Ok(())
 }
 
@@ -67,13 +86,15 @@ fn note(batch: &Value) -> String {
         output::format_value(batch, "/state"),
         batch["rate_now"].as_f64().unwrap_or(0.0),
     );
-    let eta = output::format_value(batch, "/eta");
-    let until = if eta.is_empty() {
-        String::new()
-    } else {
-        format!(", done by {eta}")
-    };
-    format!("{state}, {rate:.1}/s{until}")
+    let eta = output::relative_time(&batch["eta"], SystemClock::new().now());
+    let until = eta
+        .map(|eta| format!(", done by {eta}"))
+        .unwrap_or_default();
+    let wait = screen::obstacles(batch).next().map(|wait| {
+        let [name, why] = ["/instance/name", "/message"].map(|at| output::format_value(wait, at));
+        format!(". {name} waits: {why}")
+    });
+    format!("{state}, {rate:.1}/s{until}{}", wait.unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -7,10 +7,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use clap::Args;
 use http::Method;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use zajil_lists::ListOptions;
 
-use super::{post, preview, progress, read};
+use super::{auto_pause, post, preview, progress, read, screen};
 use crate::client::Client;
 use crate::command::instance::pair;
 use crate::command::list_file::RecipientFile;
@@ -73,6 +73,10 @@ pub struct SendArgs {
     /// Send a message for every row, even if a phone number occurs several times.
     #[arg(long)]
     pub keep_duplicates: bool,
+    /// Your own rules for pausing, such as failed=25%,limited=50%,opt-out=2%,restriction. Every batch
+    /// pauses when nearly all rows fail for one reason.
+    #[arg(long, value_name = "RULES", value_parser = auto_pause::parse, conflicts_with = "resume")]
+    pub auto_pause: Option<Map<String, Value>>,
     /// Resume the interrupted upload of this batch.
     #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country"])]
     pub resume: Option<u64>,
@@ -128,14 +132,9 @@ pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Res
         post(client, id, "seal").await?;
     }
     if follow {
-        progress::follow(client, id).await?;
+        return progress::follow(client, id, json).await;
     }
-    let batch = read(client, id).await?;
-    output::print_record(&batch, &super::DETAIL_COLUMNS, json)?;
-    if let Some(failed @ 1..) = batch["by_status"]["failed"].as_u64() {
-        eprintln!("{failed} failed. The reasons: zajil batch report {id}");
-    }
-    Ok(())
+    Ok(screen::print(&read(client, id).await?, json)?)
 }
 
 /// Opens the list, and skips the rows that the batch already has. Also returns the route for the
@@ -187,6 +186,7 @@ pub(super) fn request(args: SendArgs, media: Option<&Choice>) -> Value {
         "template_id": args.template,
         "ttl": args.ttl.map(|time| time.as_secs()),
         "country": args.country,
+        "auto_pause": args.auto_pause,
         "recipient_column": args.column,
         "duplicates": if args.keep_duplicates { "keep" } else { "skip" },
     })

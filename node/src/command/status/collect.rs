@@ -159,7 +159,21 @@ fn problems(instance: &Value) -> Vec<String> {
     }
     for hold in array(&instance["holds"]) {
         let (scope, until) = (format_value(hold, "/scope"), format_value(hold, "/until"));
-        problems.push(format!("restricted ({scope}) until {until}"));
+        let what = match hold["reason"].as_str() {
+            Some(reason @ ("invalid_token" | "missing_permission" | "payment_required")) => reason,
+            Some("throttled") => "daily limit",
+            _ => "restricted",
+        };
+        problems.push(format!(
+            "{} ({scope}) until {until}",
+            what.replace('_', " ")
+        ));
+    }
+    let wait = &instance["waiting"];
+    if wait["stalled"] == true {
+        problems.push("stalled: nothing sent for a minute, for no known reason".to_owned());
+    } else if wait["reason"] == "offline" && instance["connection_status"] == "open" {
+        problems.push("WhatsApp does not respond".to_owned());
     }
     problems
 }

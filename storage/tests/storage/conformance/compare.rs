@@ -8,7 +8,7 @@ use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{
-    ExpiryRange, ListFilter, ListRequest, MessageRecord, StoreError, TotalsFilter,
+    ExpiryRange, ListFilter, ListRequest, MessageRecord, StoreError, Totals, TotalsFilter,
 };
 
 use crate::conformance::model::{Naive, work_set};
@@ -88,7 +88,14 @@ async fn totals(world: &World, naive: &Naive) {
     ];
     for filter in filters {
         let found = world.store.totals(filter.clone()).await.unwrap();
-        assert_eq!(found, naive.totals(&filter), "totals of {filter:?}");
+        // Any message that once had a failure may be its example.
+        let without_examples = |totals: Totals| {
+            let failures = totals.failures.iter().map(|it| (it.failure, it.count));
+            let failures: Vec<_> = failures.collect();
+            (totals.all, totals.by_instance, totals.held_back, failures)
+        };
+        let expected = without_examples(naive.totals(&filter));
+        assert_eq!(without_examples(found), expected, "totals of {filter:?}");
     }
 }
 

@@ -66,6 +66,7 @@ fn event(kind: u8, at: Timestamp) -> MessageEvent {
         },
         2 => MessageEvent::Scheduled(at + Duration::from_secs(3_600)),
         3 => MessageEvent::Due,
+        4 if at.as_micros() % 3 == 0 => MessageEvent::HeldBack,
         4 => MessageEvent::Acked,
         5 => MessageEvent::Delivered,
         6 => MessageEvent::Read,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use zajil_model::failure_counts::FailureCount;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome, Status};
 use zajil_model::message::{Chunk, Queue};
@@ -102,6 +103,16 @@ impl Naive {
                 if counted {
                     counts[known.state.status as usize] += 1;
                     totals.all[known.state.status as usize] += 1;
+                }
+                if counted && filter.batch.is_some() {
+                    totals.held_back += u64::from(known.state.held_back);
+                    if let Some(failure) = known.state.final_failure() {
+                        totals.failures.add(FailureCount {
+                            failure,
+                            count: 1,
+                            example: chunk.first,
+                        });
+                    }
                 }
             }
             if counts != [0; Status::COUNT] {

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Path, Request};
-use axum::middleware::{Next, from_fn};
+use axum::extract::{Path, Request, State};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use http::{HeaderMap, HeaderValue, StatusCode, header};
@@ -14,6 +14,7 @@ use serde_json::Value;
 pub(crate) use error::ApiError;
 pub(crate) use media::MAX_FILE;
 
+use crate::script::Outage;
 use crate::simulator::Simulator;
 use crate::{control, credentials, messages};
 
@@ -55,13 +56,28 @@ pub(crate) fn router(simulator: Arc<Simulator>) -> Router {
     let graph = guarded
         .route("/{id}/messages", post(messages::post))
         .method_not_allowed_fallback(async || ApiError::with_details(100, "Unsupported request"))
-        .layer(from_fn(versioned));
+        .layer(from_fn(versioned))
+        .layer(from_fn_with_state(Arc::clone(&simulator), gateway));
     Router::new()
         .nest("/{version}", graph)
         .route(media::BYTES_PATH, get(media::bytes))
         .nest("/simulator", control::router())
         .fallback(async || ApiError::new(2500))
         .with_state(simulator)
+}
+
+/// Responds as a gateway does during an outage: without an error of Meta.
+async fn gateway(
+    State(simulator): State<Arc<Simulator>>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let outage = simulator.script.read().outage;
+    let is_message = request.uri().path().ends_with("/messages");
+    if outage == Some(Outage::All) || (outage == Some(Outage::Messages) && is_message) {
+        return (StatusCode::BAD_GATEWAY, "<html>502 Bad Gateway</html>").into_response();
+    }
+    next.run(request).await
 }
 
 async fn authorized(request: Request, next: Next) -> Response {

@@ -14,6 +14,18 @@ pub struct GraphScript {
     pub statuses: StatusTimes,
     /// All rules that match a send apply to it.
     pub faults: Vec<Rule>,
+    /// Requests that a gateway answers with 502, before they reach Meta.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub outage: Option<Outage>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outage {
+    /// Every route.
+    All,
+    /// Only `POST /{phone}/messages`.
+    Messages,
 }
 
 /// Limits that Meta enforces.

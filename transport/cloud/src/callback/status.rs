@@ -4,16 +4,18 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use zajil_model::hold::{Hold, HoldScope};
-use zajil_model::refusal::{Failure, Refusal};
+use zajil_model::refusal::{ChannelError, Failure, Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_transport::TransportEvent;
 
 use super::inbound::person;
 use super::post::time;
-use crate::errors::{self, MARKETING_STOPPED};
-use crate::json::{Items, Scalar};
+use crate::errors::{self, DROPPED, MARKETING_STOPPED};
+use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
+use crate::outcome::ErrorData;
+use crate::service_errors::is_of_service;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -39,7 +41,14 @@ pub(super) struct Status<'a> {
 struct StatusError<'a> {
     #[serde(borrow)]
     code: Scalar<'a>,
+    #[serde(borrow)]
+    title: Scalar<'a>,
+    #[serde(borrow)]
+    error_data: Lenient<ErrorData<'a>>,
 }
+
+/// Age up to which a failure says that Meta throttles or fails now.
+const RECENT: Duration = Duration::from_secs(60);
 
 impl Status<'_> {
     /// Adds the events of the status. Skips a status without a message id of Zajil: another program
@@ -49,23 +58,16 @@ impl Status<'_> {
             return Skipped::Foreign.count();
         };
         let at = self.at(now);
-        events.push(match self.status.text() {
-            "sent" => TransportEvent::Acked { wa_id, at },
-            "delivered" => TransportEvent::Received { wa_id, at },
-            "read" => TransportEvent::Read { wa_id, at },
-            "played" => TransportEvent::Played { wa_id, at },
-            "failed" => TransportEvent::Refused {
-                wa_id,
-                // Meta does not retry. Whether to send a new message is up to the application.
-                refusal: Refusal::Permanent(errors::reason(self.refusal())),
-                code: self.code(),
-                at,
-            },
+        match self.status.text() {
+            "sent" => events.push(TransportEvent::Acked { wa_id, at }),
+            "delivered" => events.push(TransportEvent::Received { wa_id, at }),
+            "read" => events.push(TransportEvent::Read { wa_id, at }),
+            "played" => events.push(TransportEvent::Played { wa_id, at }),
+            "failed" => self.read_failure(wa_id, now, events),
             _ => return Skipped::Unknown.count(),
-        });
-        // Report Meta's id of the message only with the status `sent`, which every delivered
-        // message gets. So the id is reported once.
-        if self.status.text() == "sent" && !self.id.text().is_empty() {
+        }
+        // The first status of a message is one of these. Its id is news if the response was lost.
+        if matches!(self.status.text(), "sent" | "failed") && !self.id.text().is_empty() {
             events.push(TransportEvent::Named {
                 wa_id,
                 channel_id: self.id.text().into(),
@@ -81,6 +83,59 @@ impl Status<'_> {
         }
     }
 
+    /// Adds the failure of the message, and then its effect on other messages.
+    fn read_failure(&self, wa_id: WaId, now: Timestamp, events: &mut Vec<TransportEvent>) {
+        let (code, at) = (self.code(), self.at(now));
+        if let Some(error) = self
+            .errors
+            .items()
+            .find(|it| it.code.number() == Some(code))
+        {
+            let details = error.error_data.0.as_ref().and_then(|it| it.details.get());
+            let error = ChannelError::new(code, details.unwrap_or(error.title.text()), None);
+            let error = Box::new(error);
+            events.push(TransportEvent::Explained { wa_id, error });
+        }
+        let reason = match code {
+            DROPPED => Reason::Restricted,
+            _ => errors::reason(self.refusal()),
+        };
+        // The message stays failed: Meta repeats callbacks, so this one may be about an earlier
+        // attempt. The retry of a batch sends a new message.
+        let refusals = [Some(Refusal::Permanent(reason)), self.effect(now)];
+        events.extend(
+            refusals
+                .into_iter()
+                .flatten()
+                .map(|refusal| TransportEvent::Refused {
+                    wa_id,
+                    refusal,
+                    code,
+                    at,
+                }),
+        );
+    }
+
+    /// Returns the effect of a failure that only the owner of the instance can apply. [`Self::hold`]
+    /// has the others.
+    fn effect(&self, now: Timestamp) -> Option<Refusal> {
+        let age = now.since(self.at(now));
+        match self.refusal() {
+            refusal @ Refusal::Throttled { .. } => (age < RECENT).then_some(refusal),
+            Refusal::Temporary if is_of_service(self.code()) => {
+                (age < RECENT).then_some(Refusal::Temporary)
+            }
+            Refusal::Hold {
+                scope: scope @ HoldScope::Template,
+                seconds,
+            } => {
+                let seconds = seconds.checked_sub(u32::try_from(age.as_secs()).ok()?)?;
+                Some(Refusal::Hold { scope, seconds })
+            }
+            _ => None,
+        }
+    }
+
     /// Returns when the message got this status. Meta rounds the time down to a full second, which
     /// may be before the message was sent. So this function rounds up, but not beyond `now`.
     fn at(&self, now: Timestamp) -> Timestamp {
@@ -88,8 +143,7 @@ impl Status<'_> {
     }
 
     /// Returns the restriction that made Meta refuse the message, if it also affects other messages
-    /// and still applies. Restrictions of templates come from callbacks about templates, because a
-    /// status does not name its template.
+    /// and still applies. A status does not name its template, so that scope is left to the owner.
     pub(super) fn hold(&self, now: Timestamp) -> Option<(HoldScope, Hold)> {
         let refusal = self.refusal();
         let Refusal::Hold { scope, seconds } = refusal else {

@@ -11,7 +11,7 @@ use zajil_transport::{MediaIdError, Outbound};
 use super::Instance;
 use crate::errors;
 use crate::graph::CALL_TIMEOUT;
-use crate::outcome::Outcome;
+use crate::outcome::{Outcome, Particulars};
 
 /// Maximum time that an attempt waits for an upload. It is enough for most files. Meanwhile the
 /// message counts as a concurrent request of its instance, but not of the node.
@@ -27,18 +27,23 @@ pub(crate) const ATTEMPT_TIMEOUT: Duration =
 
 impl Instance {
     /// Sends a message with a file.
-    pub(super) async fn send_file(&self, frame: &Outbound, file: &MediaFile) -> Outcome {
+    pub(super) async fn send_file(
+        &self,
+        frame: &Outbound,
+        file: &MediaFile,
+        particulars: &mut Particulars,
+    ) -> Outcome {
         let id = match self.file_id(file, None).await {
             Ok(id) => id,
             Err(outcome) => return outcome,
         };
-        let outcome = self.post(frame, Some(&id)).await;
+        let outcome = self.post(frame, Some(&id), particulars).await;
         if !matches!(outcome, Outcome::UnknownFile { .. }) {
             return outcome;
         }
         // Meta certainly did not send the message, so a second request cannot duplicate it.
         match self.file_id(file, Some(&id)).await {
-            Ok(id) => self.post(frame, Some(&id)).await,
+            Ok(id) => self.post(frame, Some(&id), particulars).await,
             Err(outcome) => outcome,
         }
     }

@@ -116,6 +116,8 @@ fn describe(event: &Event) -> String {
         other @ (Event::Played { .. }
         | Event::Named { .. }
         | Event::Template { .. }
+        | Event::HeldBack { .. }
+        | Event::Explained { .. }
         | Event::Inbound(_)
         | Event::Preference { .. }
         | Event::Quality(_)) => {

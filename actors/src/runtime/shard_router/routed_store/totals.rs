@@ -40,11 +40,7 @@ impl RoutedStore {
         });
         let mut all = Totals::default();
         for part in join_all(parts).await {
-            let part = part?;
-            for (sum, count) in all.all.iter_mut().zip(part.all) {
-                *sum += count;
-            }
-            all.by_instance.extend(part.by_instance);
+            all.add(part?);
         }
         Ok(all)
     }

@@ -343,6 +343,7 @@ pub(crate) async fn eventually(condition: impl AsyncFn() -> bool) {
 /// Returns a script without limits, whose statuses arrive immediately and in order.
 pub(crate) fn quick() -> GraphScript {
     GraphScript {
+        outage: None,
         limits: Limits {
             per_second: 1_000_000,
             pair_burst: 1_000_000,

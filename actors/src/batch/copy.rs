@@ -1,0 +1,82 @@
+//! Adds copies of messages to the retry of a batch, through the node that owns the retry.
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::{Method, TrafficClass};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
+use zajil_model::message::Message;
+
+use super::record::{BatchRecord, Progress};
+use super::row_conversion::ConvertedRows;
+use super::{BatchError, Batches};
+use crate::opt_outs::SuppressionSet;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CopiedRow {
+    /// The message that has failed.
+    pub source: MessageId,
+    pub instance: InstanceId,
+    pub message: Message,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CopyRows {
+    pub account: AccountId,
+    pub id: BatchId,
+    /// At most a block, in the order of their sources.
+    pub rows: Vec<CopiedRow>,
+}
+
+impl OwnerRequest for CopyRows {
+    const METHOD: Method = Method(36);
+    /// The owner skips rows that it has already copied.
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = Result<(), BatchError>;
+    type Owner = Batches;
+
+    async fn execute(self, batches: &Batches) -> Self::Response {
+        match batches.begin_upload(self.account, self.id, 0).await {
+            Ok(mut upload) => upload.append_copies(self.rows).await,
+            Err(BatchError::RowGap { .. }) => {
+                Err(BatchError::Unavailable("another request copies the rows"))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    fn is_redirect(response: &Self::Response) -> bool {
+        matches!(response, Err(BatchError::Moved))
+    }
+
+    fn traffic_class(&self) -> TrafficClass {
+        TrafficClass::Bulk
+    }
+}
+
+pub(super) fn convert(
+    record: &BatchRecord,
+    before: Progress,
+    rows: Vec<CopiedRow>,
+    suppressed: &SuppressionSet,
+) -> ConvertedRows {
+    let mut converted = ConvertedRows {
+        progress: before,
+        ..ConvertedRows::default()
+    };
+    let progress = &mut converted.progress;
+    for row in rows
+        .into_iter()
+        .filter(|it| Some(it.source) > before.copied)
+    {
+        if suppressed.suppresses(&row.message.recipient, record.text.purpose()) {
+            progress.suppressed += 1;
+        } else {
+            progress.accepted += 1;
+            let of_instance = converted.messages.entry(row.instance).or_default();
+            of_instance.push((progress.rows_received, row.message));
+        }
+        progress.rows_received += 1;
+        progress.copied = Some(row.source);
+    }
+    converted
+}

@@ -1,0 +1,289 @@
+//! Makes a new draft of the rows of an ended batch that can be sent again.
+//!
+//! The batch keeps a list of its retries, which changes together with the creation of each. If the
+//! copying of rows is interrupted, the next request continues it.
+
+use serde::{Deserialize, Serialize};
+use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf, Selection};
+use zajil_model::batch::{Batch, BatchCommand, BatchState};
+use zajil_model::id::{AccountId, BatchId, MessageId};
+use zajil_model::time::Timestamp;
+use zajil_storage::{ListFilter, ListRequest, MessageRecord, Table, WriteResult};
+
+use super::copy::{CopiedRow, CopyRows};
+use super::create::field;
+use super::record::{BatchRecord, Duplicates};
+use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
+use crate::rows::{TypedTable, Version};
+
+/// Oldest first. Only the last may be a draft.
+const RETRIES: TypedTable<BatchId, (), Vec<Retry>> =
+    TypedTable::new(Table::Batches, "retries of a batch").prefixed("retries");
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Retry {
+    batch: BatchId,
+    selection: Selection,
+}
+
+/// What a retry would take.
+#[derive(Debug)]
+pub struct RetryPlan {
+    /// In ascending order. Ten million take 80 MB.
+    rows: Vec<MessageId>,
+    /// When the last of the rows may be sent again.
+    pub not_before: Timestamp,
+    /// Without the instances that were deleted.
+    source: BatchRecord,
+    selection: Selection,
+    earlier: Vec<Retry>,
+    version: Version,
+    /// A retry whose rows are not all copied.
+    interrupted: Option<BatchId>,
+}
+
+impl RetryPlan {
+    /// Includes those whose recipient has opted out.
+    pub const fn rows(&self) -> usize {
+        self.rows.len()
+    }
+}
+
+impl Batches {
+    /// Finds the rows for a retry, and stores nothing.
+    ///
+    /// # Errors
+    /// `NoRetry` if the batch has not ended, is too old, or has a retry that is still a draft.
+    pub async fn plan_retry(
+        &self,
+        (account, id): (AccountId, BatchId),
+        endings: Vec<Ending>,
+    ) -> Result<RetryPlan, BatchError> {
+        let now = self.0.ports.clock.now();
+        let source = self.source(account, id, now).await?;
+        let (retries, version) = RETRIES.row(id, ()).get_with_version(self.store()).await?;
+        let mut plan = RetryPlan {
+            rows: Vec::new(),
+            not_before: now,
+            selection: Selection {
+                endings,
+                ended_by: now,
+                generation: source
+                    .retry_of
+                    .map_or(1, |it| it.generation.saturating_add(1)),
+            },
+            source,
+            earlier: retries.unwrap_or_default(),
+            version,
+            interrupted: None,
+        };
+        if let Some(last) = plan.earlier.pop() {
+            let life = self.record(account, last.batch).await?.life;
+            if life.takes_rows() {
+                (plan.interrupted, plan.selection) = (Some(last.batch), last.selection);
+            } else if life.state == BatchState::Draft {
+                return Err(BatchError::NoRetry(format!(
+                    "Batch {} is a retry of this batch: start it or cancel it.",
+                    last.batch
+                )));
+            } else if life.started_at.is_some() {
+                plan.earlier.push(last);
+            }
+        }
+        self.find_rows(&mut plan).await?;
+        Ok(plan)
+    }
+
+    /// Creates the retry as a sealed draft.
+    ///
+    /// # Errors
+    /// `NoRetry` if the plan has no rows, `Field` if `start_at` is too early or too late.
+    pub async fn retry(
+        &self,
+        plan: RetryPlan,
+        start_at: Option<Timestamp>,
+    ) -> Result<BatchView, BatchError> {
+        let account = plan.source.account;
+        let id = match plan.interrupted {
+            Some(id) => id,
+            None => self.create_retry(&plan, start_at).await?,
+        };
+        let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
+        let copied = progress.and_then(|progress| progress.copied);
+        let first = plan.rows.partition_point(|id| Some(*id) <= copied);
+        for block in plan.rows[first..].chunks(BLOCK_ROWS) {
+            let records = self.0.ports.queries.messages(block).await?;
+            // Check again: a failed message may have been delivered meanwhile.
+            let records = records.into_iter().flatten();
+            let rows = records.filter(|record| self.due_at(&plan, record).is_some());
+            let rows = rows.map(|record| CopiedRow {
+                source: record.id(),
+                instance: record.chunk.instance,
+                message: record.message().clone(),
+            });
+            let rows = rows.collect();
+            let (router, request) = (&self.0.ports.shard_router, CopyRows { account, id, rows });
+            router.execute(id.shard(), request, self).await??;
+        }
+        Ok(self.command(account, id, BatchCommand::Seal).await?.view)
+    }
+
+    async fn source(
+        &self,
+        account: AccountId,
+        id: BatchId,
+        now: Timestamp,
+    ) -> Result<BatchRecord, BatchError> {
+        let (ports, mut source) = (&self.0.ports, self.record(account, id).await?);
+        let state = source.life.state;
+        if !state.is_ended() {
+            return Err(BatchError::NoRetry(format!(
+                "The batch is {state}. Let it finish, or cancel it, before you retry its rows."
+            )));
+        }
+        if now > not_after(&source) {
+            return Err(too_old());
+        }
+        if !ports.instances.are_upgraded().await {
+            let why = "A retry needs version 0.3 on all nodes: finish the upgrade.";
+            return Err(BatchError::NoRetry(why.to_owned()));
+        }
+        for sender in std::mem::take(&mut source.senders) {
+            let instance = ports.directory.instance_of(account, sender.instance);
+            source.senders.extend(instance.await?.map(|_| sender));
+        }
+        Ok(source)
+    }
+
+    async fn find_rows(&self, plan: &mut RetryPlan) -> Result<(), BatchError> {
+        let statuses: Vec<_> = plan.selection.statuses().collect();
+        for status in statuses {
+            let mut request = ListRequest {
+                filter: ListFilter {
+                    instances: plan.source.totals_filter().instances,
+                    status: Some(status),
+                    batch: Some(plan.source.id),
+                    ..ListFilter::default()
+                },
+                before: None,
+                skip: 0,
+                limit: BLOCK_ROWS,
+            };
+            loop {
+                let page = self.0.ports.queries.list(request.clone()).await?;
+                for record in &page.messages {
+                    if let Some(due) = self.due_at(plan, record) {
+                        plan.rows.push(record.id());
+                        plan.not_before = plan.not_before.max(due);
+                    }
+                }
+                let Some(next) = page.next else { break };
+                request.before = Some(next);
+            }
+        }
+        plan.rows.sort_unstable();
+        plan.rows.dedup();
+        Ok(())
+    }
+
+    /// Returns when a row may be sent again, if this retry takes it.
+    fn due_at(&self, plan: &RetryPlan, record: &MessageRecord) -> Option<Timestamp> {
+        let channels = self.0.ports.directory.channels();
+        let resend = |failure| plan.source.advice(channels, failure).resend;
+        let due_at = |selection: &Selection| selection.due_at(&record.state, resend);
+        let is_taken = plan
+            .earlier
+            .iter()
+            .any(|it| due_at(&it.selection).is_some());
+        due_at(&plan.selection).filter(|_| !is_taken)
+    }
+
+    async fn create_retry(
+        &self,
+        plan: &RetryPlan,
+        start_at: Option<Timestamp>,
+    ) -> Result<BatchId, BatchError> {
+        let (ports, source) = (&self.0.ports, &plan.source);
+        let retry_of = check(plan, start_at)?;
+        let record = BatchRecord {
+            id: ports.ids.allocate().await?,
+            start_at,
+            deadline: None,
+            // The upload of the first batch has decided about duplicates.
+            duplicates: Duplicates::Keep,
+            life: Batch::draft(ports.clock.now()),
+            pause_cause: None,
+            retry_of: Some(retry_of),
+            ..source.clone()
+        };
+        let (batch, selection) = (record.id, plan.selection.clone());
+        let mut retries = plan.earlier.clone();
+        retries.push(Retry { batch, selection });
+        let mut rows = store::new_rows(&record);
+        let list = RETRIES.row(source.id, ());
+        rows.push(list.replace(plan.version.clone(), &retries));
+        if self.store().write(rows).await? != WriteResult::Applied {
+            return Err(BatchError::Outdated);
+        }
+        notify::upload_file(ports, &record);
+        Ok(batch)
+    }
+}
+
+/// Refuses the start of a retry outside of its time.
+pub(super) fn check_start(record: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
+    match record.retry_of {
+        Some(retry) if now < retry.not_before => Err(BatchError::NoRetry(format!(
+            "WhatsApp asks for a wait before these people get the message again. Start this retry \
+             at {} or later.",
+            retry.not_before
+        ))),
+        Some(retry) if now > retry.not_after => Err(too_old()),
+        _ => Ok(()),
+    }
+}
+
+fn check(plan: &RetryPlan, start_at: Option<Timestamp>) -> Result<RetryOf, BatchError> {
+    if plan.rows.is_empty() {
+        let taken = plan.earlier.last().map(|it| it.batch);
+        let taken = taken.map(|id| format!(" Batch {id} is an earlier retry."));
+        return Err(BatchError::NoRetry(format!(
+            "No row is left to send again.{} Failures that stay until you remove their cause are \
+             taken only if `reasons` (`--reason`) names them.",
+            taken.unwrap_or_default()
+        )));
+    }
+    if plan.earlier.len() >= MAX_RETRIES {
+        let why = format!("A batch can have {MAX_RETRIES} retries. Upload the rows to a new one.");
+        return Err(BatchError::NoRetry(why));
+    }
+    let (not_before, not_after) = (plan.not_before, not_after(&plan.source));
+    let has_wait = not_before > plan.selection.ended_by;
+    if start_at.is_some_and(|at| (has_wait && at < not_before) || at > not_after) {
+        let message = format!("The start at field must be from {not_before} to {not_after}.");
+        return Err(field("start_at", message));
+    }
+    Ok(RetryOf {
+        batch: plan.source.id,
+        generation: plan.selection.generation,
+        // Without a wait, the clock of another node must not delay the start.
+        not_before: if has_wait {
+            not_before
+        } else {
+            plan.source.life.created_at
+        },
+        not_after,
+    })
+}
+
+fn not_after(source: &BatchRecord) -> Timestamp {
+    let own = source.life.created_at + RETRY_WITHIN;
+    source.retry_of.map_or(own, |retry| retry.not_after)
+}
+
+fn too_old() -> BatchError {
+    let days = RETRY_WITHIN.as_secs() / 86_400;
+    BatchError::NoRetry(format!(
+        "A retry must start within {days} days of the first batch. Upload the rows to a new one."
+    ))
+}

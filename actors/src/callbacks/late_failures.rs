@@ -1,0 +1,70 @@
+//! Decides what a failure that comes by callback does to other messages.
+//!
+//! The channel repeats callbacks, and names no template in them. The stored message tells both
+//! whether the failure is news, and which template it had.
+
+use std::time::Duration;
+
+use zajil_model::hold::Hold;
+use zajil_model::instance::Instance;
+use zajil_model::refusal::{Failure, Reason, Refusal};
+use zajil_storage::StoreError;
+use zajil_transport::{SessionEvent, TransportEvent};
+
+use super::Callbacks;
+
+/// Whether an event only affects other messages than the one that it names.
+pub(super) const fn is_effect(event: &TransportEvent) -> bool {
+    matches!(event, TransportEvent::Refused { refusal, .. } if !matches!(refusal, Refusal::Permanent(_)))
+}
+
+impl Callbacks {
+    /// Removes the effects of repeated failures, and turns those for a template into its hold.
+    pub(super) async fn resolve_effects(
+        &self,
+        instance: &Instance,
+        events: Vec<TransportEvent>,
+    ) -> Result<Vec<TransportEvent>, StoreError> {
+        let mut resolved = Vec::with_capacity(events.len());
+        for event in events {
+            if is_effect(&event) {
+                resolved.extend(self.resolve_effect(instance, event).await?);
+            } else {
+                resolved.push(event);
+            }
+        }
+        Ok(resolved)
+    }
+
+    async fn resolve_effect(
+        &self,
+        instance: &Instance,
+        event: TransportEvent,
+    ) -> Result<Option<TransportEvent>, StoreError> {
+        let TransportEvent::Refused {
+            wa_id,
+            refusal,
+            code,
+            ..
+        } = event
+        else {
+            return Ok(None);
+        };
+        let id = self.node.wa_key.message_id(wa_id);
+        let Some(id) = id.filter(|id| id.issuing_shard() == instance.id.shard()) else {
+            return Ok(None);
+        };
+        let record = self.node.store.message(id).await?;
+        let record = record.filter(|it| it.chunk.instance == instance.id && !it.state.by_channel);
+        let Some(record) = record else {
+            return Ok(None);
+        };
+        let Refusal::Hold { scope, seconds } = refusal else {
+            return Ok(Some(event));
+        };
+        let reason = Reason::TemplateUnavailable;
+        let until = self.node.clock.now() + Duration::from_secs(seconds.into());
+        let hold = Hold::from_refusal(scope, record.message(), Failure { reason, code }, until);
+        Ok(hold.map(|hold| TransportEvent::Session(SessionEvent::Restricted(hold))))
+    }
+}

@@ -1,0 +1,44 @@
+//! What a channel said about the last refusal of a message. The rows live as long as messages do.
+
+use zajil_model::id::MessageId;
+use zajil_model::refusal::{ChannelError, Failure};
+use zajil_model::time::Day;
+use zajil_storage::{RowStore, StoreError, Table};
+
+use super::ids::NEIGHBOUR_BITS;
+use crate::rows::{ExpiringTable, RowGroup, decode, encode};
+
+/// By the day on which the message was accepted. If a tenth of 1,000 messages a second fail, a
+/// period of a week adds 15,000 rows to each partition.
+const ERRORS: ExpiringTable<MessageId, Vec<u8>> =
+    ExpiringTable::new(Table::ChannelIds, "errors", 7);
+
+pub(crate) fn put(id: MessageId, error: &ChannelError, group: &mut RowGroup) {
+    let (day, hash) = place(id);
+    group.put(&ERRORS, day, hash, id, &encode(error));
+}
+
+/// Returns the channel's words, if it had any for this failure of the message.
+pub(crate) async fn of(
+    store: &dyn RowStore,
+    id: MessageId,
+    failure: Failure,
+) -> Result<Option<ChannelError>, StoreError> {
+    if failure.code == 0 {
+        return Ok(None);
+    }
+    let (day, hash) = place(id);
+    let bytes = ERRORS.row(day, hash, id).get(store).await?;
+    let error = bytes.and_then(|it| decode::<ChannelError>("error of a channel", &it).ok());
+    Ok(error.filter(|error| error.code == failure.code))
+}
+
+pub(crate) async fn delete_before(store: &dyn RowStore, day: Day) -> Result<(), StoreError> {
+    ERRORS.delete_before(store, day).await
+}
+
+fn place(id: MessageId) -> (Day, u64) {
+    let shard = u64::from(id.issuing_shard().number());
+    let hash = (id.get() >> NEIGHBOUR_BITS) ^ shard.rotate_right(16);
+    (id.tick().time().day(), hash)
+}

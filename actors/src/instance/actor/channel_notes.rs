@@ -1,0 +1,83 @@
+//! Stores what the channel says about a message beside its status: its own id, and its words for a
+//! refusal. The rows share the append of the outcome.
+
+use rustc_hash::FxHashSet;
+use zajil_model::id::MessageId;
+use zajil_model::refusal::ChannelError;
+use zajil_model::time::Timestamp;
+
+use crate::channel::errors;
+use crate::channel::ids::ChannelId;
+use crate::instance::actor::InstanceState;
+use crate::rows::RowGroup;
+
+/// Maximum number of messages whose id is expected again: those of some seconds at the highest rate.
+/// An id that comes later is written twice.
+const MAX_NAMED: usize = 8_192;
+
+/// Maximum number of error codes whose latest words are kept. An instance meets a few at a time.
+const MAX_ERRORS: usize = 16;
+
+#[derive(Debug, Default)]
+pub(super) struct ChannelNotes {
+    /// Messages whose id was reported once. Both the response and the first callback have it.
+    named: FxHashSet<MessageId>,
+    /// Newest last.
+    errors: Vec<ChannelError>,
+}
+
+impl ChannelNotes {
+    /// Lets the next report of each id write it again, because an append has failed.
+    pub(super) fn forget_written(&mut self) {
+        self.named.clear();
+    }
+
+    pub(super) fn error(&self, code: u32) -> Option<&ChannelError> {
+        self.errors.iter().find(|error| error.code == code)
+    }
+}
+
+impl InstanceState {
+    pub(super) fn on_named(&mut self, id: MessageId, text: &str, at: Timestamp) {
+        let named = &mut self.notes.named;
+        if named.remove(&id) {
+            return;
+        }
+        if named.len() >= MAX_NAMED {
+            named.clear();
+        }
+        named.insert(id);
+        let (instance, day) = (self.me.id(), at.day());
+        let channel_id = ChannelId {
+            instance,
+            day,
+            text,
+        };
+        let (format, mut rows) = (self.me.context.node.format(), RowGroup::default());
+        channel_id.put_ours(id, format, &mut rows);
+        channel_id.put_theirs(id, format, &mut rows);
+        self.outcomes.add_rows(rows);
+    }
+
+    pub(super) fn on_explained(&mut self, id: MessageId, error: ChannelError) {
+        let mut rows = RowGroup::default();
+        errors::put(id, &error, &mut rows);
+        self.outcomes.add_rows(rows);
+        if self.notes.error(error.code).is_none() {
+            tracing::info!(
+                instance = %self.me.id(),
+                message = %id,
+                code = error.code,
+                text = ?error.text,
+                trace_id = ?error.trace_id,
+                "the channel refuses a message with a new code"
+            );
+        }
+        let latest = &mut self.notes.errors;
+        latest.retain(|other| other.code != error.code);
+        if latest.len() == MAX_ERRORS {
+            latest.remove(0);
+        }
+        latest.push(error);
+    }
+}

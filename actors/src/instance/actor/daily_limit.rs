@@ -1,0 +1,205 @@
+//! Keeps the channel's daily limit of first contacts. It delays only templates that would add a
+//! person: one who is not counted yet, and whose window is not open.
+
+use std::time::Duration;
+
+use zajil_model::address::Address;
+use zajil_model::first_contacts::{FirstContactUsage, FirstContacts, UNLIMITED};
+use zajil_model::hold::Hold;
+use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::lifecycle::MessageEvent;
+use zajil_model::message::{MessageRef, Payload, Queue};
+use zajil_model::send_window::WindowEntry;
+use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
+
+use crate::inbound::last_written;
+use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::instance::context::InstanceContext;
+use crate::instance::counted_people;
+use crate::rows::read_all;
+
+/// Minimum length of the hold that shows the limit. Places become free one by one, and each new
+/// hold is stored and reported.
+const MIN_HOLD: Duration = Duration::from_secs(300);
+
+/// How long a message waits for the read of its recipient's window. Then the window counts as
+/// closed.
+const READ_TIMEOUT: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub(super) struct DailyLimit {
+    people: FirstContacts,
+    /// Messages of this turn whose recipient's window has to be read.
+    unread: Vec<(MessageId, Address)>,
+}
+
+/// What is known about the window of a message's recipient.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum ReplyWindow {
+    Unread,
+    /// Also while it is being read.
+    Closed,
+    OpenUntil(Timestamp),
+}
+
+pub(super) enum Admission {
+    Granted,
+    /// The message waits for the read of a window, at most until this time.
+    Reading(Timestamp),
+    /// The limit is reached, probably until this time.
+    Full(Timestamp),
+}
+
+impl DailyLimit {
+    /// `limit` is that of the last actor.
+    pub(super) async fn read(
+        context: &InstanceContext,
+        instance: InstanceId,
+        limit: Option<u32>,
+    ) -> Result<Self, StoreError> {
+        let (store, now) = (&*context.node.store, context.node.clock.now());
+        let people = match limit {
+            None | Some(UNLIMITED) => Vec::new(),
+            Some(_) => counted_people::read(store, instance, now).await?,
+        };
+        Ok(Self {
+            people: FirstContacts::restored(limit, people),
+            unread: Vec::new(),
+        })
+    }
+
+    pub(super) const fn limit(&self) -> Option<u32> {
+        self.people.limit()
+    }
+
+    pub(super) fn usage(&mut self, now: Timestamp) -> Option<FirstContactUsage> {
+        self.people.advance(now);
+        self.people.usage(now)
+    }
+}
+
+impl InstanceState {
+    /// Decides whether the limit lets a message go, and counts its recipient if so.
+    pub(super) fn admit(
+        &mut self,
+        ready: &mut WindowEntry<QueuedMessage>,
+        now: Timestamp,
+    ) -> Admission {
+        let has_windows = self.session.reply_window().is_some();
+        let is_open = matches!(ready.item.window, ReplyWindow::OpenUntil(end) if end > now);
+        let may_be_limited = has_windows || self.daily_limit.limit().is_some();
+        if !is_template(&ready.item.message) || is_open || !may_be_limited {
+            return Admission::Granted;
+        }
+        let (person, usage) = (person(&ready.recipient), self.daily_limit.usage(now));
+        if usage.is_some() && !self.daily_limit.people.contains(person) {
+            if has_windows && ready.item.window == ReplyWindow::Unread {
+                ready.item.window = ReplyWindow::Closed;
+                let unread = (ready.id, ready.recipient.clone());
+                self.daily_limit.unread.push(unread);
+                return Admission::Reading(now + READ_TIMEOUT);
+            }
+            if let Some(hold) = self.limit_hold(matches!(ready.queue, Queue::Part(_)), now) {
+                let until = hold.until.max(now + MIN_HOLD);
+                if !self.holds.saved().active(now).any(Hold::is_own_limit) {
+                    self.add_hold(Hold::own_limit(until), now);
+                }
+                return Admission::Full(until);
+            }
+        }
+        if self.daily_limit.people.count(person, ready.id, now) {
+            let row = counted_people::add(self.me.id(), person, now);
+            self.outcomes.add_rows(row);
+        }
+        Admission::Granted
+    }
+
+    /// Returns a hold if no further person may be added, by a batch or by a single message.
+    pub(super) fn limit_hold(&mut self, is_batch: bool, now: Timestamp) -> Option<Hold> {
+        let usage = self.daily_limit.usage(now)?;
+        let kept = self.me.instance.pace.singles_percent;
+        let is_full = usage.is_full(if is_batch { kept } else { 0 });
+        is_full.then(|| Hold::own_limit(usage.frees.0))
+    }
+
+    /// Whether sending a message would add a person, as far as is known.
+    pub(super) fn adds_person(&self, message: &MessageRef) -> bool {
+        let person = person(&message.message().recipient);
+        is_template(message) && !self.daily_limit.people.contains(person)
+    }
+
+    /// Frees the place of a message that has not reached its recipient.
+    pub(super) fn count_delivery(&mut self, id: MessageId, event: MessageEvent) {
+        let people = &mut self.daily_limit.people;
+        match event {
+            MessageEvent::Delivered | MessageEvent::Read => people.on_delivered(id),
+            MessageEvent::Attempt(_)
+            | MessageEvent::Acked
+            | MessageEvent::HeldBack
+            | MessageEvent::Unknown => {}
+            MessageEvent::Refused { .. }
+            | MessageEvent::Scheduled(_)
+            | MessageEvent::Due
+            | MessageEvent::Rejected(_)
+            | MessageEvent::Failed(_)
+            | MessageEvent::Expired
+            | MessageEvent::Cancelled
+            | MessageEvent::Suppressed => {
+                if let Some((person, at)) = people.on_undelivered(id) {
+                    let row = counted_people::remove(self.me.id(), person, at);
+                    self.outcomes.add_rows(row);
+                    self.lift_own_limit();
+                }
+            }
+        }
+    }
+
+    /// Sets the instance's share of the limit, which may be [`UNLIMITED`].
+    pub(super) fn limit_first_contacts(&mut self, people: u32) {
+        if self.daily_limit.people.set_limit(people) {
+            self.lift_own_limit();
+        }
+    }
+
+    /// Reads the windows for which messages have begun to wait in this turn.
+    pub(super) fn read_windows(&mut self) {
+        let unread = std::mem::take(&mut self.daily_limit.unread);
+        let Some(length) = self.session.reply_window().filter(|_| !unread.is_empty()) else {
+            return;
+        };
+        let (store, send) = (self.me.context.node.store.clone(), self.me.sender());
+        let (instance, now) = (self.me.id(), self.me.now());
+        self.me.context.node.tasks.spawn(async move {
+            let store = &*store;
+            let reads = unread.iter().map(|(id, person)| async move {
+                let written = last_written(store, instance, person, (now, length)).await?;
+                Ok::<_, StoreError>((*id, written.map(|at| at + length)))
+            });
+            match read_all(reads).await {
+                Ok(windows) => send(InstanceMsg::WindowsRead(windows)),
+                Err(error) => tracing::warn!(%instance, %error, "cannot read windows"),
+            }
+        });
+    }
+
+    pub(super) fn on_windows_read(&mut self, windows: Vec<(MessageId, Option<Timestamp>)>) {
+        let now = self.me.now();
+        for (id, open_until) in windows {
+            self.window.hasten(id, now, |item| {
+                item.window = open_until.map_or(ReplyWindow::Closed, ReplyWindow::OpenUntil);
+                std::mem::take(&mut item.is_delayed)
+            });
+        }
+    }
+}
+
+fn is_template(message: &MessageRef) -> bool {
+    matches!(message.message().payload, Payload::Template(_))
+}
+
+/// All notations of a number count as one person.
+fn person(address: &Address) -> u64 {
+    address.duplicate_key().stable_hash()
+}

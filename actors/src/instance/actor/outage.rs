@@ -1,0 +1,58 @@
+//! Reacts to an outage of the channel: lost answers, and errors that come after an ack.
+
+use zajil_model::hold::{Hold, HoldScope};
+use zajil_model::refusal::{Failure, Reason};
+use zajil_model::time::{Mono, Timestamp};
+
+use crate::instance::actor::{InstanceMsg, InstanceState};
+
+impl InstanceState {
+    /// Counts a lost answer. Where the channel detects repeated ids, that costs no message.
+    pub(super) fn on_answer_lost(&mut self) {
+        let mono = self.me.mono();
+        if self.claims.are_taken() && self.outbox.lost_answers_mut().on_lost(mono) {
+            tracing::warn!(
+                instance = %self.me.id(),
+                "the channel reports no outcomes; sending stops until a probe and a message succeed"
+            );
+        }
+    }
+
+    /// Call this when an open attempt gets its outcome. Late reports about earlier messages say
+    /// nothing about the present.
+    pub(super) fn on_answer(&mut self) {
+        if self.outbox.lost_answers_mut().on_answer() {
+            tracing::info!(instance = %self.me.id(), "the channel takes messages again");
+        }
+    }
+
+    pub(super) fn probe_when_due(&mut self, mono: Mono) {
+        if !self.outbox.lost_answers_mut().begin_probe(mono) {
+            return;
+        }
+        let (transport, send) = (self.session.transport().cloned(), self.me.sender());
+        self.me.context.node.tasks.spawn(async move {
+            let is_good = match transport {
+                Some(transport) => transport.probe().await,
+                None => false,
+            };
+            send(InstanceMsg::Probed(is_good));
+        });
+    }
+
+    /// Counts a message that the channel accepted, and then lost to a fault of its service.
+    pub(super) fn on_late_error(&mut self, code: u32, now: Timestamp) {
+        if let Some(wait) = self.late_errors.on_error()
+            && self.holds.of_all(now).is_none()
+        {
+            let reason = Reason::Temporary;
+            let hold = Hold {
+                scope: HoldScope::Instance,
+                template: None,
+                failure: Failure { reason, code },
+                until: now + wait,
+            };
+            self.add_hold(hold, now);
+        }
+    }
+}

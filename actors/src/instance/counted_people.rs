@@ -1,0 +1,48 @@
+//! The people who count towards the daily limit of an instance, stored for its next actor.
+
+use zajil_model::first_contacts::COUNTED_FOR;
+use zajil_model::id::InstanceId;
+use zajil_model::time::{Day, Timestamp};
+use zajil_storage::{RowStore, StoreError, Table};
+
+use crate::rows::{ExpiringTable, RowGroup};
+
+/// Since when a person counts, by the hash of their address. An instance adds at most its limit to
+/// one partition a day, and as many again whose messages fail.
+const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> =
+    ExpiringTable::new(Table::Conversations, "first contacts", 1);
+
+/// Replaces the time of a person who no longer counts. A deletion would slow down the next scan.
+const NEVER: Timestamp = Timestamp::from_micros(0);
+
+pub(super) fn add(instance: InstanceId, person: u64, at: Timestamp) -> RowGroup {
+    put((instance, person), at.day(), at)
+}
+
+pub(super) fn remove(instance: InstanceId, person: u64, added_at: Timestamp) -> RowGroup {
+    put((instance, person), added_at.day(), NEVER)
+}
+
+pub(super) async fn read(
+    store: &dyn RowStore,
+    instance: InstanceId,
+    now: Timestamp,
+) -> Result<Vec<(Timestamp, u64)>, StoreError> {
+    let (since, mut people) = (now - COUNTED_FOR, Vec::new());
+    for day in [since.day(), now.day()] {
+        let scan = PEOPLE.scan(day, instance.get());
+        let found = scan.of_first(store, instance, None, usize::MAX, |at| *at > since);
+        people.extend(found.await?.into_iter().map(|(person, at)| (at, person)));
+    }
+    Ok(people)
+}
+
+pub(crate) async fn delete_expired(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
+    PEOPLE.delete_before(store, (now - COUNTED_FOR).day()).await
+}
+
+fn put(key: (InstanceId, u64), day: Day, value: Timestamp) -> RowGroup {
+    let mut group = RowGroup::default();
+    group.put(&PEOPLE, day, key.0.get(), key, &value);
+    group
+}

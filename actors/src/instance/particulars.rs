@@ -1,0 +1,40 @@
+//! What the channel has said about a message, beside its status.
+
+use zajil_model::instance::Instance;
+use zajil_model::refusal::ChannelError;
+use zajil_storage::{MessageRecord, StoreError};
+
+use super::Instances;
+use crate::channel::{errors, ids};
+
+#[derive(Clone, Debug, Default)]
+pub struct Particulars {
+    /// The channel's own id of the message.
+    pub channel_id: Option<Box<str>>,
+    pub error: Option<ChannelError>,
+}
+
+impl Instances {
+    /// # Errors
+    /// An error of the store.
+    pub async fn particulars(
+        &self,
+        instance: &Instance,
+        record: &MessageRecord,
+    ) -> Result<Particulars, StoreError> {
+        let (store, id, state) = (&*self.node.store, record.id(), &record.state);
+        let mut particulars = Particulars::default();
+        let channel = self.context.channels.get(instance.transport);
+        let is_named = channel.is_some_and(|it| it.capabilities(&instance.settings).names_messages);
+        let reported_at = state
+            .sent_at
+            .or(state.ended_at.filter(|_| state.by_channel));
+        if let Some(at) = reported_at.filter(|_| is_named) {
+            particulars.channel_id = ids::channel_id_of(store, instance.id, at.day(), id).await?;
+        }
+        if let Some(failure) = state.failure {
+            particulars.error = errors::of(store, id, failure).await?;
+        }
+        Ok(particulars)
+    }
+}

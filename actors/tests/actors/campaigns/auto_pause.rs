@@ -1,0 +1,146 @@
+//! A batch pauses by itself before it has used up its list.
+
+use zajil_model::batch::auto_pause::{AutoPause, PauseRule};
+use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::hold::HoldScope;
+use zajil_model::refusal::{Reason, Refusal};
+
+use super::{like_meta, seconds};
+use crate::support::people::{nth_person, report, written};
+use crate::support::whatsapp::PERSON_LIMITED;
+
+#[tokio::test(start_paused = true)]
+async fn late_failures_pause_a_batch_until_it_is_resumed() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 1_000).await;
+
+    let dropped = (Reason::InvalidContent, 53);
+    world.fail_late(30, |_| Some(dropped)).await;
+
+    let (view, lost) = (world.batch(id).await, world.whatsapp.frames().len());
+    let cause = view.record.pause_cause.unwrap();
+    assert_eq!(
+        (cause.rule, cause.failure.unwrap().code),
+        (PauseRule::SameFailure, 53)
+    );
+    assert!(lost <= 300, "{lost}");
+    assert_eq!((view.failures[0].count, view.eta), (lost as u64, None));
+    let (audit, _) = world
+        .engine
+        .audit_log()
+        .page(world.account, None, 9)
+        .await
+        .unwrap();
+    assert_eq!(
+        (&*audit[0].actor, &*audit[0].action),
+        ("system", "batch.paused")
+    );
+
+    world.command(id, BatchCommand::Resume).await;
+    seconds(15).await;
+
+    let record = world.batch(id).await.record;
+    assert_eq!(
+        (record.life.state, record.pause_cause),
+        (BatchState::Finished, None)
+    );
+    assert_eq!(world.whatsapp.frames().len(), 1_000);
+}
+
+#[tokio::test(start_paused = true)]
+async fn ordinary_losses_and_some_failures_pause_nothing() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 1_500).await;
+
+    let failure = |n: usize| match n {
+        ..400 => Some((Reason::NoSuchRecipient, 26)),
+        400..800 => Some((Reason::NotAllowed, PERSON_LIMITED)),
+        _ => n.is_multiple_of(2).then_some((Reason::Temporary, 16)),
+    };
+    world.fail_late(25, failure).await;
+
+    let view = world.batch(id).await;
+    assert_eq!(view.record.life.state, BatchState::Finished);
+    let counts: Vec<_> = view
+        .failures
+        .iter()
+        .map(|it| (it.failure.code, it.count))
+        .collect();
+    assert_eq!(counts, [(26, 400), (PERSON_LIMITED, 400), (16, 350)]);
+}
+
+/// Returns the rule that pauses a batch in which a third of the rows fail with `code`.
+async fn paused_by(auto_pause: AutoPause, code: u32) -> Option<PauseRule> {
+    let world = like_meta().await;
+    let mut new = world.offer_batch();
+    new.auto_pause = auto_pause;
+    let id = world.start_batch(new, 1_000).await;
+    let failure = |n: usize| n.is_multiple_of(3).then_some((Reason::NotAllowed, code));
+    world.fail_late(10, failure).await;
+    world.batch(id).await.record.pause_cause.map(|it| it.rule)
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_threshold_counts_its_own_failures() {
+    let rules = |failed, limited| AutoPause {
+        failed_percent: Some(failed),
+        limited_percent: Some(limited),
+        ..AutoPause::default()
+    };
+
+    assert_eq!(
+        paused_by(rules(25.0, 25.0), 7).await,
+        Some(PauseRule::Failed)
+    );
+    assert_eq!(paused_by(rules(45.0, 25.0), 7).await, None);
+    assert_eq!(
+        paused_by(rules(25.0, 25.0), PERSON_LIMITED).await,
+        Some(PauseRule::Limited)
+    );
+    assert_eq!(paused_by(rules(25.0, 45.0), PERSON_LIMITED).await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn opt_outs_pause_a_batch_from_the_tenth_on() {
+    let world = like_meta().await;
+    let mut new = world.offer_batch();
+    new.auto_pause.opt_out_percent = Some(1.0);
+    let id = world.start_batch(new, 2_000).await;
+    let mut rules = Vec::new();
+
+    for people in [0..9, 9..10] {
+        seconds(2).await;
+        let stops = people.map(|n| written(&nth_person(n), "STOP", world.clock.now()));
+        report(&world.engine, &world.instance, stops).await.unwrap();
+        seconds(2).await;
+        rules.push(world.batch(id).await.record.pause_cause.map(|it| it.rule));
+    }
+
+    assert_eq!(rules, [None, Some(PauseRule::OptOuts)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn restriction_pauses_a_batch_once() {
+    let world = like_meta().await;
+    let mut new = world.offer_batch();
+    new.auto_pause.on_restriction = true;
+    let id = world.start_batch(new, 1_000).await;
+    seconds(2).await;
+    let (scope, frame) = (HoldScope::Template, &world.whatsapp.frames()[0]);
+    let hold = Refusal::Hold {
+        scope,
+        seconds: 3_600,
+    };
+
+    world.callback(vec![world.refused(frame, hold, 15)]).await;
+    seconds(2).await;
+
+    let cause = world.batch(id).await.record.pause_cause.unwrap();
+    assert_eq!(
+        (cause.rule, cause.failure.unwrap().code),
+        (PauseRule::Restriction, 15)
+    );
+    world.command(id, BatchCommand::Resume).await;
+    seconds(5).await;
+    assert_eq!(world.batch(id).await.record.life.state, BatchState::Running);
+}

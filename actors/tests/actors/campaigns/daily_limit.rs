@@ -1,0 +1,103 @@
+//! The channel's daily limit counts people who get a template outside their window.
+
+use std::time::Duration;
+
+use zajil_model::batch::BatchState;
+use zajil_model::lifecycle::Status;
+use zajil_model::message::{Payload, TemplateMessage};
+use zajil_model::refusal::Reason;
+use zajil_transport::{Quality, TransportEvent};
+
+use super::{like_meta, seconds};
+use crate::support::people::{person, report, written};
+use crate::support::{World, text};
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// The first recipient of a batch.
+const COUNTED: &str = "+966500000000";
+
+async fn limited_to_250() -> World {
+    let world = like_meta().await;
+    let quality = Quality {
+        people_a_day: Some(250),
+        ..Quality::default()
+    };
+    world.callback(vec![TransportEvent::Quality(quality)]).await;
+    seconds(1).await;
+    world
+}
+
+/// Returns whether a template goes out within a second.
+async fn gets_code(world: &World, recipient: &str) -> bool {
+    let mut message = text(recipient, "");
+    message.payload = Payload::Template(Box::new(TemplateMessage {
+        name: "login_code".into(),
+        language: "ar".into(),
+        components: None,
+    }));
+    let id = world.send(vec![message]).await.first;
+    seconds(1).await;
+    world.state(id).await.status == Status::Sent
+}
+
+#[tokio::test(start_paused = true)]
+async fn failed_messages_do_not_count() {
+    let world = limited_to_250().await;
+    let id = world.start_batch(world.offer_batch(), 300).await;
+
+    let fifth = |n: usize| n.is_multiple_of(5).then_some((Reason::NoSuchRecipient, 26));
+    world.fail_late(10, fifth).await;
+
+    assert_eq!(
+        world.batch(id).await.record.life.state,
+        BatchState::Finished
+    );
+    assert_eq!(world.whatsapp.frames().len(), 300);
+}
+
+#[tokio::test(start_paused = true)]
+async fn limit_holds_only_messages_that_add_a_person() {
+    let mut world = limited_to_250().await;
+    let began = world.clock.now();
+    let id = world.start_batch(world.offer_batch(), 300).await;
+    seconds(10).await;
+    let view = world.batch(id).await;
+    assert_eq!(
+        (world.whatsapp.frames().len(), view.waiting[0].rows),
+        (250, 50)
+    );
+    assert!(world.whatsapp.frames().is_sorted_by_key(|frame| frame.id));
+    assert!(view.waiting[0].wait.hold().unwrap().is_own_limit());
+    assert_eq!(
+        view.eta.unwrap().since(began).as_secs() / 10,
+        DAY.as_secs() / 10
+    );
+
+    world.crash_and_restart().await;
+    let (writer, stranger) = ("+966511111111", "+966522222222");
+    let hello = written(&person(Some(writer), None), "hello", world.clock.now());
+    report(&world.engine, &world.instance, [hello])
+        .await
+        .unwrap();
+
+    assert!(gets_code(&world, COUNTED).await);
+    assert!(gets_code(&world, writer).await);
+    assert!(!gets_code(&world, stranger).await);
+    assert_eq!(world.batch(id).await.waiting[0].rows, 50);
+}
+
+#[tokio::test(start_paused = true)]
+async fn share_of_the_limit_is_left_to_single_messages() {
+    let mut world = limited_to_250().await;
+    world.change(|it| it.pace.singles_percent = 10).await;
+
+    world.start_batch(world.offer_batch(), 300).await;
+    seconds(10).await;
+
+    assert_eq!(world.whatsapp.frames().len(), 225);
+    assert!(gets_code(&world, "+966522222222").await);
+    world.change(|it| it.pace.singles_percent = 0).await;
+    seconds(2).await;
+    assert_eq!(world.whatsapp.frames().len(), 250);
+}

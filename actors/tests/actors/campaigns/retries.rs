@@ -1,0 +1,167 @@
+//! The retry of a batch sends each row again that nobody has got, once.
+
+use std::time::Duration;
+
+use zajil_actors::batch::{BatchError, BatchView};
+use zajil_actors::directory::PageRequest;
+use zajil_model::batch::BatchCommand;
+use zajil_model::batch::retry::Ending;
+use zajil_model::id::BatchId;
+use zajil_model::refusal::{Reason, Refusal};
+use zajil_transport::TransportEvent;
+
+use super::{like_meta, seconds};
+use crate::support::faulty_store::store_with_faults;
+use crate::support::whatsapp::PERSON_LIMITED;
+use crate::support::{World, opt_out, per_second};
+
+impl World {
+    async fn retry(&self, id: BatchId, endings: &[Ending]) -> Result<BatchView, BatchError> {
+        let batches = self.engine.batches();
+        let plan = batches.plan_retry((self.account, id), endings.to_vec());
+        batches.retry(plan.await?, None).await
+    }
+
+    async fn fail(&self, row: usize, reason: Reason, code: u32) {
+        let frame = &self.whatsapp.frames()[row];
+        let failed = self.refused(frame, Refusal::Permanent(reason), code);
+        self.callback(vec![failed]).await;
+    }
+
+    /// Starts a batch, and returns the last digits of its recipients.
+    async fn recipients_of(&self, batch: &BatchView) -> Vec<u64> {
+        let before = self.whatsapp.frames().len();
+        self.command(batch.record.id, BatchCommand::Start).await;
+        seconds(3).await;
+        let frames = self.whatsapp.frames().split_off(before);
+        frames
+            .iter()
+            .map(|it| it.recipient.digits() % 100)
+            .collect()
+    }
+}
+
+async fn finished(rows: u64) -> (World, BatchId) {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), rows).await;
+    seconds(3 + rows / 80).await;
+    (world, id)
+}
+
+#[tokio::test(start_paused = true)]
+async fn retry_takes_only_rows_that_can_pass() {
+    let (world, id) = finished(8).await;
+    for row in [1, 2, 3, 4] {
+        world.fail(row, Reason::Dropped, 35).await;
+    }
+    world.fail(5, Reason::NoSuchRecipient, 26).await;
+    world.fail(6, Reason::InvalidContent, 9).await;
+    let (wa_id, at) = (world.whatsapp.frames()[2].wa_id, world.clock.now());
+    world
+        .callback(vec![TransportEvent::Received { wa_id, at }])
+        .await;
+    let stop = opt_out("+966500000003", at);
+    world
+        .engine
+        .opt_outs()
+        .suppress(world.account, stop)
+        .await
+        .unwrap();
+
+    let retry = world.retry(id, &[]).await.unwrap();
+
+    assert_eq!(
+        (
+            retry.record.retry_of.unwrap().batch,
+            retry.progress.suppressed
+        ),
+        (id, 1)
+    );
+    assert_eq!(world.recipients_of(&retry).await, [1, 4]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_two_retries_take_the_same_row() {
+    let (world, id) = finished(8).await;
+    world.fail(1, Reason::Dropped, 35).await;
+    world.fail(2, Reason::InvalidContent, 9).await;
+    let cancelled = world.retry(id, &[]).await.unwrap().record.id;
+    let refused = world.retry(id, &[]).await.unwrap_err().to_string();
+    assert!(refused.contains(&cancelled.to_string()), "{refused}");
+    world.command(cancelled, BatchCommand::Cancel).await;
+    let first = world.retry(id, &[]).await.unwrap();
+    assert_eq!(world.recipients_of(&first).await, [1]);
+
+    world.fail(3, Reason::Dropped, 35).await;
+    let named = [Ending::Reason(Reason::Dropped), Ending::Code(9)];
+    let second = world.retry(id, &named).await.unwrap();
+
+    assert_eq!(world.recipients_of(&second).await, [2, 3]);
+    assert!(matches!(
+        world.retry(id, &[]).await,
+        Err(BatchError::NoRetry(_))
+    ));
+}
+
+#[tokio::test(start_paused = true)]
+async fn limited_people_wait_a_day_and_get_two_retries() {
+    let (world, mut id) = finished(1).await;
+
+    for generation in 0..2 {
+        world
+            .fail(generation, Reason::NotAllowed, PERSON_LIMITED)
+            .await;
+        let retry = world.retry(id, &[]).await.unwrap();
+        id = retry.record.id;
+        let early = world
+            .engine
+            .batches()
+            .command(world.account, id, BatchCommand::Start);
+        assert!(matches!(early.await, Err(BatchError::NoRetry(_))));
+        tokio::time::sleep(Duration::from_secs(86_400)).await;
+        assert_eq!(world.recipients_of(&retry).await, [0]);
+    }
+
+    world.fail(2, Reason::NotAllowed, PERSON_LIMITED).await;
+    assert!(matches!(
+        world.retry(id, &[]).await,
+        Err(BatchError::NoRetry(_))
+    ));
+}
+
+#[tokio::test(start_paused = true)]
+async fn interrupted_retry_continues_without_doubling_a_row() {
+    let (faults, store) = store_with_faults();
+    let mut world = World::on(store, per_second(80.0)).await;
+    world.change(|instance| instance.paused = true).await;
+    let id = world.start_batch(world.offer_batch(), 2_500).await;
+    world.command(id, BatchCommand::Cancel).await;
+    faults.pause_appends();
+
+    // The client leaves while the second block waits for the store.
+    let leaves = async {
+        seconds(1).await;
+        faults.write_one_append();
+        seconds(1).await;
+    };
+    tokio::select! {
+        biased;
+        done = world.retry(id, &[Ending::Cancelled]) => panic!("{done:?}"),
+        () = leaves => faults.resume_appends(),
+    }
+    let page = PageRequest { skip: 0, limit: 9 };
+    let draft = world.engine.batches().list(world.account, page).await;
+    let draft = world.batch(draft.unwrap().items[0].id).await;
+    assert_eq!(draft.counts.iter().sum::<u64>(), 2_000);
+
+    let retry = world.retry(id, &[]).await.unwrap();
+
+    assert_eq!(
+        (retry.record.id, retry.record.life.sealed),
+        (draft.record.id, true)
+    );
+    assert_eq!(
+        (retry.progress.accepted, retry.counts.iter().sum::<u64>()),
+        (2_500, 2_500)
+    );
+}

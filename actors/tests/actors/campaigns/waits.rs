@@ -1,0 +1,142 @@
+//! A failure that comes by callback affects other messages, and whatever waits says why.
+
+use std::sync::Arc;
+
+use zajil_model::batch::BatchState;
+use zajil_model::hold::HoldScope;
+use zajil_model::lifecycle::Status;
+use zajil_model::refusal::{ChannelError, Reason, Refusal};
+use zajil_model::wait::{STALLED_AFTER, WaitDetail};
+use zajil_transport::{SessionEvent, TransportEvent};
+
+use super::{like_meta, seconds};
+use crate::support::faulty_store::FaultyStore;
+use crate::support::{World, per_second, silent, text};
+
+#[tokio::test(start_paused = true)]
+async fn late_failure_holds_its_template_until_it_is_lifted() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 400).await;
+    seconds(1).await;
+    let (scope, frame) = (HoldScope::Template, &world.whatsapp.frames()[0]);
+    let error = ChannelError::new(15, "paused for low quality", Some("A1"));
+    let failed = vec![
+        TransportEvent::Explained {
+            wa_id: frame.wa_id,
+            error: Box::new(error.clone()),
+        },
+        world.refused(frame, Refusal::Permanent(Reason::TemplateUnavailable), 15),
+        world.refused(
+            frame,
+            Refusal::Hold {
+                scope,
+                seconds: 10_800,
+            },
+            15,
+        ),
+    ];
+
+    world.callback(failed.clone()).await;
+    seconds(90).await;
+
+    let view = world.batch(id).await;
+    assert!(world.whatsapp.frames().len() < 100);
+    assert_eq!(
+        (view.eta, view.waiting[0].wait.hold().unwrap().scope),
+        (None, scope)
+    );
+    assert_eq!(
+        [&view.waiting[0].error, &view.failures[0].error],
+        [&Some(error); 2]
+    );
+
+    let template = Some(("offer".into(), "ar".into()));
+    let lifted = TransportEvent::Session(SessionEvent::Lifted { scope, template });
+    world.callback(vec![lifted]).await;
+    // The channel repeats the failure, which is no reason to wait again.
+    world.callback(failed).await;
+    seconds(6).await;
+
+    let view = world.batch(id).await;
+    assert_eq!(
+        (view.record.life.state, view.failures[0].count),
+        (BatchState::Finished, 1)
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_errors_of_the_service_stop_the_instance_briefly() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 400).await;
+    seconds(1).await;
+    let frames = world.whatsapp.frames();
+
+    let errors = frames[..11]
+        .iter()
+        .map(|it| world.refused(it, Refusal::Temporary, 16));
+    world.callback(errors.collect()).await;
+
+    let sent = world.whatsapp.frames().len();
+    seconds(29).await;
+    assert_eq!(world.whatsapp.frames().len(), sent);
+    seconds(7).await;
+    assert_eq!(
+        world.batch(id).await.record.life.state,
+        BatchState::Finished
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn held_back_rows_are_counted_until_their_next_status() {
+    let world = like_meta().await;
+    world.whatsapp.set_script(silent());
+    let id = world.start_batch(world.offer_batch(), 3).await;
+    seconds(1).await;
+    let (frames, at) = (world.whatsapp.frames(), world.clock.now());
+    for wa_id in frames.iter().map(|frame| frame.wa_id) {
+        world
+            .whatsapp
+            .report(TransportEvent::HeldBack { wa_id, at })
+            .await;
+    }
+    seconds(1).await;
+    assert_eq!(world.batch(id).await.held_back, 3);
+
+    let sent = TransportEvent::Acked {
+        wa_id: frames[0].wa_id,
+        at,
+    };
+    let dropped = world.refused(&frames[1], Refusal::Permanent(Reason::Dropped), 35);
+    world.callback(vec![sent, dropped]).await;
+
+    let view = world.batch(id).await;
+    assert_eq!((view.held_back, view.counts[Status::Sent as usize]), (1, 2));
+    assert!(world.state(frames[2].id).await.held_back);
+}
+
+#[tokio::test(start_paused = true)]
+async fn instance_that_sends_nothing_without_a_reason_is_stalled() {
+    let store = Arc::new(FaultyStore::default());
+    let world = World::on(Arc::clone(&store) as _, per_second(1.0)).await;
+    let to = |n| text(&format!("+96650123456{n}"), "hello");
+    let first = world.send((0..9).map(to).collect()).await.first;
+    let detail = async || {
+        let view = world
+            .engine
+            .instances()
+            .instance_view(&world.instance)
+            .await;
+        view.waiting.and_then(|wait| wait.detail)
+    };
+    seconds(2).await;
+
+    store.pause_appends();
+    seconds(STALLED_AFTER.as_secs() - 5).await;
+    assert_eq!(detail().await, None);
+    seconds(10).await;
+    assert_eq!(detail().await, Some(WaitDetail::Stalled));
+
+    store.resume_appends();
+    world.wait_for_status(first.plus(8), Status::Sent).await;
+    assert_eq!(detail().await, None);
+}

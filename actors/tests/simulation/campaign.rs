@@ -1,0 +1,243 @@
+//! A campaign on two nodes while [`meta`] has faults in bursts, and nodes crash. The faults end at a
+//! random moment. Then every row must settle in time, unless the batch says why it waits.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rand::Rng;
+use zajil_actors::batch::{BatchView, NewRow, RowErrors};
+use zajil_actors::engine::Engine;
+use zajil_actors::engine::dispatch::ReportEvents;
+use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::id::{AccountId, BatchId, InstanceId};
+use zajil_model::instance::Instance;
+use zajil_model::lease::NodeId;
+use zajil_model::lifecycle::Status;
+use zajil_model::pace::PaceSpec;
+
+use crate::customers::batch::SimulatedBatch;
+use crate::variant::Variant;
+use crate::world::World;
+use crate::world::setup::{create_batches, create_instances};
+use meta::{Callback, Fault, Meta};
+
+pub(crate) mod meta;
+
+const ROWS: u64 = 1_000;
+
+/// At this rate, an outage of two seconds meets the limit of open claims.
+const RATE: f64 = 100.0;
+
+/// Time from the end of the faults until the batch is finished. It covers a takeover, a hanging
+/// request, the wait for its report, the longest wait between two trial messages, and the rows.
+const PROGRESS_WITHIN: Duration = Duration::from_secs(100);
+
+/// Time between two rounds of gossip and of callbacks.
+const STEP: Duration = Duration::from_millis(150);
+
+const ASK_TIMEOUT: Duration = Duration::from_secs(60);
+
+struct Campaign {
+    world: World,
+    meta: Arc<Meta>,
+    instances: BTreeMap<InstanceId, Arc<Instance>>,
+    batch: (AccountId, BatchId),
+}
+
+/// Returns how often the batch has paused by itself.
+pub(crate) fn run(seed: u64) -> Result<u32, String> {
+    let mut campaign = Campaign::start(seed);
+    campaign.run_with_faults();
+    let pauses = campaign.demand_progress()?;
+    campaign.compare()?;
+    Ok(pauses)
+}
+
+impl Campaign {
+    fn start(seed: u64) -> Self {
+        let mut world = World::new(seed, Variant::Whole, false);
+        let meta = Meta::new(world.wire.clone(), Arc::clone(&world.oracle));
+        world.meta = Some(Arc::clone(&meta));
+        world.start(NodeId(1));
+        world.start(NodeId(2));
+        world.settle_in();
+        let plan = SimulatedBatch::plan(&mut world.random);
+        let started = world.ask(NodeId(1), ASK_TIMEOUT * 4, |engine| async move {
+            let paces = vec![PaceSpec::per_second(RATE)];
+            let (account, instances) = create_instances(&engine, paces).await;
+            let batch = create_batches(&engine, account, vec![(plan, instances.clone())]).await;
+            upload_and_start(&engine, account, batch[0].id).await;
+            (instances, (account, batch[0].id))
+        });
+        let (instances, batch) = started.expect("a batch starts without faults");
+        let instances = instances.into_iter().map(|it| (it.id, it)).collect();
+        Self {
+            world,
+            meta,
+            instances,
+            batch,
+        }
+    }
+
+    fn run_with_faults(&mut self) {
+        for _ in 0..self.world.random.random_range(1..6) {
+            let random = &mut self.world.random;
+            let fault = Fault::ALL[random.random_range(0..Fault::ALL.len())];
+            let crashed = random
+                .random_bool(0.2)
+                .then(|| NodeId(random.random_range(1..=2)));
+            let (calm, burst) = (random.random_range(0..10), random.random_range(3..50));
+            self.pass(STEP * calm);
+            *self.meta.fault.lock() = Some(fault);
+            self.pass(STEP * burst / 2);
+            crashed.inspect(|node| self.world.end(*node));
+            self.pass(STEP * burst / 2);
+            crashed.inspect(|node| self.world.start(*node));
+            *self.meta.fault.lock() = None;
+        }
+    }
+
+    /// Resumes the batch whenever it shows that a rule has paused it, as its sender would.
+    fn demand_progress(&mut self) -> Result<u32, String> {
+        let (end, mut pauses) = (self.world.now() + PROGRESS_WITHIN, 0);
+        loop {
+            self.pass(Duration::from_secs(2));
+            let view = self.view();
+            match view
+                .as_ref()
+                .map(|it| (it.record.life.state, it.record.pause_cause))
+            {
+                Some((BatchState::Finished, _)) if self.meta.callbacks.lock().is_empty() => {
+                    return Ok(pauses);
+                }
+                Some((BatchState::Paused, Some(_))) => {
+                    pauses += 1;
+                    let (account, id) = self.batch;
+                    self.ask(move |engine| async move {
+                        engine
+                            .batches()
+                            .command(account, id, BatchCommand::Resume)
+                            .await
+                    });
+                }
+                _ => {}
+            }
+            if self.world.now() > end {
+                let waits = view.map(|view| (view.counts, view.waiting));
+                return Err(format!("no progress after the faults: {waits:?}"));
+            }
+        }
+    }
+
+    /// Compares statuses and counts with what Meta has done.
+    fn compare(&mut self) -> Result<(), String> {
+        self.pass(Duration::from_secs(4));
+        if let Some(failure) = self.world.oracle.failure() {
+            return Err(failure);
+        }
+        let ids: Vec<_> = self.instances.keys().copied().collect();
+        let (stored, view) = (self.world.stored(&ids), self.view().ok_or("no view")?);
+        let (delivered, failed) = (self.meta.delivered.lock(), self.meta.failed.lock());
+        for (id, record) in &stored {
+            let fits = match record.state.status {
+                Status::Sent | Status::Delivered => delivered.contains(id),
+                Status::Failed => failed.contains(id),
+                Status::Unknown => !failed.contains(id),
+                _ => false,
+            };
+            if !fits {
+                return Err(format!("{id} is {:?}", record.state));
+            }
+        }
+        let held_back = stored.values().filter(|it| it.state.held_back).count();
+        let counted = view.failures.iter().map(|it| it.count).sum::<u64>();
+        let found = (stored.len() as u64, counted, view.held_back);
+        let expected = (ROWS, failed.len() as u64, held_back as u64);
+        if found == expected {
+            Ok(())
+        } else {
+            Err(format!(
+                "rows, failures and held rows are {found:?}, not {expected:?}"
+            ))
+        }
+    }
+
+    fn view(&mut self) -> Option<BatchView> {
+        let (account, id) = self.batch;
+        let view = self.ask(move |engine| async move { engine.batches().get(account, id).await });
+        view?.ok()
+    }
+
+    fn ask<T: Send + 'static, F: Future<Output = T> + Send + 'static>(
+        &mut self,
+        request: impl FnOnce(Engine) -> F,
+    ) -> Option<T> {
+        let node = *self.world.ready().first()?;
+        self.world.ask(node, ASK_TIMEOUT, request)
+    }
+
+    fn pass(&mut self, span: Duration) {
+        let end = self.world.now() + span;
+        while self.world.now() < end {
+            self.world.gossip.spread();
+            self.post_callbacks();
+            let step_end = self.world.now() + STEP;
+            while self.world.now() < step_end {
+                self.world.tick();
+            }
+        }
+    }
+
+    /// Posts the due callbacks to any node. They are due again later, unless the node confirms them.
+    fn post_callbacks(&mut self) {
+        let (ready, now) = (self.world.ready(), self.world.now());
+        let Some(node) = ready.get(self.world.random.random_range(0..ready.len().max(1))) else {
+            return;
+        };
+        let process = &self.world.nodes[node];
+        for instance in self.instances.values() {
+            let again = now + Duration::from_secs(4);
+            let (mut callbacks, mut events) = (self.meta.callbacks.lock(), Vec::new());
+            for callback in callbacks.iter_mut() {
+                if callback.instance == instance.id && callback.due <= now {
+                    callback.due = again;
+                    events.push(callback.event.clone());
+                }
+            }
+            let Some(engine) = process.engine().filter(|_| !events.is_empty()).cloned() else {
+                continue;
+            };
+            let (meta, id, instance) = (Arc::clone(&self.meta), instance.id, Arc::clone(instance));
+            process.handle().spawn(async move {
+                let request = ReportEvents { instance, events };
+                if engine.callbacks().send_to_owner(request).await.is_ok() {
+                    let is_confirmed = |it: &Callback| (it.instance, it.due) == (id, again);
+                    meta.callbacks.lock().retain(|it| !is_confirmed(it));
+                }
+            });
+        }
+    }
+}
+
+async fn upload_and_start(engine: &Engine, account: AccountId, id: BatchId) {
+    let row = |n| {
+        Ok::<_, RowErrors>(NewRow {
+            recipient: format!("+96650{n:07}").parse().expect("a phone number"),
+            variables: vec![("name".to_owned(), "Sara".to_owned())],
+            content: None,
+            client_ref: None,
+        })
+    };
+    let batches = engine.batches();
+    let mut upload = batches
+        .upload(account, id, 0)
+        .await
+        .expect("an upload begins");
+    let rows = upload.append_rows((0..ROWS).map(row).collect());
+    rows.await.expect("rows are added");
+    for command in [BatchCommand::Seal, BatchCommand::Start] {
+        let done = batches.command(account, id, command);
+        done.await.expect("a batch starts");
+    }
+}

@@ -1,0 +1,95 @@
+//! Words for what a message, a batch or an instance waits for, and for what to do about it.
+
+use serde::Serialize;
+use utoipa::ToSchema;
+use zajil_model::advice::Advice;
+use zajil_model::refusal::{ChannelError, Failure};
+use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
+
+use crate::api_time::{ApiTime, optional_time};
+use crate::integration::instances::HoldShown;
+
+/// What messages wait for.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct Wait {
+    /// Stable code of the reason.
+    #[schema(format = "WaitReason")]
+    reason: &'static str,
+    /// The reason as a sentence for people.
+    message: &'static str,
+    /// What you can do, if the wait does not end by itself.
+    remedy: Option<&'static str>,
+    /// When the wait ends, or when sending is tried again. `null` if that is not known.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    until: Option<ApiTime>,
+    /// The restriction, if `reason` is `restricted`.
+    hold: Option<HoldShown>,
+    /// Whether messages are due and Zajil knows no reason why it has sent none for a minute.
+    stalled: bool,
+}
+
+impl Wait {
+    pub(crate) fn new(
+        wait: &WaitStatus,
+        error: Option<&ChannelError>,
+        advice: impl Fn(Failure) -> Advice,
+    ) -> Self {
+        Self {
+            reason: wait.reason.label(),
+            message: sentence(wait),
+            remedy: remedy(wait, advice),
+            until: optional_time(wait.next_attempt_at),
+            hold: wait
+                .hold()
+                .map(|hold| HoldShown::from(hold).explained(error)),
+            stalled: wait.detail == Some(WaitDetail::Stalled),
+        }
+    }
+}
+
+pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
+    match (&wait.detail, wait.reason) {
+        (Some(WaitDetail::Slowed), _) => {
+            "Sending is slowed down, because statuses arrive faster than they are stored."
+        }
+        (Some(WaitDetail::Outage), _) => {
+            "WhatsApp's responses have no outcome. Sending continues when a probe and one message \
+             have succeeded."
+        }
+        (Some(WaitDetail::AnswerLost), _) => {
+            "The response was lost. WhatsApp may still report whether it has sent the message."
+        }
+        (Some(WaitDetail::Hold(hold)), _) if hold.is_own_limit() => {
+            "The daily limit of people is reached. Only templates to further people wait."
+        }
+        (Some(WaitDetail::Hold(hold)), _) => hold.failure.reason.message(),
+        (Some(WaitDetail::Stalled), _) => {
+            "Messages are due, but none was sent for a minute, and no reason is known."
+        }
+        (None, WaitReason::Pace) => "Messages go out in turn, at the rate of the instance.",
+        (None, WaitReason::Order) => "An earlier message to the same person comes first.",
+        (None, WaitReason::Offline) => {
+            "The instance is not connected, or its node does not respond."
+        }
+        (None, WaitReason::Cap) => "The daily cap of the instance is reached.",
+        (None, WaitReason::Schedule) => "The time for sending has not come yet.",
+        (None, WaitReason::Paused) => "The instance or the batch is paused, or was not started.",
+        (None, WaitReason::Restricted) => "WhatsApp does not accept such messages now.",
+    }
+}
+
+pub(crate) fn remedy(
+    wait: &WaitStatus,
+    advice: impl Fn(Failure) -> Advice,
+) -> Option<&'static str> {
+    match (&wait.detail, wait.reason) {
+        (Some(WaitDetail::Hold(hold)), _) if !hold.is_own_limit() => {
+            Some(advice(hold.failure).remedy)
+        }
+        (Some(WaitDetail::Stalled), _) => {
+            Some("Read the log of the node, and restart it if the log names no cause.")
+        }
+        (None, WaitReason::Offline) => Some("`zajil instance show` names the reason."),
+        _ => None,
+    }
+}

@@ -1,0 +1,81 @@
+//! What a sender can do about a failure. A channel refines this by its own error codes.
+
+use std::time::Duration;
+
+use crate::refusal::Reason;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Advice {
+    /// The most exact reason.
+    pub reason: Reason,
+    /// What to do, in one or two sentences.
+    pub remedy: &'static str,
+    pub resend: Resend,
+}
+
+/// Whether the retry of a batch takes a message that failed in this way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Resend {
+    Never,
+    /// Only if the sender names the reason: it stays until somebody removes it.
+    OnRequest,
+    Yes,
+    /// The channel limits what one person gets, and asks for this wait after the failure.
+    After(Duration),
+}
+
+impl Advice {
+    pub const fn of(reason: Reason) -> Self {
+        use Resend::{Never, OnRequest, Yes};
+        let (resend, remedy) = match reason {
+            Reason::Throttled => (Yes, "Lower the rate with `zajil instance pace`."),
+            Reason::Temporary | Reason::AttemptsExhausted => (Yes, "Try again later."),
+            Reason::NoSuchRecipient => (Never, "Remove the number from your list."),
+            Reason::InvalidContent => (OnRequest, "Correct the content, its file or its template."),
+            Reason::NotAllowed => (OnRequest, "Reach this person in another way."),
+            Reason::Session => (Yes, "Connect the instance again."),
+            Reason::Poison => (
+                Never,
+                "Report this fault of Zajil, with the log of the node.",
+            ),
+            Reason::NoOpenWindow => (
+                OnRequest,
+                "Send an approved template (`channel_template`, `--channel-template`).",
+            ),
+            Reason::TemplateUnavailable => (
+                Yes,
+                "Read the status of the template in WhatsApp Manager. Sending continues when it \
+                 is approved again. To use another template, cancel the waiting messages.",
+            ),
+            Reason::Restricted => (
+                Yes,
+                "Run `zajil instance check`, and read the notices in WhatsApp Manager.",
+            ),
+            Reason::InvalidToken => (
+                Yes,
+                "Replace it with `zajil instance secrets NAME --secret access_token=-`. Waiting \
+                 messages then go out.",
+            ),
+            Reason::MissingPermission => (
+                Yes,
+                "`zajil instance check` names what is missing. Grant it, and then save the token \
+                 again with `zajil instance secrets`.",
+            ),
+            Reason::PaymentRequired => (
+                Yes,
+                "Add or correct the payment method in WhatsApp Manager. Sending continues within \
+                 ten minutes.",
+            ),
+            Reason::Dropped => (
+                Yes,
+                "WhatsApp reviews the account after its first recipients have complained. Wait \
+                 until WhatsApp Manager shows that the review has ended.",
+            ),
+        };
+        Self {
+            reason,
+            remedy,
+            resend,
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! Decides when a batch pauses by itself, because going on would use up its list in vain.
+//!
+//! A channel may accept a message and report its failure seconds later. So the rules compare how
+//! the counts of the batch have changed lately: a row that is `sent` and then fails adds a failure,
+//! and takes its success back.
+
+use std::collections::VecDeque;
+
+use serde::{Deserialize, Serialize};
+
+use crate::failure_counts::{FailureCount, FailureCounts};
+use crate::refusal::{Failure, Reason};
+
+/// Number of recent outcomes that the default rule judges. It is less than a number loses at 80 a
+/// second before the first late failure makes it wait.
+pub const SAME_FAILURE_OUTCOMES: u64 = 50;
+
+/// Share of these outcomes that must have failed for one reason.
+const SAME_FAILURE_PERCENT: f64 = 90.0;
+
+/// Number of recent outcomes that the sender's thresholds judge. With fewer, chance would decide.
+pub const THRESHOLD_OUTCOMES: u64 = 200;
+
+/// Number of opt-outs below which their share means nothing.
+pub const MIN_OPT_OUTS: u64 = 10;
+
+/// Maximum number of samples. Each has an outcome as a rule, so they cover the longer window.
+const MAX_SAMPLES: usize = 2 * THRESHOLD_OUTCOMES as usize;
+
+/// The sender's own rules. The default rule applies beside them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct AutoPause {
+    pub failed_percent: Option<f64>,
+    pub limited_percent: Option<f64>,
+    pub opt_out_percent: Option<f64>,
+    pub on_restriction: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PauseRule {
+    SameFailure,
+    Failed,
+    Limited,
+    OptOuts,
+    Restriction,
+}
+
+impl PauseRule {
+    pub const ALL: [Self; 5] = [
+        Self::SameFailure,
+        Self::Failed,
+        Self::Limited,
+        Self::OptOuts,
+        Self::Restriction,
+    ];
+
+    /// Value in the API and in metrics. The sender's rules have the names of their fields.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::SameFailure => "same_failure",
+            Self::Failed => "failed_percent",
+            Self::Limited => "limited_percent",
+            Self::OptOuts => "opt_out_percent",
+            Self::Restriction => "on_restriction",
+        }
+    }
+}
+
+/// Why a batch paused by itself.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PauseCause {
+    pub rule: PauseRule,
+    /// The most frequent of the failures that the rule counted, or that of the restriction.
+    pub failure: Option<Failure>,
+    /// The rule counted `count` of `of` outcomes. Both are 0 for a restriction.
+    pub count: u64,
+    pub of: u64,
+}
+
+/// The counts of a batch at one time.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Sample {
+    /// Rows that are `sent`, `delivered` or `read`, without those that the channel holds back.
+    pub sent: u64,
+    /// Rows that are `delivered` or `read`.
+    pub delivered: u64,
+    pub failures: FailureCounts,
+}
+
+/// What has happened between two samples.
+struct Window {
+    successes: u64,
+    failures: Vec<(Failure, u64)>,
+}
+
+impl Window {
+    fn between(earlier: &Sample, later: &Sample) -> Self {
+        let added = |it: &FailureCount| {
+            let before = earlier.failures.of(it.failure);
+            (it.failure, it.count.saturating_sub(before))
+        };
+        let delivered = later.delivered.saturating_sub(earlier.delivered);
+        Self {
+            successes: later.sent.saturating_sub(earlier.sent).max(delivered),
+            failures: later.failures.iter().map(added).collect(),
+        }
+    }
+
+    fn failed(&self, selects: impl Fn(Failure) -> bool) -> u64 {
+        let selected = self.failures.iter().filter(|(it, _)| selects(*it));
+        selected.map(|(_, count)| count).sum()
+    }
+
+    fn outcomes(&self, counts: impl Fn(Failure) -> bool) -> u64 {
+        self.successes + self.failed(counts)
+    }
+
+    /// Returns a cause if the selected failures are at least this share of `of` outcomes.
+    fn reaches(
+        &self,
+        rule: PauseRule,
+        (percent, of): (f64, u64),
+        selects: impl Fn(Failure) -> bool,
+    ) -> Option<PauseCause> {
+        let count = self.failed(&selects);
+        let selected = self.failures.iter().filter(|(it, _)| selects(*it));
+        let failure = selected.max_by_key(|(_, count)| count).map(|it| it.0);
+        is_share(count, of, percent).then_some(PauseCause {
+            rule,
+            failure,
+            count,
+            of,
+        })
+    }
+}
+
+fn is_share(count: u64, of: u64, percent: f64) -> bool {
+    count > 0 && count as f64 * 100.0 >= of as f64 * percent
+}
+
+/// The samples since a batch was started or resumed, or since it moved to this node. So what
+/// caused one pause does not cause the next.
+#[derive(Clone, Debug, Default)]
+pub struct OutcomeWatch {
+    /// Newest last.
+    samples: VecDeque<Sample>,
+    sent_at_first: u64,
+    opt_outs: u64,
+}
+
+impl OutcomeWatch {
+    /// Forgets all that happened before this sample.
+    pub fn restart(&mut self, sample: Sample) {
+        *self = Self {
+            sent_at_first: sample.sent,
+            samples: VecDeque::from([sample]),
+            opt_outs: 0,
+        };
+    }
+
+    /// Counts people who opted out through an instance of the batch.
+    pub const fn add_opt_outs(&mut self, people: u64) {
+        self.opt_outs += people;
+    }
+
+    /// Adds a sample, and returns why the batch must pause now. `is_limit` tells failures by the
+    /// channel's limit for each person.
+    pub fn judge(
+        &mut self,
+        sample: Sample,
+        rules: &AutoPause,
+        is_limit: impl Fn(Failure) -> bool,
+    ) -> Option<PauseCause> {
+        match self.samples.back() {
+            None => self.restart(sample),
+            Some(last) if *last == sample => {}
+            Some(_) => self.samples.push_back(sample),
+        }
+        if self.samples.len() > MAX_SAMPLES {
+            self.samples.pop_front();
+        }
+        self.same_failure()
+            .or_else(|| self.above_threshold(rules, is_limit))
+            .or_else(|| self.too_many_opt_outs(rules.opt_out_percent?))
+    }
+
+    /// Returns the shortest window that ends now and has this many outcomes, and their number.
+    fn latest(&self, min: u64, counts: impl Fn(Failure) -> bool) -> Option<(Window, u64)> {
+        let last = self.samples.back()?;
+        self.samples.iter().rev().find_map(|earlier| {
+            let window = Window::between(earlier, last);
+            let outcomes = window.outcomes(&counts);
+            (outcomes >= min).then_some((window, outcomes))
+        })
+    }
+
+    /// The default rule. Ordinary losses count neither for nor against the batch.
+    fn same_failure(&self) -> Option<PauseCause> {
+        let counts = |failure: Failure| !failure.reason.is_about_person();
+        let (window, of) = self.latest(SAME_FAILURE_OUTCOMES, counts)?;
+        let mut reasons = Reason::ALL.into_iter().filter(|it| !it.is_about_person());
+        reasons.find_map(|reason| {
+            let share = (SAME_FAILURE_PERCENT, of);
+            window.reaches(PauseRule::SameFailure, share, |it| it.reason == reason)
+        })
+    }
+
+    fn above_threshold(
+        &self,
+        rules: &AutoPause,
+        is_limit: impl Fn(Failure) -> bool,
+    ) -> Option<PauseCause> {
+        rules.failed_percent.or(rules.limited_percent)?;
+        let (window, of) = self.latest(THRESHOLD_OUTCOMES, |_| true)?;
+        let failed = |percent| window.reaches(PauseRule::Failed, (percent, of), |it| !is_limit(it));
+        let limited = |percent| window.reaches(PauseRule::Limited, (percent, of), &is_limit);
+        let failed = rules.failed_percent.and_then(failed);
+        failed.or_else(|| rules.limited_percent.and_then(limited))
+    }
+
+    /// Opt-outs come minutes after their messages, so all rows since the first sample count.
+    fn too_many_opt_outs(&self, percent: f64) -> Option<PauseCause> {
+        let of = self.samples.back()?.sent.saturating_sub(self.sent_at_first);
+        let count = self.opt_outs;
+        (count >= MIN_OPT_OUTS && of >= count && is_share(count, of, percent)).then_some(
+            PauseCause {
+                rule: PauseRule::OptOuts,
+                failure: None,
+                count,
+                of,
+            },
+        )
+    }
+}

@@ -1,0 +1,113 @@
+//! Decides which rows of an ended batch a retry sends again, and when it may start.
+//!
+//! A message settles once, so a retry is a new batch. No two retries take the same row: each takes
+//! only rows that the earlier ones would not have taken.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::advice::Resend;
+use crate::id::BatchId;
+use crate::lifecycle::{MessageState, Status};
+use crate::refusal::{Failure, Reason};
+use crate::time::Timestamp;
+
+/// Time from the creation of a batch in which its retries may start. Their rows then end before the
+/// files of the batch are deleted.
+pub const RETRY_WITHIN: Duration = Duration::from_secs(30 * 86_400);
+
+/// Maximum number of retries of one batch: more than it has kinds of failures.
+pub const MAX_RETRIES: usize = 20;
+
+/// How often a row is sent again that failed by the channel's limit for its person. The channel
+/// blocks the person for longer after repeated attempts.
+const MAX_LIMITED_GENERATION: u8 = 2;
+
+/// A way in which rows have ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Ending {
+    Expired,
+    Cancelled,
+    Reason(Reason),
+    /// An error code of the channel.
+    Code(u32),
+}
+
+impl Ending {
+    /// Reads `expired`, `cancelled`, a reason or an error code.
+    pub fn parse(word: &str) -> Option<Self> {
+        let reason = Reason::ALL.into_iter().find(|it| it.label() == word);
+        match Status::parse(word) {
+            Some(Status::Expired) => Some(Self::Expired),
+            Some(Status::Cancelled) => Some(Self::Cancelled),
+            _ => reason
+                .map(Self::Reason)
+                .or(word.parse().ok().map(Self::Code)),
+        }
+    }
+}
+
+/// The rows that a retry asks for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Selection {
+    /// If empty: expired rows, and those whose failure can pass.
+    pub endings: Vec<Ending>,
+    /// Rows that end later are left to another retry.
+    pub ended_by: Timestamp,
+    /// 1 for the retry of a batch that is no retry itself.
+    pub generation: u8,
+}
+
+impl Selection {
+    /// Returns the statuses among which rows are searched.
+    pub fn statuses(&self) -> impl Iterator<Item = Status> {
+        let cancelled = self.endings.contains(&Ending::Cancelled);
+        let cancelled = cancelled.then_some(Status::Cancelled);
+        [Status::Failed, Status::Expired]
+            .into_iter()
+            .chain(cancelled)
+    }
+
+    /// Returns from when on a row may be sent again. `None` if it is not selected, or if the person
+    /// may have the message.
+    pub fn due_at(
+        &self,
+        state: &MessageState,
+        resend: impl Fn(Failure) -> Resend,
+    ) -> Option<Timestamp> {
+        let ended_at = state.ended_at.filter(|at| *at <= self.ended_by)?;
+        let names = |ending| self.endings.contains(&ending);
+        let is_default = self.endings.is_empty();
+        let wait = match (state.status, state.failure) {
+            _ if state.doubtful => return None,
+            (Status::Expired, _) if is_default || names(Ending::Expired) => Duration::ZERO,
+            (Status::Cancelled, _) if names(Ending::Cancelled) => Duration::ZERO,
+            (Status::Failed, Some(failure)) => {
+                let is_named =
+                    names(Ending::Reason(failure.reason)) || names(Ending::Code(failure.code));
+                match resend(failure) {
+                    _ if !is_default && !is_named => return None,
+                    Resend::OnRequest if is_named => Duration::ZERO,
+                    Resend::Yes => Duration::ZERO,
+                    Resend::After(wait) if self.generation <= MAX_LIMITED_GENERATION => wait,
+                    Resend::Never | Resend::OnRequest | Resend::After(_) => return None,
+                }
+            }
+            _ => return None,
+        };
+        Some(ended_at + wait)
+    }
+}
+
+/// What a retry knows of the batch whose rows it sends again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RetryOf {
+    pub batch: BatchId,
+    pub generation: u8,
+    /// The retry may start from this time on.
+    pub not_before: Timestamp,
+    /// The retry may start until this time. See [`RETRY_WITHIN`].
+    pub not_after: Timestamp,
+}

@@ -1,0 +1,87 @@
+//! What Meta's error codes mean to a sender, where their reason alone says too little.
+
+use std::time::Duration;
+
+use zajil_model::advice::{Advice, Resend};
+use zajil_model::refusal::{Failure, Reason};
+
+use crate::errors::{DROPPED, INVALID_TOKEN, MARKETING_STOPPED};
+
+/// The wait that Meta asks for after 131049. An earlier attempt can block the person for longer.
+const PERSON_LIMIT_WAIT: Duration = Duration::from_secs(24 * 3_600);
+
+pub(crate) const fn of(failure: Failure) -> Advice {
+    let reason = match (failure.reason, failure.code) {
+        (Reason::Restricted, INVALID_TOKEN) => Reason::InvalidToken,
+        (Reason::Restricted, 3 | 10 | 33 | 100 | 200..=299 | 131_005) => Reason::MissingPermission,
+        (Reason::Restricted, 131_042) => Reason::PaymentRequired,
+        (Reason::Restricted, DROPPED) => Reason::Dropped,
+        (reason, _) => reason,
+    };
+    let usual = Advice::of(reason);
+    let (resend, remedy) = match failure.code {
+        131_049 => (
+            Resend::After(PERSON_LIMIT_WAIT),
+            "Meta limits the marketing templates that one person gets. Wait 24 hours.",
+        ),
+        MARKETING_STOPPED => (
+            Resend::Never,
+            "The person has stopped your marketing messages. Send no more.",
+        ),
+        131_053 => (
+            Resend::Yes,
+            "Meta cannot fetch or read the file. Check its type, its size and its link, or send \
+             an uploaded file.",
+        ),
+        131_048 => (
+            usual.resend,
+            "Too many people have blocked or reported the number. Read its quality in WhatsApp \
+             Manager before you send more.",
+        ),
+        133_010 => (
+            usual.resend,
+            "Register the number with `zajil instance register`.",
+        ),
+        // Version 0.2 stored dropped messages with another reason.
+        DROPPED => (Resend::Yes, usual.remedy),
+        _ => (usual.resend, usual.remedy),
+    };
+    Advice {
+        reason,
+        remedy,
+        resend,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::errors;
+
+    fn in_response(code: u32) -> Advice {
+        let reason = errors::reason(errors::refusal(code, 0));
+        of(Failure { reason, code })
+    }
+
+    #[test]
+    fn token_permission_and_payment_have_their_own_reasons() {
+        let reasons = [190, 200, 131_042].map(|code| in_response(code).reason);
+
+        assert_eq!(reasons, Reason::NEED_REPAIR);
+        assert_eq!(in_response(100).reason, Reason::InvalidContent);
+    }
+
+    #[test]
+    fn only_failures_that_can_pass_are_sent_again() {
+        let resends = |codes: &[u32], expected| {
+            for code in codes {
+                assert_eq!(in_response(*code).resend, expected, "{code}");
+            }
+        };
+
+        resends(&[130_429, 131_016, 131_042, 132_015, 135_000], Resend::Yes);
+        resends(&[131_049], Resend::After(PERSON_LIMIT_WAIT));
+        resends(&[131_026, 131_050], Resend::Never);
+        resends(&[130_472, 132_000], Resend::OnRequest);
+    }
+}

@@ -5,9 +5,13 @@ use serde::{Deserialize, Serialize};
 
 use crate::message::Purpose;
 
+mod changes;
+mod reads;
 mod slots;
 
-pub use slots::{TemplateSlots, check_value};
+pub use changes::{MovedToMarketing, TemplateChanges};
+pub use reads::{ReadCause, TemplateReads};
+pub use slots::{FILE_NAME, HEADER, NOT_A_FILE, ParameterFault, TemplateSlots, check_value};
 
 /// Category that the channel assigned to a template.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

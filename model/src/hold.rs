@@ -212,6 +212,7 @@ mod tests {
             name: name.into(),
             language: "ar".into(),
             components: None,
+            header: None,
         })))
     }
 

@@ -12,6 +12,7 @@ pub mod barrier;
 pub mod batch;
 pub mod channel_template;
 pub mod clock_watch;
+pub mod counted_reports;
 pub mod first_contacts;
 pub mod hold;
 pub mod id;

@@ -10,6 +10,7 @@ use crate::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use crate::time::Timestamp;
 
 pub mod limits;
+pub mod link;
 mod media;
 mod payload;
 mod text;

@@ -1,32 +1,39 @@
-//! Variables of a message template of the messaging service (channel), and the JSON parameters that
-//! fill them.
+//! Variables of a message template of the channel, and the names of the parameters that fill them.
 //!
 //! The name of a parameter shows which part of the template it fills:
 //! - `1`, `2` … or the name in the text: a variable of the body.
 //! - `header`: the variable of a text header, or the URL of an image, video or document.
+//! - `header.filename`: the name of a document.
 //! - `header.latitude` and so on: the fields of a location header.
-//! - `button.0` …: the variable part of a button's URL, or the code that the button copies.
+//! - `button.0` …: the variable part of a button's URL, the code that the button copies, or what a
+//!   quick reply or flow returns.
 
-use serde_json::{Map, Value, json};
+use serde_json::Value;
 
-use super::ChannelTemplate;
+use super::{ChannelTemplate, TemplateCategory};
+use crate::message::MediaKind;
+use fill::Length;
+use part::{ButtonKind, Part};
+
+mod fill;
+mod part;
+
+pub use fill::{NOT_A_FILE, ParameterFault, check_value};
+
+pub const HEADER: &str = "header";
+pub const FILE_NAME: &str = "header.filename";
 
 /// Fields of a location. The channel requires all of them.
 const PLACE: [&str; 4] = ["latitude", "longitude", "name", "address"];
 
-/// A part of a template that needs parameters, or must at least be listed in the message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Part {
-    /// `text`, `image`, `video` or `document`.
-    Header(&'static str),
-    /// A header with a map.
-    Place,
-    Body,
-    /// `url`, `copy_code` or `flow`.
-    Button {
-        index: usize,
-        kind: &'static str,
-    },
+/// The variables of a template, parsed once and filled for each recipient.
+#[derive(Clone, Debug, Default)]
+pub struct TemplateSlots {
+    /// Those of a part follow each other.
+    slots: Vec<Slot>,
+    lengths: Vec<Length>,
+    unsupported: Option<&'static str>,
+    has_gif: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -34,32 +41,25 @@ struct Slot {
     part: Part,
     /// Name of the variable for the channel. `None` if the variables are numbered.
     named: Option<String>,
-    /// Name of the parameter that fills the variable. `None` if the part has no variable, but must
-    /// be listed in the message.
-    key: Option<String>,
-}
-
-/// The variables of a template, parsed once and filled for each recipient.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct TemplateSlots {
-    slots: Vec<Slot>,
-    unsupported: Option<&'static str>,
+    /// Name of the parameter that fills the variable.
+    key: String,
 }
 
 impl TemplateSlots {
     /// Finds the variables of a template. Components of unknown types are ignored.
     pub fn of(template: &ChannelTemplate) -> Self {
         let components: Value = serde_json::from_str(&template.components).unwrap_or_default();
+        let is_login = template.category == TemplateCategory::Authentication;
         let mut found = Self::default();
         for component in components.as_array().into_iter().flatten() {
             let text = component["text"].as_str().unwrap_or_default();
             match kind(component).as_str() {
                 "HEADER" => found.add_header(component, text),
-                "BODY" => found.slots.extend(body(text)),
+                "BODY" => found.add_body(text),
                 "BUTTONS" => {
                     let buttons = component["buttons"].as_array().into_iter().flatten();
                     for (index, button) in buttons.enumerate() {
-                        found.add_button(index, button);
+                        found.add_button(index, button, is_login);
                     }
                 }
                 "CAROUSEL" => found.unsupported = Some("a carousel"),
@@ -67,82 +67,42 @@ impl TemplateSlots {
                 _ => {}
             }
         }
-        let mut unique: Vec<Slot> = Vec::with_capacity(found.slots.len());
-        for slot in found.slots {
-            if !unique.contains(&slot) {
-                unique.push(slot);
-            }
-        }
-        Self {
-            slots: unique,
-            unsupported: found.unsupported,
-        }
+        found.lengths.extend(is_login.then(Length::of_login_code));
+        found
     }
 
-    fn add_header(&mut self, header: &Value, text: &str) {
-        let format = header["format"].as_str().unwrap_or("TEXT");
-        let kind = match format.to_ascii_uppercase().as_str() {
-            "TEXT" => {
-                let variable = variables(text).next();
-                self.slots.extend(variable.map(|name| Slot {
-                    part: Part::Header("text"),
-                    named: is_named(name).then(|| name.to_owned()),
-                    key: Some("header".to_owned()),
-                }));
-                return;
-            }
-            "IMAGE" => "image",
-            "VIDEO" => "video",
-            "DOCUMENT" => "document",
-            "LOCATION" => {
-                self.slots.extend(PLACE.map(|field| Slot {
-                    part: Part::Place,
-                    named: Some(field.to_owned()),
-                    key: Some(format!("header.{field}")),
-                }));
-                return;
-            }
-            "PRODUCT" => {
-                self.unsupported = Some("a product");
-                return;
-            }
-            _ => return,
-        };
-        self.slots.push(Slot {
-            part: Part::Header(kind),
-            named: None,
-            key: Some("header".to_owned()),
-        });
-    }
-
-    fn add_button(&mut self, index: usize, button: &Value) {
-        let url = button["url"].as_str().unwrap_or_default();
-        let has_variable = variables(url).next().is_some();
-        let key = Some(format!("button.{index}"));
-        let (kind, key) = match kind(button).as_str() {
-            "COPY_CODE" => ("copy_code", key),
-            "FLOW" => ("flow", None),
-            "MPM" => {
-                self.unsupported = Some("products");
-                return;
-            }
-            "ORDER_DETAILS" => {
-                self.unsupported = Some("an order");
-                return;
-            }
-            _ if has_variable => ("url", key),
-            _ => return,
-        };
-        self.slots.push(Slot {
-            part: Part::Button { index, kind },
-            named: None,
-            key,
-        });
-    }
-
-    /// Returns the names of the parameters, in the order of the template. Numbered ones are sorted.
+    /// Returns the names of the required parameters, in the order of the template. Numbered ones are
+    /// sorted.
     pub fn names(&self) -> impl Iterator<Item = &str> {
-        self.slots.iter().filter_map(|slot| slot.key.as_deref())
+        self.required().map(|slot| slot.key.as_str())
+    }
+
+    pub fn optional_names(&self) -> impl Iterator<Item = &str> {
+        let optional = self.slots.iter().filter(|slot| slot.is_optional());
+        optional.map(|slot| slot.key.as_str())
+    }
+
+    pub fn takes(&self, name: &str) -> bool {
+        self.slots.iter().any(|slot| slot.key == name)
+    }
+
+    /// Whether both templates need the same parameters. Their texts may differ.
+    pub fn has_same_variables(&self, other: &Self) -> bool {
+        self.unsupported == other.unsupported && self.required().eq(other.required())
+    }
+
+    /// Returns the kind of file that the header shows.
+    pub fn header_file(&self) -> Option<MediaKind> {
+        self.slots.iter().find_map(|slot| match slot.part {
+            Part::File(kind) => Some(kind),
+            _ => None,
+        })
+    }
+
+    /// Removes the file of the header, for messages that carry a stored file instead.
+    pub fn remove_header_file(&mut self) {
+        self.slots
+            .retain(|slot| !matches!(slot.part, Part::File(_)));
     }
 
     /// Returns a part that parameters cannot fill, such as `a carousel`. Messages with this
@@ -151,137 +111,109 @@ impl TemplateSlots {
         self.unsupported
     }
 
+    /// Whether the header is a GIF, which the channel sends only through another API.
+    pub const fn has_gif(&self) -> bool {
+        self.has_gif
+    }
+
     /// Returns the parts that are missing in `components`, a JSON array in the format of the
     /// channel. For example `header` and `button 0`.
     pub fn missing_parts(&self, components: &str) -> Vec<String> {
         let components: Value = serde_json::from_str(components).unwrap_or_default();
-        let mut missing = Vec::new();
-        for Slot { part, .. } in &self.slots {
-            let mut components = components.as_array().into_iter().flatten();
-            let name = part.name();
-            if !missing.contains(&name) && !components.any(|component| part.is_in(component)) {
-                missing.push(name);
-            }
-        }
-        missing
+        let components = components.as_array().map_or(&[][..], Vec::as_slice);
+        let parts = self.slots.chunk_by(|one, next| one.part == next.part);
+        let parts = parts.map(|slots| slots[0].part);
+        let is_given = |part: Part| components.iter().any(|component| part.is_in(component));
+        let missing = parts.filter(|part| part.is_required() && !is_given(*part));
+        missing.map(Part::name).collect()
     }
 
-    /// Returns the parameters of one message as a JSON array in the format of the channel.
-    ///
-    /// # Errors
-    /// Some parameters have no value. The error contains their names.
-    pub fn fill(&self, value: impl Fn(&str) -> Option<String>) -> Result<Box<str>, Vec<String>> {
-        let mut components: Vec<(Part, Vec<Value>)> = Vec::new();
-        let mut missing = Vec::new();
-        for slot in &self.slots {
-            let parameter = match &slot.key {
-                None => None,
-                // Meta refuses empty parameters as well as missing ones.
-                Some(key) => match value(key).filter(|value| !value.trim().is_empty()) {
-                    Some(value) => Some(slot.parameter(&value)),
-                    None => {
-                        missing.push(key.clone());
-                        continue;
-                    }
-                },
-            };
-            match components.last_mut().filter(|(part, _)| *part == slot.part) {
-                Some((_, parameters)) => parameters.extend(parameter),
-                None => components.push((slot.part, parameter.into_iter().collect())),
+    fn required(&self) -> impl Iterator<Item = &Slot> {
+        self.slots.iter().filter(|slot| !slot.is_optional())
+    }
+
+    fn add(&mut self, part: Part, named: Option<&str>, key: &str) {
+        let (named, key) = (named.map(str::to_owned), key.to_owned());
+        let slot = Slot { part, named, key };
+        if !self.slots.contains(&slot) {
+            self.slots.push(slot);
+        }
+    }
+
+    fn add_header(&mut self, header: &Value, text: &str) {
+        let format = header["format"].as_str().unwrap_or("TEXT");
+        match format.to_ascii_uppercase().as_str() {
+            "TEXT" => {
+                if let Some(name) = variables(text).next() {
+                    self.add(Part::Title, named(name), HEADER);
+                    self.lengths.push(Length::of_header(text));
+                }
             }
+            "IMAGE" => self.add(Part::File(MediaKind::Image), None, HEADER),
+            "VIDEO" => self.add(Part::File(MediaKind::Video), None, HEADER),
+            "DOCUMENT" => {
+                for key in [HEADER, FILE_NAME] {
+                    self.add(Part::File(MediaKind::Document), None, key);
+                }
+                self.lengths.push(Length::of_file_name());
+            }
+            "LOCATION" => {
+                for field in PLACE {
+                    self.add(Part::Place, Some(field), &format!("{HEADER}.{field}"));
+                }
+            }
+            "PRODUCT" => self.unsupported = Some("a product"),
+            "GIF" => self.has_gif = true,
+            _ => {}
         }
-        if !missing.is_empty() {
-            return Err(missing);
+    }
+
+    /// Numbered variables are sorted, because the channel gives the first value to `{{1}}`, even if
+    /// `{{2}}` comes first in the text. This is common in translations.
+    fn add_body(&mut self, text: &str) {
+        let mut names: Vec<&str> = variables(text).collect();
+        names.sort_by_key(|name| name.parse::<u32>().ok());
+        for name in names {
+            self.add(Part::Body, named(name), name);
         }
-        let components = components.into_iter();
-        let components = components.map(|(part, parameters)| part.component(parameters));
-        let components: Vec<Value> = components.collect();
-        Ok(Value::from(components).to_string().into())
+        self.lengths.push(Length::of_body(text));
+    }
+
+    fn add_button(&mut self, index: usize, button: &Value, is_login: bool) {
+        let url = button["url"].as_str().unwrap_or_default();
+        let key = format!("button.{index}");
+        let kind = match kind(button).as_str() {
+            "COPY_CODE" => ButtonKind::CopyCode,
+            "QUICK_REPLY" => ButtonKind::QuickReply,
+            "FLOW" => ButtonKind::Flow,
+            "OTP" => ButtonKind::LoginCode,
+            "MPM" => {
+                self.unsupported = Some("products");
+                return;
+            }
+            "ORDER_DETAILS" => {
+                self.unsupported = Some("an order");
+                return;
+            }
+            _ if variables(url).next().is_none() => return,
+            _ if is_login => ButtonKind::LoginCode,
+            _ => {
+                self.lengths.push(Length::of_url(url, &key));
+                ButtonKind::Url
+            }
+        };
+        self.add(Part::Button { index, kind }, None, &key);
     }
 }
 
 impl Slot {
-    fn parameter(&self, value: &str) -> Value {
-        match (self.part, &self.named) {
-            (Part::Header(kind), _) if kind != "text" => {
-                json!({ "type": kind, (kind): { "link": value } })
-            }
-            (Part::Place, Some(field)) => json!({ (field.as_str()): value }),
-            (
-                Part::Button {
-                    kind: "copy_code", ..
-                },
-                _,
-            ) => {
-                json!({ "type": "coupon_code", "coupon_code": value })
-            }
-            (_, Some(name)) => json!({ "type": "text", "parameter_name": name, "text": value }),
-            (_, None) => json!({ "type": "text", "text": value }),
+    fn is_optional(&self) -> bool {
+        match self.part {
+            Part::File(_) => self.key == FILE_NAME,
+            Part::Button { kind, .. } => !matches!(kind, ButtonKind::Url | ButtonKind::CopyCode),
+            Part::Title | Part::Place | Part::Body => false,
         }
     }
-}
-
-impl Part {
-    fn component(self, parameters: Vec<Value>) -> Value {
-        match self {
-            Self::Header(_) => json!({ "type": "header", "parameters": parameters }),
-            Self::Place => {
-                let fields = parameters.iter().filter_map(Value::as_object).flatten();
-                let fields = fields.map(|(name, value)| (name.clone(), value.clone()));
-                let place: Map<String, Value> = fields.collect();
-                let parameter = json!({ "type": "location", "location": place });
-                json!({ "type": "header", "parameters": [parameter] })
-            }
-            Self::Body => json!({ "type": "body", "parameters": parameters }),
-            Self::Button { index, kind } => {
-                let mut button = json!({
-                    "type": "button", "sub_type": kind, "index": index.to_string(),
-                });
-                if !parameters.is_empty() {
-                    button["parameters"] = parameters.into();
-                }
-                button
-            }
-        }
-    }
-
-    fn name(self) -> String {
-        match self {
-            Self::Header(_) | Self::Place => "header".to_owned(),
-            Self::Body => "body".to_owned(),
-            Self::Button { index, .. } => format!("button {index}"),
-        }
-    }
-
-    /// Returns whether a component of a message belongs to this part.
-    fn is_in(self, component: &Value) -> bool {
-        let kind = kind(component);
-        match self {
-            Self::Header(_) | Self::Place => kind == "HEADER",
-            Self::Body => kind == "BODY",
-            Self::Button { index, .. } => {
-                // Meta accepts the index as a number and as a string.
-                let given = &component["index"];
-                let number = given.as_u64().or_else(|| given.as_str()?.parse().ok());
-                kind == "BUTTON" && number == Some(index as u64)
-            }
-        }
-    }
-}
-
-/// Checks a value that replaces a variable in a text. The error completes a sentence such as "The
-/// header field …".
-///
-/// # Errors
-/// The channel refuses the value in any template.
-pub fn check_value(value: &str) -> Result<(), &'static str> {
-    if value.contains(['\n', '\r', '\t']) || value.contains("     ") {
-        return Err(
-            "must not have line breaks, tabs or more than 4 spaces in a row: replace them with a \
-             comma or a single space.",
-        );
-    }
-    Ok(())
 }
 
 /// Returns the type of a component or button in capitals. Meta uses lower and upper case.
@@ -290,27 +222,20 @@ fn kind(component: &Value) -> String {
     kind.to_ascii_uppercase()
 }
 
-/// Returns the variables of a body text. Numbered ones are sorted, because the channel gives the
-/// first value to `{{1}}`, even if `{{2}}` comes first in the text. This is common in translations.
-fn body(text: &str) -> impl Iterator<Item = Slot> {
-    let mut names: Vec<&str> = variables(text).collect();
-    names.sort_by_key(|name| name.parse::<u32>().ok());
-    names.into_iter().map(|name| Slot {
-        part: Part::Body,
-        named: is_named(name).then(|| name.to_owned()),
-        key: Some(name.to_owned()),
-    })
-}
-
-fn is_named(name: &str) -> bool {
-    !name.bytes().all(|byte| byte.is_ascii_digit())
+/// Returns the name of a variable, unless it is a number.
+fn named(name: &str) -> Option<&str> {
+    (!name.bytes().all(|byte| byte.is_ascii_digit())).then_some(name)
 }
 
 /// Returns the names between double braces.
 fn variables(text: &str) -> impl Iterator<Item = &str> {
+    between_braces(text).map(str::trim)
+}
+
+fn between_braces(text: &str) -> impl Iterator<Item = &str> {
     let parts = text.split("{{").skip(1);
-    let names = parts.filter_map(|part| part.split_once("}}").map(|(name, _)| name.trim()));
-    names.filter(|name| !name.is_empty())
+    let inner = parts.filter_map(|part| Some(part.split_once("}}")?.0));
+    inner.filter(|inner| !inner.trim().is_empty())
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{MediaMessage, MessageText};
+use super::{MediaFile, MediaMessage, MessageText};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -57,6 +57,15 @@ impl Payload {
         }
     }
 
+    /// Returns the stored file that the channel needs before it can take the message.
+    pub fn file(&self) -> Option<&MediaFile> {
+        match self {
+            Self::Media(media) => Some(&media.file),
+            Self::Template(template) => template.header.as_ref().map(|header| &*header.file),
+            _ => None,
+        }
+    }
+
     /// Returns the approximate size in bytes, in memory and encoded.
     pub fn size_bytes(&self) -> usize {
         /// Upper estimate for a row of a list with its overhead, and for the short texts of other
@@ -72,7 +81,8 @@ impl Payload {
             Self::Reaction(_) | Self::Location(_) => PART,
             Self::Template(template) => {
                 let components = template.components.as_ref().map_or(0, |json| json.len());
-                template.name.len() + components
+                let header = template.header.as_deref();
+                template.name.len() + components + header.map_or(0, MediaMessage::size_bytes)
             }
             Self::Buttons(buttons) => buttons.body.len() + PART,
             Self::Link(link) => link.body.len() + link.url.len() + PART,
@@ -153,6 +163,9 @@ pub struct TemplateMessage {
     /// Parameters as a JSON array in the format of the channel.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub components: Option<Box<str>>,
+    /// Stored file that fills the header. `components` then has no header.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub header: Option<Box<MediaMessage>>,
 }
 
 /// Text with reply buttons.

@@ -1,19 +1,30 @@
 //! Tests of the variables and parameters of message templates.
 
+use serde_json::json;
+
 use super::*;
-use crate::channel_template::{TemplateCategory, TemplateStatus};
+use crate::channel_template::TemplateStatus;
 
 fn slots(components: &Value) -> TemplateSlots {
+    slots_in(TemplateCategory::Utility, components)
+}
+
+fn slots_in(category: TemplateCategory, components: &Value) -> TemplateSlots {
     TemplateSlots::of(&ChannelTemplate {
         name: "order_update".into(),
         language: "ar".into(),
-        category: TemplateCategory::Utility,
+        category,
         status: TemplateStatus::Approved,
         components: components.to_string().into(),
     })
 }
 
+/// An error is the name of a missing parameter, or the name and the error of an invalid one.
 fn filled(slots: &TemplateSlots, values: &[(&str, &str)]) -> Result<Value, Vec<String>> {
+    let text = |fault| match fault {
+        ParameterFault::Missing(name) => name,
+        ParameterFault::Invalid(name, error) => format!("{name} {error}"),
+    };
     let value = |name: &str| {
         let mut pairs = values.iter();
         pairs.find_map(|(key, value)| (*key == name).then(|| (*value).to_owned()))
@@ -21,6 +32,7 @@ fn filled(slots: &TemplateSlots, values: &[(&str, &str)]) -> Result<Value, Vec<S
     slots
         .fill(value)
         .map(|json| serde_json::from_str(&json).unwrap())
+        .map_err(|faults| faults.into_iter().map(text).collect())
 }
 
 #[test]
@@ -172,4 +184,115 @@ fn values_with_line_breaks_or_wide_gaps_are_refused() {
         assert!(check_value(value).is_err(), "{value:?}");
     }
     assert_eq!(check_value("a    b, c"), Ok(()));
+}
+
+#[test]
+fn header_file_must_be_a_url() {
+    let slots = slots(&json!([{ "type": "HEADER", "format": "IMAGE" }]));
+
+    let refused = filled(&slots, &[("header", "banner.png")]).unwrap_err();
+
+    assert_eq!(refused, [format!("header {NOT_A_FILE}")]);
+}
+
+#[test]
+fn document_is_named_by_its_parameter_or_url() {
+    let slots = slots(&json!([{ "type": "HEADER", "format": "DOCUMENT" }]));
+    let link = ("header", "https://shop.example/Menu 7.pdf");
+    let document = |values| filled(&slots, values).unwrap()[0]["parameters"][0]["document"].take();
+    let (unnamed, named) = ([link], [link, ("header.filename", "Lunch.pdf")]);
+
+    let expected = json!({ "link": "https://shop.example/Menu%207.pdf", "filename": "Menu 7.pdf" });
+    assert_eq!(document(&unnamed), expected);
+    assert_eq!(document(&named)["filename"], "Lunch.pdf");
+    assert_eq!(slots.names().collect::<Vec<_>>(), ["header"]);
+}
+
+#[test]
+fn stored_file_needs_no_header_parameter() {
+    let mut slots = slots(&json!([{ "type": "HEADER", "format": "DOCUMENT" }]));
+    assert_eq!(slots.header_file(), Some(MediaKind::Document));
+
+    slots.remove_header_file();
+
+    assert_eq!(filled(&slots, &[]), Ok(json!([])));
+}
+
+#[test]
+fn value_of_a_url_button_is_encoded() {
+    let slots = slots(&json!([{ "type": "BUTTONS", "buttons": [
+        { "type": "URL", "text": "Open", "url": "https://shop.example/{{1}}" },
+    ] }]));
+
+    let filled = filled(&slots, &[("button.0", "a/b?q=José & Co")]).unwrap();
+
+    assert_eq!(
+        filled[0]["parameters"][0]["text"],
+        "a/b?q=Jos%C3%A9%20&%20Co"
+    );
+}
+
+#[test]
+fn quick_reply_and_flow_carry_their_values() {
+    let slots = slots(&json!([{ "type": "BUTTONS", "buttons": [
+        { "type": "QUICK_REPLY", "text": "No" },
+        { "type": "QUICK_REPLY", "text": "Yes" },
+        { "type": "FLOW", "text": "Sign up" },
+    ] }]));
+
+    let filled = filled(&slots, &[("button.1", "row 7"), ("button.2", "t7")]);
+
+    let expected = json!([
+        { "type": "button", "sub_type": "quick_reply", "index": "1",
+          "parameters": [{ "type": "payload", "payload": "row 7" }] },
+        { "type": "button", "sub_type": "flow", "index": "2",
+          "parameters": [{ "type": "action", "action": { "flow_token": "t7" } }] },
+    ]);
+    assert_eq!(filled, Ok(expected));
+    assert_eq!(slots.missing_parts("[]"), ["button 2"]);
+}
+
+#[test]
+fn login_code_is_repeated_in_its_button() {
+    let components = json!([
+        { "type": "BODY", "text": "{{1}} is your code." },
+        { "type": "BUTTONS", "buttons": [{ "type": "URL", "url": "https://a.example/{{1}}" }] },
+    ]);
+    let slots = slots_in(TemplateCategory::Authentication, &components);
+
+    let sent = filled(&slots, &[("1", "J^7 n")]).unwrap();
+    assert_eq!(sent[1]["parameters"][0]["text"], "J^7 n");
+
+    let refused = filled(&slots, &[("1", &"7".repeat(16))]).unwrap_err();
+    let error = "1 is too long: the code would have 16 characters, and WhatsApp allows 15.";
+    assert_eq!(refused, [error]);
+}
+
+#[test]
+fn lengths_count_after_filling() {
+    let slots = slots(&json!([
+        { "type": "HEADER", "format": "TEXT", "text": "Order {{1}}" },
+        { "type": "BODY", "text": "é {{1}} {{ 2 }} {{2}}" },
+    ]));
+    let fill = |header: usize, first: &str| {
+        let (header, second) = ("h".repeat(header), "ع".repeat(509));
+        filled(&slots, &[("header", &header), ("1", first), ("2", &second)])
+    };
+
+    assert!(fill(54, "ab").is_ok());
+    let errors = [
+        "header is too long: the header would have 61 characters, and WhatsApp allows 60.",
+        "2 is too long: the body would have 1025 characters, and WhatsApp allows 1024.",
+    ];
+    assert_eq!(fill(55, "abc").unwrap_err(), errors);
+}
+
+#[test]
+fn texts_and_quick_replies_may_differ_between_instances() {
+    let body = |text: &str| json!({ "type": "BODY", "text": text });
+    let reply = json!({ "type": "BUTTONS", "buttons": [{ "type": "QUICK_REPLY" }] });
+    let first = slots(&json!([body("Hi {{1}}")]));
+
+    assert!(first.has_same_variables(&slots(&json!([body("Hello {{1}}"), reply]))));
+    assert!(!first.has_same_variables(&slots(&json!([body("Hi {{1}} {{2}}")]))));
 }

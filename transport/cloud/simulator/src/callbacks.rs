@@ -31,13 +31,16 @@ pub(crate) struct Receivers {
     pub(crate) subscribed: bool,
     /// Separate address for the field `messages`, as set by the subscription.
     pub(crate) messages: Option<Uri>,
+    /// Whether the app has not subscribed to the field `messages`.
+    pub(crate) lacks_messages: bool,
 }
 
 impl Receivers {
     fn of(&self, batch: &Batch) -> Option<Uri> {
         let other = self.messages.as_ref().filter(|_| batch.of_messages());
         let receiver = other.or(self.app.as_ref())?;
-        self.subscribed.then(|| receiver.clone())
+        let is_wanted = self.subscribed && !(self.lacks_messages && batch.of_messages());
+        is_wanted.then(|| receiver.clone())
     }
 }
 

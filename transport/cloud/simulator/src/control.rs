@@ -15,11 +15,13 @@ use serde_json::{Value, json};
 
 use crate::graph::{MAX_FILE, respond};
 use crate::script::{GraphScript, Rule, check_rules};
+use crate::setup::Setup;
 use crate::simulator::Simulator;
 
 mod events;
 mod inbound;
 mod media;
+mod templates;
 
 /// Maximum size of an inbound message: the largest file in base64, and its caption.
 const MAX_INBOUND: usize = MAX_FILE / 3 * 4 + (64 << 10);
@@ -32,7 +34,9 @@ pub(crate) fn router() -> Router<Arc<Simulator>> {
         )
         .route("/forget", post(media::forget))
         .route("/preferences", post(events::preferences))
-        .route("/template", post(events::template))
+        .route("/template", post(templates::change))
+        .route("/templates", put(templates::resize))
+        .route("/setup", put(put_setup))
         .route("/account", post(events::account))
         .route("/event", post(events::any))
         .route("/verify", post(verify))
@@ -84,6 +88,13 @@ async fn put_script(State(simulator): State<Arc<Simulator>>, body: Bytes) -> Ans
     let text = str::from_utf8(&body)?;
     let script = GraphScript::parse(text)?;
     *simulator.script.write() = Arc::new(script);
+    ok(&json!({"success": true}))
+}
+
+async fn put_setup(State(simulator): State<Arc<Simulator>>, body: Bytes) -> Answer {
+    let setup: Setup = parse(&body)?;
+    simulator.callbacks.receivers.lock().lacks_messages = !setup.is_subscribed_to("messages");
+    *simulator.setup.write() = setup;
     ok(&json!({"success": true}))
 }
 

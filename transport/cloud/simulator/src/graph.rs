@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{Path, Request};
-use axum::middleware::{Next, from_fn};
+use axum::extract::{Path, Request, State};
+use axum::middleware::{Next, from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use http::{HeaderMap, HeaderValue, StatusCode, header};
+use ring::hmac;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -42,6 +43,7 @@ pub(crate) fn router(simulator: Arc<Simulator>) -> Router {
         .route("/{id}/message_templates", get(account::templates))
         .route("/{id}/message_history", get(account::message_history))
         .route("/{id}/register", post(account::register))
+        .route("/{id}/subscriptions", get(subscription::of_app))
         .route("/{id}/deregister", post(account::deregister))
         .route(
             "/{id}/subscribed_apps",
@@ -55,6 +57,7 @@ pub(crate) fn router(simulator: Arc<Simulator>) -> Router {
     let graph = guarded
         .route("/{id}/messages", post(messages::post))
         .method_not_allowed_fallback(async || ApiError::with_details(100, "Unsupported request"))
+        .layer(from_fn_with_state(simulator.clone(), proven))
         .layer(from_fn(versioned));
     Router::new()
         .nest("/{version}", graph)
@@ -69,6 +72,28 @@ async fn authorized(request: Request, next: Next) -> Response {
         Err(error) if !is_app(request.headers()) => error.into_response(),
         _ => next.run(request).await,
     }
+}
+
+/// Checks `appsecret_proof`: always if a request has it, and that it has one if the app requires it.
+async fn proven(State(simulator): State<Arc<Simulator>>, request: Request, next: Next) -> Response {
+    let mut pairs = request.uri().query().unwrap_or_default().split('&');
+    let given = pairs.find_map(|pair| pair.strip_prefix("appsecret_proof="));
+    let is_required = simulator.setup.read().requires_proof && !is_app(request.headers());
+    let error = match given {
+        None if is_required => "API calls from the server require an appsecret_proof argument",
+        Some(given) if given != proof(token(request.headers()).unwrap_or_default()) => {
+            "Invalid appsecret_proof provided in the API argument"
+        }
+        _ => return next.run(request).await,
+    };
+    ApiError::with_message(100, error).into_response()
+}
+
+fn proof(token: &str) -> String {
+    let key = hmac::Key::new(hmac::HMAC_SHA256, credentials::APP_SECRET.as_bytes());
+    let tag = hmac::sign(&key, token.as_bytes());
+    let digits = tag.as_ref().iter().map(|byte| format!("{byte:02x}"));
+    digits.collect()
 }
 
 fn token(headers: &HeaderMap) -> Option<&str> {

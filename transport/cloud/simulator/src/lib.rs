@@ -24,5 +24,6 @@ mod media;
 mod messages;
 mod script;
 mod server;
+mod setup;
 mod simulator;
 mod templates;

@@ -109,7 +109,7 @@ fn ledger_line(
             .map_or_else(|_| named().unwrap_or_default(), |one| one.address()),
         kind: kind.to_owned(),
         template: text(&request["template"]["name"]),
-        media_id: text(&request[kind]["id"]),
+        media_id: accept::file(request).map(|(_, id)| id.to_owned()),
         received_at: simulator.clock.now(),
         accepted: accepted.is_ok(),
         code: accepted.err().map_or(0, |error| error.code),

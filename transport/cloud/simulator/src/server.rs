@@ -80,7 +80,7 @@ impl GraphServer {
                 .map(callback_address)
                 .transpose()?,
             subscribed: config.subscribed,
-            messages: None,
+            ..Receivers::default()
         };
         let path = config.ledger;
         let ledger = Ledger::open(&path).map_err(|source| GraphServerError::Ledger {

@@ -16,6 +16,7 @@ use crate::ledger::{Ledger, LedgerLine};
 use crate::limits::Limiter;
 use crate::media::MediaStore;
 use crate::script::GraphScript;
+use crate::setup::{Registrations, Setup};
 use crate::templates::Templates;
 use memory::{Attempts, History};
 use wamid::Wamids;
@@ -29,6 +30,8 @@ pub(crate) struct Simulator {
     pub(crate) seed: u64,
     pub(crate) numbers: u32,
     pub(crate) script: RwLock<Arc<GraphScript>>,
+    pub(crate) setup: RwLock<Setup>,
+    pub(crate) registrations: Mutex<Registrations>,
     pub(crate) templates: RwLock<Templates>,
     pub(crate) limiter: Mutex<Limiter>,
     pub(crate) media: Mutex<MediaStore>,
@@ -73,6 +76,8 @@ impl Simulator {
             seed: parts.seed,
             numbers: parts.numbers,
             script: RwLock::new(Arc::new(parts.script)),
+            setup: RwLock::default(),
+            registrations: Mutex::default(),
             templates: RwLock::new(Templates::builtin()),
             limiter: Mutex::default(),
             media: Mutex::default(),

@@ -54,19 +54,23 @@ impl Templates {
             .find(|one| one.text("name") == name && one.text("language") == language)
     }
 
-    /// Changes the status of a template and returns the template.
-    pub(crate) fn set_status(
-        &mut self,
-        name: &str,
-        language: Option<&str>,
-        status: &str,
-    ) -> Option<&Template> {
-        let matches = |one: &&mut Template| {
+    /// Without a language, returns the first template with the name.
+    pub(crate) fn find_mut(&mut self, name: &str, language: Option<&str>) -> Option<&mut Template> {
+        self.0.iter_mut().find(|one| {
             one.text("name") == name && language.is_none_or(|code| one.text("language") == code)
-        };
-        let template = self.0.iter_mut().find(matches)?;
-        template.0["status"] = json!(status);
-        Some(template)
+        })
+    }
+
+    /// Removes the last templates, or adds some that are named `template_N`.
+    pub(crate) fn resize(&mut self, count: usize) {
+        self.0.truncate(count);
+        for n in self.0.len()..count {
+            self.0.push(Template(json!({
+                "id": (FIRST_TEMPLATE_ID + n as u64).to_string(), "name": format!("template_{n}"),
+                "language": "en_US", "category": "UTILITY", "status": "APPROVED",
+                "components": [{"type": "BODY", "text": "Hello {{1}}, your order is ready."}],
+            })));
+        }
     }
 
     /// Returns a page. A cursor is a position in the filtered list.

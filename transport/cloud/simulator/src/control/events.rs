@@ -1,5 +1,4 @@
-//! Control routes that simulate callback events: marketing opt-outs, template changes and account
-//! restrictions.
+//! Control routes that simulate callback events: marketing opt-outs and account restrictions.
 
 use std::sync::Arc;
 
@@ -9,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::inbound::{receiver, sender};
-use super::{Answer, ControlError, ok, parse};
+use super::{Answer, ok, parse};
 use crate::callbacks::{Update, contact, envelope};
 use crate::simulator::Simulator;
 
@@ -52,49 +51,6 @@ pub(super) async fn preferences(State(simulator): State<Arc<Simulator>>, body: B
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct TemplateChange {
-    name: String,
-    language: Option<String>,
-    status: TemplateStatus,
-    reason: Option<String>,
-}
-
-#[derive(Clone, Copy, Deserialize, Serialize)]
-#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
-enum TemplateStatus {
-    Approved,
-    Pending,
-    Rejected,
-    Paused,
-    Disabled,
-}
-
-/// Simulates that Meta changes the status of a template.
-pub(super) async fn template(State(simulator): State<Arc<Simulator>>, body: Bytes) -> Answer {
-    let request: TemplateChange = parse(&body)?;
-    let status = json!(request.status);
-    let value = {
-        let mut templates = simulator.templates.write();
-        let language = request.language.as_deref();
-        let changed = templates.set_status(&request.name, language, status.as_str().unwrap_or(""));
-        let template = changed
-            .ok_or_else(|| ControlError(format!("template '{}' does not exist", request.name)))?;
-        json!({
-            "event": status,
-            // Meta sends a number here, but a string in the list of templates.
-            "message_template_id": template.text("id").parse::<u64>().unwrap_or_default(),
-            "message_template_name": template.text("name"),
-            "message_template_language": template.text("language"),
-            "message_template_category": template.text("category"),
-            "reason": request.reason.as_deref().unwrap_or("NONE"),
-        })
-    };
-    simulator.notify("message_template_status_update", value);
-    ok(&json!({"success": true}))
-}
-
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
 struct Restriction {
     restriction: String,
     for_s: u32,
@@ -126,8 +82,11 @@ pub(super) async fn any(State(simulator): State<Arc<Simulator>>, body: Bytes) ->
 }
 
 impl Simulator {
-    fn notify(&self, field: &str, value: Value) {
-        self.callbacks
-            .push(self.clock.mono(), Update::event(field, value));
+    /// Sends a callback, if the app has subscribed to its field.
+    pub(super) fn notify(&self, field: &str, value: Value) {
+        if self.setup.read().is_subscribed_to(field) {
+            self.callbacks
+                .push(self.clock.mono(), Update::event(field, value));
+        }
     }
 }

@@ -9,7 +9,7 @@ use axum::response::Response;
 use http::{HeaderMap, StatusCode, header};
 use serde_json::{Value, json};
 
-use super::{ApiError, Target, Versioned, media, respond};
+use super::{ApiError, Target, Versioned, media, respond, subscription};
 use crate::credentials::{ACCESS_TOKEN, APP_ID, WABA_ID, display_number, phone_number_id};
 use crate::simulator::{Simulator, check_account};
 use crate::templates::{TemplateFilter, position_of};
@@ -98,19 +98,24 @@ pub(super) async fn phone_numbers(
 }
 
 fn describe(simulator: &Simulator, number: u32) -> Value {
-    let registered = simulator.is_registered(number);
+    let (registered, setup) = (
+        simulator.is_registered(number),
+        simulator.setup.read().clone(),
+    );
     json!({
         "id": phone_number_id(number),
         "verified_name": "Zajil simulator",
         "display_phone_number": format!("+{}", display_number(number)),
         "quality_rating": "GREEN",
-        "status": if registered { "CONNECTED" } else { "DISCONNECTED" },
+        "status": if registered { setup.status.as_str() } else { "DISCONNECTED" },
         "throughput": {"level": "STANDARD"},
         "code_verification_status": "VERIFIED",
         "name_status": "APPROVED",
         "platform_type": "CLOUD_API",
         "whatsapp_business_manager_messaging_limit": "TIER_UNLIMITED",
-        "health_status": {"can_send_message": "AVAILABLE", "entities": []},
+        "is_on_biz_app": setup.is_on_biz_app,
+        "health_status": setup.health_status(),
+        "webhook_configuration": subscription::of_number(simulator),
     })
 }
 
@@ -160,12 +165,14 @@ pub(super) async fn register(
     let number = simulator.number(&target.id)?;
     let request: Value = serde_json::from_slice(&body).unwrap_or_default();
     let is_pin = |pin: &str| pin.len() == 6 && pin.bytes().all(|byte| byte.is_ascii_digit());
-    if !request["pin"].as_str().is_some_and(is_pin) {
+    let Some(pin) = request["pin"].as_str().filter(|pin| is_pin(pin)) else {
         return Err(ApiError::with_details(
             131_009,
             "Parameter 'pin' must be six digits",
         ));
-    }
+    };
+    let now = simulator.clock.mono();
+    simulator.registrations.lock().attempt(number, pin, now)?;
     simulator.set_registered(number, true);
     Ok(ok(&json!({"success": true})))
 }

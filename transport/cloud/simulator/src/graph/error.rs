@@ -11,6 +11,8 @@ pub(crate) struct ApiError {
     pub(crate) code: u32,
     pub(crate) status: StatusCode,
     subcode: Option<u32>,
+    /// Replaces the title of the code.
+    message: Option<&'static str>,
     details: Option<String>,
     retry_after_s: Option<u32>,
 }
@@ -22,6 +24,7 @@ impl ApiError {
             code,
             status: status_and_title(code).0,
             subcode: None,
+            message: None,
             details: None,
             retry_after_s: None,
         }
@@ -31,6 +34,14 @@ impl ApiError {
     pub(crate) fn with_details(code: u32, details: impl Into<String>) -> Self {
         Self {
             details: Some(details.into()),
+            ..Self::new(code)
+        }
+    }
+
+    /// Creates an error of the Graph API itself, which has its explanation in `message`.
+    pub(crate) fn with_message(code: u32, message: &'static str) -> Self {
+        Self {
+            message: Some(message),
             ..Self::new(code)
         }
     }
@@ -69,7 +80,10 @@ impl ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        let (code, title) = (self.code, status_and_title(self.code).1);
+        let (code, title) = (
+            self.code,
+            self.message.unwrap_or(status_and_title(self.code).1),
+        );
         let mut error = json!({
             "message": format!("(#{code}) {title}"),
             "type": "OAuthException",

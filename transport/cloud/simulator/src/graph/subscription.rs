@@ -1,17 +1,70 @@
 //! Graph API route `/{waba}/subscribed_apps`: turns the callbacks of a business account on and off,
-//! and sets the callback address for messages.
+//! and sets the callback address for messages. `/{app}/subscriptions` shows those of the app.
 
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::response::Response;
 use bytes::Bytes;
-use http::{StatusCode, Uri};
+use http::{HeaderMap, StatusCode, Uri};
 use serde_json::{Value, json};
 
-use super::{ApiError, Target, respond};
+use super::{ApiError, Target, is_app, respond};
 use crate::credentials::APP_ID;
 use crate::simulator::{Simulator, check_account};
+
+/// Fields that an app shows if it has subscribed to all.
+const ALL_FIELDS: [&str; 8] = [
+    "messages",
+    "user_preferences",
+    "message_template_status_update",
+    "message_template_components_update",
+    "template_category_update",
+    "account_update",
+    "phone_number_quality_update",
+    "business_capability_update",
+];
+
+pub(super) async fn of_app(
+    State(simulator): State<Arc<Simulator>>,
+    Path(target): Path<Target>,
+    headers: HeaderMap,
+) -> Result<Response, ApiError> {
+    if target.id != APP_ID || !is_app(&headers) {
+        return Err(ApiError::with_details(
+            190,
+            "The token of this app is required",
+        ));
+    }
+    let fields = simulator.setup.read().webhook_fields.clone();
+    let fields = fields.unwrap_or_else(|| ALL_FIELDS.map(str::to_owned).into());
+    let fields: Vec<Value> = fields.iter().map(|name| json!({"name": name})).collect();
+    let url = simulator.callbacks.receivers.lock().app.clone();
+    let subscription = url.map(|url| {
+        json!({
+            "object": "whatsapp_business_account", "callback_url": url.to_string(),
+            "active": true, "fields": fields,
+        })
+    });
+    Ok(respond(
+        StatusCode::OK,
+        &json!({"data": subscription.as_slice()}),
+    ))
+}
+
+/// Returns the field `webhook_configuration` of a number.
+pub(super) fn of_number(simulator: &Simulator) -> Value {
+    let (receivers, mut urls) = (simulator.callbacks.receivers.lock(), json!({}));
+    for (name, uri) in [
+        ("application", &receivers.app),
+        ("whatsapp_business_account", &receivers.messages),
+    ] {
+        if let Some(uri) = uri {
+            urls[name] = json!(uri.to_string());
+        }
+    }
+    urls
+}
 
 pub(super) async fn list(
     State(simulator): State<Arc<Simulator>>,

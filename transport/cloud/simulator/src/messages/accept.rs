@@ -38,8 +38,10 @@ pub(super) fn accept(
     let faults = select_faults(simulator, number, request, &person);
     faults.refusal()?;
     let script = simulator.script.read().clone();
+    let mut limits = script.limits;
+    limits.per_second = simulator.setup.read().per_second(limits.per_second);
     simulator.limiter.lock().admit(
-        &script.limits,
+        &limits,
         simulator.clock.mono(),
         number,
         &person,
@@ -99,7 +101,7 @@ fn check_content(
     }
     let kind = request["type"].as_str().unwrap_or("text");
     content::check(kind, request)?;
-    if let Some(id) = request[kind]["id"].as_str() {
+    if let Some((kind, id)) = file(request) {
         check_file(simulator, number, kind, id)?;
     }
     if kind != "template" {
@@ -110,6 +112,13 @@ fn check_content(
         return Err(ApiError::new(131_062));
     }
     Ok(template.category())
+}
+
+/// Returns the kind and the id of the uploaded file in a message, or in the header of its template.
+pub(super) fn file(request: &Value) -> Option<(&str, &str)> {
+    let holder = template::header_parameter(&request["template"]).unwrap_or(request);
+    let kind = holder["type"].as_str()?;
+    Some((kind, holder[kind]["id"].as_str()?))
 }
 
 /// Checks that the number has uploaded the file of a message.

@@ -5,6 +5,9 @@ use serde_json::Value;
 use crate::graph::ApiError;
 use crate::templates::{Template, Templates};
 
+/// Maximum lengths of texts whose variables are filled.
+const MAX_LENGTHS: [(&str, usize); 2] = [("header", 60), ("body", 1_024)];
+
 /// Finds the template and checks the parameters.
 pub(super) fn check(templates: &Templates, content: &Value) -> Result<Template, ApiError> {
     let name = content["name"].as_str().unwrap_or_default();
@@ -26,10 +29,31 @@ pub(super) fn check(templates: &Templates, content: &Value) -> Result<Template, 
         let details = "carousel: the cards are missing";
         return Err(ApiError::with_details(132_012, details));
     }
-    for kind in ["header", "body"] {
-        texts(parameters(component(content, kind)))?;
+    for (kind, max) in MAX_LENGTHS {
+        let sent = parameters(component(content, kind));
+        texts(sent)?;
+        let part = template.component(&kind.to_uppercase());
+        if part.is_some_and(|part| filled(part, sent).chars().count() > max) {
+            let details = format!("{kind}: the filled text has more than {max} characters");
+            return Err(ApiError::with_details(132_005, details));
+        }
     }
     Ok(template.clone())
+}
+
+pub(super) fn header_parameter(content: &Value) -> Option<&Value> {
+    parameters(component(content, "header")).first()
+}
+
+fn filled(part: &Value, sent: &[Value]) -> String {
+    let mut text = part["text"].as_str().unwrap_or_default().to_owned();
+    for (position, parameter) in (1_usize..).zip(sent) {
+        let name = parameter["parameter_name"].as_str();
+        let name = name.map_or_else(|| position.to_string(), str::to_owned);
+        let value = parameter["text"].as_str().unwrap_or_default();
+        text = text.replace(&format!("{{{{{name}}}}}"), value);
+    }
+    text
 }
 
 fn texts(parameters: &[Value]) -> Result<(), ApiError> {
@@ -103,6 +127,12 @@ fn buttons(template: &Template, content: &Value) -> Result<(), ApiError> {
             let details =
                 format!("buttons: Button at index {position} of type {kind} requires a parameter");
             return Err(ApiError::with_details(131_008, details));
+        }
+        let end = value.and_then(|value| value["text"].as_str());
+        let is_url = |end: &str| end.bytes().all(|byte| byte.is_ascii_graphic());
+        if template.category() != "authentication" && !end.is_none_or(is_url) {
+            let details = format!("buttons: Button at index {position} has an invalid URL");
+            return Err(ApiError::with_details(100, details));
         }
     }
     Ok(())

@@ -15,3 +15,5 @@ mod faults;
 mod limits;
 mod media;
 mod sends;
+mod setup;
+mod templates;

@@ -1,0 +1,104 @@
+//! How the app and the numbers are set up at Meta, and the registration of numbers.
+
+use std::time::Duration;
+
+use rustc_hash::FxHashMap;
+use serde::Deserialize;
+use serde_json::{Value, json};
+use zajil_model::time::Mono;
+
+use crate::graph::ApiError;
+
+/// Messages per second of a number that the WhatsApp Business app uses, too.
+const SHARED_RATE: u32 = 20;
+
+/// Meta's limit for attempts to register a number.
+const MAX_REGISTRATIONS: usize = 10;
+const REGISTRATION_PERIOD: Duration = Duration::from_secs(72 * 3_600);
+
+/// Applies to all numbers.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub(crate) struct Setup {
+    /// Status that registered numbers show.
+    pub(crate) status: String,
+    /// Entities of `health_status`, in Meta's format.
+    pub(crate) health: Vec<Value>,
+    pub(crate) is_on_biz_app: bool,
+    /// "Require App Secret": requests need `appsecret_proof`.
+    pub(crate) requires_proof: bool,
+    /// Fields of callbacks to which the app has subscribed. `None`: all.
+    pub(crate) webhook_fields: Option<Vec<String>>,
+}
+
+/// PINs and recent attempts to register, by number.
+#[derive(Debug, Default)]
+pub(crate) struct Registrations(FxHashMap<u32, (Option<String>, Vec<Mono>)>);
+
+impl Default for Setup {
+    fn default() -> Self {
+        // Meta lists this error for every number that takes no calls over SIP.
+        let number = json!({
+            "entity_type": "PHONE_NUMBER",
+            "can_send_message": "AVAILABLE",
+            "can_receive_call_sip": "BLOCKED",
+            "errors": [{
+                "error_code": 138_024,
+                "error_description": "Calls over SIP are switched off.",
+                "possible_solution": "Configure SIP.",
+            }],
+        });
+        Self {
+            status: "CONNECTED".to_owned(),
+            health: vec![number],
+            is_on_biz_app: false,
+            requires_proof: false,
+            webhook_fields: None,
+        }
+    }
+}
+
+impl Setup {
+    pub(crate) fn health_status(&self) -> Value {
+        let has = |state: &&str| {
+            self.health
+                .iter()
+                .any(|it| it["can_send_message"] == *state)
+        };
+        let worst = ["BLOCKED", "LIMITED"].into_iter().find(has);
+        json!({"can_send_message": worst.unwrap_or("AVAILABLE"), "entities": self.health})
+    }
+
+    pub(crate) fn is_subscribed_to(&self, field: &str) -> bool {
+        let fields = self.webhook_fields.as_ref();
+        fields.is_none_or(|fields| fields.iter().any(|name| name == field))
+    }
+
+    /// Returns the rate of a number, given that of the script.
+    pub(crate) fn per_second(&self, scripted: u32) -> u32 {
+        if self.is_on_biz_app {
+            scripted.min(SHARED_RATE)
+        } else {
+            scripted
+        }
+    }
+}
+
+impl Registrations {
+    /// Counts an attempt. The first one sets the PIN of the number.
+    pub(crate) fn attempt(&mut self, number: u32, pin: &str, now: Mono) -> Result<(), ApiError> {
+        let (own_pin, attempts) = self.0.entry(number).or_default();
+        attempts.retain(|at| now.since(*at) < REGISTRATION_PERIOD);
+        if attempts.len() >= MAX_REGISTRATIONS {
+            return Err(ApiError::with_details(
+                133_016,
+                "Too many attempts to register",
+            ));
+        }
+        attempts.push(now);
+        if own_pin.get_or_insert_with(|| pin.to_owned()) != pin {
+            return Err(ApiError::with_details(133_005, "The PIN is wrong"));
+        }
+        Ok(())
+    }
+}

@@ -6,6 +6,10 @@
 
 use std::fmt;
 
+use zajil_model::id::AccountId;
+use zajil_model::instance::TransportSettings;
+use zajil_model::time::Timestamp;
+
 use crate::{Secrets, TransportEvent};
 
 /// Identifies the instance that an event of a callback is for.
@@ -27,6 +31,9 @@ pub struct Notice {
     pub number: Option<Box<str>>,
     /// Events in the order in which the request lists them.
     pub events: Vec<TransportEvent>,
+    /// Set if the events say whether the account is banned: when the channel said so. Of such
+    /// notices, only the latest counts, in whichever order they arrive.
+    pub stated_at: Option<Timestamp>,
 }
 
 /// Verifies and parses the callback requests of a channel.
@@ -45,11 +52,21 @@ pub trait Callback: Send + Sync + fmt::Debug {
     /// Prepares the check of signatures. `None` if the signing secret is not set.
     fn verifier(&self, secrets: &Secrets) -> Option<Box<dyn Verifier>>;
 
-    /// Parses the events of a verified request and skips unknown kinds.
+    /// Parses the events of a verified request and skips unknown kinds. This must change no state:
+    /// whoever signed the request can name the ids of other accounts in it.
     ///
     /// # Errors
     /// The body is not a callback of this channel.
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String>;
+
+    /// Lets the channel update its own state with the events of an instance. Called on the node
+    /// that owns the instance.
+    fn on_events(
+        &self,
+        account: AccountId,
+        settings: &TransportSettings,
+        events: &[TransportEvent],
+    );
 }
 
 /// Checks signatures with one secret. Its `Debug` output must not show the secret.

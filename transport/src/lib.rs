@@ -11,9 +11,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use zajil_model::channel_template::TemplateStatus;
 use zajil_model::hold::{Hold, HoldScope};
-use zajil_model::id::{Epoch, InstanceId};
+use zajil_model::id::{AccountId, Epoch, InstanceId};
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::{Message, MessageRef};
@@ -97,6 +96,9 @@ impl Capabilities {
 #[derive(Clone, Debug)]
 pub struct TransportSpec {
     pub instance: InstanceId,
+    /// Owner of the instance. Any account can enter any id of the channel, so state that instances
+    /// share must have the account in its key.
+    pub account: AccountId,
     /// Epoch of the shard of the instance: a number that rises with every change of owner.
     pub epoch: Epoch,
     pub kind: TransportKind,
@@ -193,14 +195,12 @@ pub enum TransportEvent {
         /// Time at which the message was sent.
         at: Timestamp,
     },
-    /// The channel changed the status of a template.
+    /// A template may have changed, and has to be read again. The event does not say how, so its
+    /// order among others does not matter.
     Template {
-        /// Name of the template.
-        name: Box<str>,
-        /// Language of the template.
-        language: Box<str>,
-        /// New status.
-        status: TemplateStatus,
+        /// Name of the template, if the channel announced the change. `None` if a refusal suggests
+        /// one.
+        name: Option<Box<str>>,
     },
     /// A person wrote to the instance.
     Inbound(Box<InboundMessage>),

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
+use zajil_model::time::Timestamp;
 
 use crate::{MediaBytes, Secrets, UploadedMedia};
 
@@ -25,7 +26,7 @@ pub struct Check {
 }
 
 /// Error of a request to the channel.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum ManagementError {
     #[error("{message}")]
     Refused {
@@ -43,10 +44,25 @@ pub enum ManagementError {
 #[warn(missing_docs)]
 #[async_trait]
 pub trait Management: Send + Sync + fmt::Debug {
-    /// Checks everything that an instance needs to send and to receive.
-    async fn diagnose(&self, settings: &TransportSettings, secrets: &Secrets) -> Vec<Check>;
+    /// Checks everything that an instance needs to send and to receive. `last_callback` is when one
+    /// last arrived for it, to within a few minutes.
+    async fn diagnose(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+        last_callback: Option<Timestamp>,
+    ) -> Vec<Check>;
 
-    /// Subscribes the app to the callbacks of the business account.
+    /// Registers the number for the channel, with the PIN of its two-step verification. Channels
+    /// limit the attempts, so this makes only one.
+    async fn register(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+        pin: &str,
+    ) -> Result<(), ManagementError>;
+
+    /// Subscribes the app to the callbacks of the business account, unless it is subscribed.
     async fn subscribe(
         &self,
         settings: &TransportSettings,
@@ -61,11 +77,12 @@ pub trait Management: Send + Sync + fmt::Debug {
         channel_id: &str,
     ) -> Result<(), ManagementError>;
 
-    /// Returns all templates of the business account.
+    /// Returns the templates of the business account: all, or those with exactly this name.
     async fn templates(
         &self,
         settings: &TransportSettings,
         secrets: &Secrets,
+        name: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ManagementError>;
 
     /// Uploads a file, so that messages of the instance can refer to it.

@@ -73,7 +73,7 @@ impl TransportMetrics {
                 TransportEvent::Quality(_) => 8,
                 // Comes with an ack, which is already counted.
                 TransportEvent::Named { .. } => continue,
-                // Comes with a `Restricted` or `Lifted` event, which is already counted.
+                // Comes with a refusal, which is already counted.
                 TransportEvent::Template { .. } => continue,
             };
             counts[index] += 1;

@@ -1,10 +1,14 @@
 //! Callbacks from Meta: verification of the URL and of signatures, and parsing of the events.
 
 use ring::hmac::{self, HMAC_SHA256, Key};
-use zajil_transport::{Callback, Notice, Secrets, Verifier};
+use zajil_model::hold::HoldScope;
+use zajil_model::id::AccountId;
+use zajil_model::instance::TransportSettings;
+use zajil_transport::{Callback, Notice, Secrets, SessionEvent, TransportEvent, Verifier};
 
+use crate::accounts::Business;
 use crate::factory::CloudFactory;
-use crate::fields::{APP_SECRET, VERIFY_TOKEN};
+use crate::fields::{APP_SECRET, BUSINESS_ACCOUNT_ID, VERIFY_TOKEN};
 
 mod account;
 mod content;
@@ -48,14 +52,25 @@ impl Callback for CloudFactory {
     }
 
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String> {
-        let read = post::read(body, self.shared.clock.now())?;
-        for account in &read.changed {
-            self.shared.numbers.changed(account);
+        post::read(body, self.shared.clock.now())
+    }
+
+    fn on_events(&self, owner: AccountId, settings: &TransportSettings, events: &[TransportEvent]) {
+        let business = || Business {
+            owner,
+            id: settings.get(BUSINESS_ACCOUNT_ID).unwrap_or_default().into(),
+        };
+        for event in events {
+            match event {
+                // The rating of the numbers may have changed, too, but callbacks do not contain it.
+                TransportEvent::Quality(_) => self.shared.numbers.changed(&business()),
+                TransportEvent::Session(SessionEvent::Lifted {
+                    scope: HoldScope::Account,
+                    ..
+                }) => self.shared.holds.lift(&business()),
+                _ => {}
+            }
         }
-        for account in &read.released {
-            self.shared.holds.lift(account);
-        }
-        Ok(read.notices)
     }
 }
 

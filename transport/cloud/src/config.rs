@@ -1,4 +1,7 @@
-//! Settings of the client for Meta's Graph API: address and API version.
+//! Settings of the client for Meta's Graph API: address, API version, proxy and authorities.
+
+use std::fmt;
+use std::path::PathBuf;
 
 use http::Uri;
 
@@ -7,13 +10,28 @@ pub const DEFAULT_BASE_URL: &str = "https://graph.facebook.com";
 /// Version of the Graph API. Meta supports it until July 2028.
 pub const DEFAULT_API_VERSION: &str = "v25.0";
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub struct CloudConfig {
-    /// Scheme and host. Change this only for a test server or your own proxy. With `http`, access
+    /// Scheme and host. Change this only for a test server or your own gateway. With `http`, access
     /// tokens are sent unencrypted.
     pub base_url: String,
     /// For example `v25.0`.
     pub api_version: String,
+    /// HTTP proxy for all connections to Meta: `http://[USER:PASSWORD@]HOST:PORT`.
+    pub proxy: Option<String>,
+    /// PEM file with authorities to trust besides the public ones.
+    pub tls_ca: Option<PathBuf>,
+}
+
+/// Leaves out the proxy, whose URL may contain a password.
+impl fmt::Debug for CloudConfig {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CloudConfig")
+            .field("base_url", &self.base_url)
+            .field("api_version", &self.api_version)
+            .field("tls_ca", &self.tls_ca)
+            .finish_non_exhaustive()
+    }
 }
 
 impl Default for CloudConfig {
@@ -21,6 +39,8 @@ impl Default for CloudConfig {
         Self {
             base_url: DEFAULT_BASE_URL.to_owned(),
             api_version: DEFAULT_API_VERSION.to_owned(),
+            proxy: None,
+            tls_ca: None,
         }
     }
 }
@@ -32,6 +52,13 @@ pub enum ConfigError {
     BaseUrl(String),
     #[error("{0:?} is not a version of the Graph API; the format is {DEFAULT_API_VERSION}")]
     Version(String),
+    #[error(
+        "cloud.proxy must have the form http://HOST:PORT or http://USER:PASSWORD@HOST:PORT, with \
+         special characters of the password percent-encoded"
+    )]
+    Proxy,
+    #[error("cloud.tls_ca must name a PEM file with certificates, but {0}: {1}")]
+    Authorities(PathBuf, String),
     #[error("cannot set up TLS: {0}")]
     Tls(String),
 }
@@ -67,6 +94,7 @@ mod tests {
         CloudConfig {
             base_url,
             api_version,
+            ..CloudConfig::default()
         }
         .root()
     }

@@ -12,6 +12,9 @@ use zajil_model::refusal::{Reason, Refusal};
 /// The recipient opted out of marketing messages from this business.
 pub(crate) const MARKETING_STOPPED: u32 = 131_050;
 
+/// The parameters do not match the template, so it has probably changed at Meta.
+pub(crate) const TEMPLATE_MISMATCH: [u32; 2] = [132_000, 132_012];
+
 /// The access token is invalid, or has expired.
 pub(crate) const INVALID_TOKEN: u32 = 190;
 

@@ -6,7 +6,7 @@ use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Outbound, TransportEvent};
 
-use crate::errors::{self, MARKETING_STOPPED};
+use crate::errors::{self, MARKETING_STOPPED, TEMPLATE_MISMATCH};
 use crate::outcome::Outcome;
 
 pub(crate) fn of(
@@ -41,7 +41,9 @@ pub(crate) fn of(
         stop_marketing: true,
         at,
     });
-    std::iter::once(event).chain(preference)
+    let is_mismatch = TEMPLATE_MISMATCH.contains(&code);
+    let template = is_mismatch.then_some(TransportEvent::Template { name: None });
+    std::iter::once(event).chain(preference).chain(template)
 }
 
 fn person(address: &Address) -> Sender {

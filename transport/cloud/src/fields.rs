@@ -1,10 +1,12 @@
 //! Settings and secrets of a WhatsApp number (instance) that uses Meta's Cloud API.
 
 use http::{HeaderValue, Uri};
+use ring::hmac::{self, HMAC_SHA256, Key};
 use zajil_model::instance::TransportSettings;
 use zajil_transport::{Field, FieldFault, Secrets};
 
 use crate::graph::{Graph, bearer};
+use crate::outcome::PROOF;
 
 pub(crate) const PHONE_NUMBER_ID: &str = "phone_number_id";
 
@@ -48,6 +50,13 @@ pub const FIELDS: &[Field] = &[
         about: "App ID: at the top of the Meta app. Without it, receipts and replies do not arrive.",
     },
     Field {
+        name: PROOF,
+        secret: false,
+        required: false,
+        max_length: MAX_ID,
+        about: "true if the Meta app has \"Require App Secret\" under App settings > Advanced.",
+    },
+    Field {
         name: ACCESS_TOKEN,
         secret: true,
         required: true,
@@ -77,6 +86,9 @@ pub(crate) struct Access {
     pub(crate) number: Box<str>,
     pub(crate) account: Box<str>,
     pub(crate) authorization: HeaderValue,
+    /// Shows that the sender of the token knows the app secret. Optional, because with it, a wrong
+    /// app secret stops all messages.
+    pub(crate) proof: Option<String>,
 }
 
 impl Access {
@@ -90,21 +102,38 @@ impl Access {
         }
         let setting = |name| settings.get(name).unwrap_or_default().into();
         let token = secrets.get(ACCESS_TOKEN).unwrap_or_default();
+        let secret = secrets.get(APP_SECRET).filter(|_| sends_proof(settings));
         Ok(Self {
+            proof: secret.map(|secret| proof(token, secret)),
             number: setting(PHONE_NUMBER_ID),
             account: setting(BUSINESS_ACCOUNT_ID),
             authorization: bearer(token).ok_or_else(malformed_token)?,
         })
     }
 
+    /// Returns the URL of a path for a request with the access token. `None` if the path has invalid
+    /// characters.
+    pub(crate) fn uri(&self, graph: &Graph, path: &str) -> Option<Uri> {
+        let Some(proof) = &self.proof else {
+            return graph.uri(path);
+        };
+        let separator = if path.contains('?') { '&' } else { '?' };
+        graph.uri(&format!("{path}{separator}{PROOF}={proof}"))
+    }
+
+    pub(crate) fn token(&self) -> &str {
+        let header = self.authorization.to_str().unwrap_or_default();
+        header.strip_prefix("Bearer ").unwrap_or_default()
+    }
+
     /// Returns the URL for sending messages.
     pub(crate) fn messages(&self, graph: &Graph) -> Option<Uri> {
-        graph.uri(&format!("{}/messages", self.number))
+        self.uri(graph, &format!("{}/messages", self.number))
     }
 
     /// Returns the URL for uploading files.
     pub(crate) fn media(&self, graph: &Graph) -> Option<Uri> {
-        graph.uri(&format!("{}/media", self.number))
+        self.uri(graph, &format!("{}/media", self.number))
     }
 }
 
@@ -123,6 +152,11 @@ pub(crate) fn check(settings: &TransportSettings, secrets: &Secrets) -> Vec<Fiel
         };
         match value.filter(|value| !value.is_empty()) {
             None if field.required => faults.push(fault("is required.")),
+            None if field.name == APP_SECRET && sends_proof(settings) => {
+                faults.push(fault("is required if appsecret_proof is true."));
+            }
+            Some("true" | "false") if field.name == PROOF => {}
+            Some(_) if field.name == PROOF => faults.push(fault("must be true or false.")),
             Some(id) if !field.secret && !is_id(id) => {
                 faults.push(fault("must be the digits that Meta shows as ID."));
             }
@@ -133,6 +167,17 @@ pub(crate) fn check(settings: &TransportSettings, secrets: &Secrets) -> Vec<Fiel
         }
     }
     faults
+}
+
+fn sends_proof(settings: &TransportSettings) -> bool {
+    settings.get(PROOF) == Some("true")
+}
+
+fn proof(token: &str, app_secret: &str) -> String {
+    let key = Key::new(HMAC_SHA256, app_secret.as_bytes());
+    let tag = hmac::sign(&key, token.as_bytes());
+    let digits = tag.as_ref().iter().map(|byte| format!("{byte:02x}"));
+    digits.collect()
 }
 
 /// Whether a text can be an id. Ids become parts of URLs, so only digits are allowed.
@@ -165,6 +210,22 @@ mod tests {
             names,
             [PHONE_NUMBER_ID, BUSINESS_ACCOUNT_ID, APP_ID, ACCESS_TOKEN]
         );
+    }
+
+    #[test]
+    fn proof_needs_a_switch_and_the_app_secret() {
+        let mut secrets = Secrets::default();
+        secrets.set(ACCESS_TOKEN, "EAAG");
+        let settings = TransportSettings::default()
+            .with(PHONE_NUMBER_ID, "1")
+            .with(BUSINESS_ACCOUNT_ID, "2");
+
+        let faults = ["false", "true", "yes"].map(|value| {
+            let faults = check(&settings.clone().with(PROOF, value), &secrets);
+            faults.first().map(|fault| fault.field)
+        });
+
+        assert_eq!(faults, [None, Some(APP_SECRET), Some(PROOF)]);
     }
 
     #[test]

@@ -12,6 +12,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Body;
 use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+use tower_service::Service as _;
 use zajil_transport::ManagementError;
 
 mod connect;
@@ -46,6 +47,7 @@ pub(crate) struct Graph {
     /// Client for uploads. It has its own connections, because the bodies of its requests have
     /// another type.
     uploads: Client<Connector, StreamedBody>,
+    connector: Connector,
     root: String,
 }
 
@@ -74,7 +76,7 @@ impl fmt::Debug for Graph {
 impl Graph {
     pub(crate) fn new(config: &CloudConfig) -> Result<Self, ConfigError> {
         let root = config.root()?;
-        let connector = Connector::new(root.starts_with("http:"))?;
+        let connector = Connector::new(config)?;
         // Use no task tracker: a drain must not wait for idle connections.
         let mut builder = Client::builder(TokioExecutor::new());
         builder
@@ -85,7 +87,8 @@ impl Graph {
         builder.http1_max_buf_size(UPLOAD_BUFFER);
         Ok(Self {
             client,
-            uploads: builder.build(connector),
+            uploads: builder.build(connector.clone()),
+            connector,
             root,
         })
     }
@@ -114,6 +117,15 @@ impl Graph {
         };
         *request.uri_mut() = uri;
         self.call(request, MAX_ANSWER).await.is_ok()
+    }
+
+    /// Tries to connect, and returns why that fails: such as an unknown certificate.
+    pub(crate) async fn connection_error(&self) -> Option<String> {
+        let error = self.connector.clone().call(self.uri("")?).await.err()?;
+        let first: &dyn Error = &*error;
+        let causes = std::iter::successors(Some(first), |error| (*error).source());
+        let causes: Vec<String> = causes.map(ToString::to_string).collect();
+        Some(causes.join(": "))
     }
 
     /// Sends a management request and returns the body of a successful response.

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use http::{HeaderValue, Method, Uri};
+use http::{Method, Uri};
 use tokio_util::sync::CancellationToken;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::InstanceId;
@@ -18,6 +18,7 @@ use zajil_transport::{
     EventSink, MediaIds, Outbound, SessionEvent, StopMode, Transport, TransportEvent, TransportSpec,
 };
 
+use crate::accounts::Business;
 use crate::events;
 use crate::fields::Access;
 use crate::graph::{MAX_ANSWER, request};
@@ -42,7 +43,7 @@ const MAX_IN_FLIGHT: usize = 512;
 pub(crate) struct Instance {
     pub(crate) shared: Arc<Shared>,
     pub(crate) number: Arc<Number>,
-    pub(crate) authorization: HeaderValue,
+    pub(crate) access: Access,
     messages: Uri,
     pub(crate) id: InstanceId,
     /// The phone number that was known when the instance was opened.
@@ -73,9 +74,10 @@ impl CloudTransport {
         sink: EventSink,
     ) -> Self {
         let event_queue = EventQueue::new(sink, shared.tasks.clone(), shared.metrics.clone());
+        let (owner, id) = (spec.account, access.account.clone());
         let instance = Arc::new(Instance {
-            number: shared.numbers.get(&access.number, &access.account),
-            authorization: access.authorization,
+            number: shared.numbers.get(&access.number, Business { owner, id }),
+            access,
             messages,
             id: spec.instance,
             phone: spec.phone,
@@ -89,7 +91,7 @@ impl CloudTransport {
             aborted: CancellationToken::new(),
             shared,
         });
-        instance.number.opened_with(&instance.authorization);
+        instance.number.opened_with(&instance.access.authorization);
         // If the account has a hold, lift it: somebody may have solved the problem before opening
         // the instance. If not, the next refusal adds the hold again.
         instance.shared.holds.lift(&instance.number.account);
@@ -160,10 +162,10 @@ impl Instance {
     }
 
     async fn send(self: Arc<Self>, frame: Outbound) {
-        let outcome = match &frame.message.get().message().payload {
+        let outcome = match frame.message.get().message().payload.file() {
             // Boxed, so that the tasks of other messages stay small.
-            Payload::Media(message) => Box::pin(self.send_file(&frame, &message.file)).await,
-            _ => self.post(&frame, None).await,
+            Some(file) => Box::pin(self.send_file(&frame, file)).await,
+            None => self.post(&frame, None).await,
         };
         self.release(1);
         let is_template = matches!(frame.message.get().message().payload, Payload::Template(_));
@@ -222,7 +224,7 @@ impl Instance {
                 code: 0,
             };
         };
-        let (uri, authorization) = (self.messages.clone(), self.authorization.clone());
+        let (uri, authorization) = (self.messages.clone(), self.access.authorization.clone());
         let request = request(Method::POST, uri, authorization, body);
         let reply = self.shared.graph.call(request, MAX_ANSWER);
         tokio::select! {

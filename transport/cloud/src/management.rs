@@ -1,36 +1,47 @@
-//! Management functions of Meta's Cloud API: diagnosis, callback subscription, read marks,
-//! templates and files.
+//! Management functions of Meta's Cloud API: diagnosis, registration, callback subscription, read
+//! marks, templates and files.
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use http::Method;
-use serde::Serialize;
+use serde_json::{Value, json};
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
+use zajil_model::time::Timestamp;
 use zajil_transport::{Check, Management, ManagementError, MediaBytes, Secrets, UploadedMedia};
 
 use crate::factory::CloudFactory;
-use crate::fields::{Access, BUSINESS_ACCOUNT_ID};
-use crate::graph::{Graph, MAX_ANSWER, encoded, request};
+use crate::fields::{APP_ID, Access};
+use crate::graph::{Graph, MAX_ANSWER, request};
 
 mod diagnosis;
 mod download;
+mod health;
 mod number;
+mod registration;
+mod subscription;
 mod templates;
 mod upload;
 
-#[derive(Serialize)]
-struct ReadMark<'a> {
-    messaging_product: &'static str,
-    status: &'static str,
-    message_id: &'a str,
-}
-
 #[async_trait]
 impl Management for CloudFactory {
-    async fn diagnose(&self, settings: &TransportSettings, secrets: &Secrets) -> Vec<Check> {
-        diagnosis::run(&self.shared, settings, secrets).await
+    async fn diagnose(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+        last_callback: Option<Timestamp>,
+    ) -> Vec<Check> {
+        diagnosis::run(&self.shared, settings, secrets, last_callback).await
+    }
+
+    async fn register(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+        pin: &str,
+    ) -> Result<(), ManagementError> {
+        registration::register(&self.shared.graph, &access(settings, secrets)?, pin).await
     }
 
     async fn subscribe(
@@ -39,14 +50,7 @@ impl Management for CloudFactory {
         secrets: &Secrets,
     ) -> Result<(), ManagementError> {
         let access = access(settings, secrets)?;
-        let account = settings.get(BUSINESS_ACCOUNT_ID).unwrap_or_default();
-        let uri = self
-            .shared
-            .graph
-            .uri(&format!("{}/subscribed_apps", encoded(account)));
-        let uri = uri.ok_or_else(|| refused("invalid waba_id".to_owned()))?;
-        let request = request(Method::POST, uri, access.authorization, Vec::new());
-        self.shared.graph.fetch(request, MAX_ANSWER).await.map(drop)
+        subscription::subscribe(&self.shared.graph, &access, settings.get(APP_ID)).await
     }
 
     async fn mark_read(
@@ -56,24 +60,19 @@ impl Management for CloudFactory {
         channel_id: &str,
     ) -> Result<(), ManagementError> {
         let access = access(settings, secrets)?;
-        let mark = ReadMark {
-            messaging_product: "whatsapp",
-            status: "read",
-            message_id: channel_id,
-        };
-        let body = serde_json::to_vec(&mark).map_err(|error| refused(error.to_string()))?;
-        let uri = access.messages(&self.shared.graph);
-        let uri = uri.ok_or_else(|| refused("invalid phone_number_id".to_owned()))?;
-        let request = request(Method::POST, uri, access.authorization, body);
-        self.shared.graph.fetch(request, MAX_ANSWER).await.map(drop)
+        let mark =
+            json!({ "messaging_product": "whatsapp", "status": "read", "message_id": channel_id });
+        let path = format!("{}/messages", access.number);
+        post(&self.shared.graph, &access, &path, Some(mark)).await
     }
 
     async fn templates(
         &self,
         settings: &TransportSettings,
         secrets: &Secrets,
+        name: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ManagementError> {
-        templates::read_all(&self.shared.graph, &access(settings, secrets)?).await
+        templates::read(&self.shared.graph, &access(settings, secrets)?, name).await
     }
 
     async fn upload_media(
@@ -112,8 +111,22 @@ async fn get(
     path: &str,
     max_body: usize,
 ) -> Result<Bytes, ManagementError> {
-    let uri = graph.uri(path);
+    let uri = access.uri(graph, path);
     let uri = uri.ok_or_else(|| refused("invalid settings".to_owned()))?;
     let request = request(Method::GET, uri, access.authorization.clone(), Vec::new());
     graph.fetch(request, max_body).await
+}
+
+async fn post(
+    graph: &Graph,
+    access: &Access,
+    path: &str,
+    body: Option<Value>,
+) -> Result<(), ManagementError> {
+    let uri = access.uri(graph, path);
+    let uri = uri.ok_or_else(|| refused("invalid settings".to_owned()))?;
+    let body = body.map(|body| body.to_string().into_bytes());
+    let authorization = access.authorization.clone();
+    let request = request(Method::POST, uri, authorization, body.unwrap_or_default());
+    graph.fetch(request, MAX_ANSWER).await.map(drop)
 }

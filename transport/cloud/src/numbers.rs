@@ -11,10 +11,12 @@ use std::time::Duration;
 use http::HeaderValue;
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
+use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
 use zajil_model::time::Mono;
 use zajil_transport::Quality;
 
+use crate::accounts::Business;
 use crate::instance::Instance;
 use crate::shared::Shared;
 
@@ -27,10 +29,13 @@ const READ_RETRY_DELAY: Duration = Duration::from_secs(3_600);
 /// Maximum number of profiles read concurrently.
 const READERS: usize = 4;
 
-/// All known numbers, by id.
+/// Id of a number, with the account of Zajil that entered it.
+type NumberKey = (AccountId, Box<str>);
+
+/// All known numbers.
 #[derive(Debug, Default)]
 pub(crate) struct Numbers {
-    by_id: Mutex<FxHashMap<Box<str>, Arc<Number>>>,
+    by_id: Mutex<FxHashMap<NumberKey, Arc<Number>>>,
     queue: Mutex<Queue>,
 }
 
@@ -46,7 +51,7 @@ struct Queue {
 #[derive(Debug)]
 pub(crate) struct Number {
     pub(crate) id: Box<str>,
-    pub(crate) account: Box<str>,
+    pub(crate) account: Business,
     /// Earliest time of the next read: the nanoseconds of a [`Mono`].
     due: AtomicU64,
     profile: Mutex<Option<Profile>>,
@@ -103,28 +108,28 @@ impl Number {
 
 impl Numbers {
     /// Returns the number with this id, and adds it if it is new.
-    pub(crate) fn get(&self, id: &str, account: &str) -> Arc<Number> {
-        let mut numbers = self.by_id.lock();
-        if let Some(number) = numbers.get(id)
-            && *number.account == *account
+    pub(crate) fn get(&self, id: &str, account: Business) -> Arc<Number> {
+        let (mut numbers, key) = (self.by_id.lock(), (account.owner, id.into()));
+        if let Some(number) = numbers.get(&key)
+            && number.account == account
         {
             return number.clone();
         }
         let number = Arc::new(Number {
             id: id.into(),
-            account: account.into(),
+            account,
             due: AtomicU64::new(0),
             profile: Mutex::new(None),
             authorization: Mutex::new(None),
         });
-        numbers.insert(id.into(), number.clone());
+        numbers.insert(key, number.clone());
         number
     }
 
     /// Marks the profiles of an account as due after Meta reported a change.
-    pub(crate) fn changed(&self, account: &str) {
+    pub(crate) fn changed(&self, account: &Business) {
         for number in self.by_id.lock().values() {
-            if *number.account == *account {
+            if number.account == *account {
                 number.due.store(0, Ordering::Relaxed);
             }
         }

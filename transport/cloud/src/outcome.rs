@@ -22,8 +22,7 @@ const USAGE: &str = "x-business-use-case-usage";
 /// proxy. The pause limits the load on the proxy, and sending resumes automatically.
 const FOREIGN_REFUSAL: u32 = 60;
 
-/// Parameter that a Meta app can require in every request. Zajil does not send it, because a wrong
-/// app secret would then stop all messages.
+/// Parameter that a Meta app can require in every request, and the option that makes Zajil send it.
 pub(crate) const PROOF: &str = "appsecret_proof";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

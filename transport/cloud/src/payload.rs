@@ -4,9 +4,10 @@
 use std::fmt::Display;
 
 use serde::{Serialize, Serializer};
+use serde_json::Value;
 use serde_json::value::RawValue;
 use zajil_model::address::{Address, UserId};
-use zajil_model::message::{MediaKind, Message, Payload};
+use zajil_model::message::{MediaKind, Message, Payload, TemplateMessage};
 use zajil_model::phone::Phone;
 use zajil_model::wa_id::WaId;
 
@@ -67,7 +68,15 @@ struct Template<'a> {
     name: &'a str,
     language: Language<'a>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    components: Option<&'a RawValue>,
+    components: Option<Vec<Component<'a>>>,
+}
+
+#[derive(Serialize)]
+#[serde(untagged)]
+enum Component<'a> {
+    /// The header with the id of a stored file.
+    Header(Value),
+    Given(&'a RawValue),
 }
 
 #[derive(Serialize)]
@@ -113,25 +122,35 @@ pub(crate) fn body(message: &Message, wa_id: WaId, file: Option<&str>) -> Option
 }
 
 /// Parses the parameters of a template. `None` if they are not a JSON array.
-pub(crate) fn components(json: &str) -> Option<&RawValue> {
-    let raw: &RawValue = serde_json::from_str(json).ok()?;
-    raw.get().starts_with('[').then_some(raw)
+pub(crate) fn components(json: &str) -> Option<Vec<&RawValue>> {
+    serde_json::from_str(json).ok()
+}
+
+impl<'a> Template<'a> {
+    fn of(template: &'a TemplateMessage, file: Option<&str>) -> Option<Self> {
+        let mut all = match &template.header {
+            Some(header) => Some(vec![Component::Header(media::header(header, file?))]),
+            None => None,
+        };
+        if let Some(json) = &template.components {
+            let given = components(json)?.into_iter().map(Component::Given);
+            all.get_or_insert_default().extend(given);
+        }
+        Some(Self {
+            name: &template.name,
+            language: Language {
+                code: &template.language,
+            },
+            components: all,
+        })
+    }
 }
 
 impl<'a> Content<'a> {
     fn of(payload: &'a Payload, file: Option<&'a str>) -> Option<Self> {
         Some(match payload {
             Payload::Text(body) => Self::Text { body },
-            Payload::Template(template) => Self::Template(Template {
-                name: &template.name,
-                language: Language {
-                    code: &template.language,
-                },
-                components: match &template.components {
-                    Some(json) => Some(components(json)?),
-                    None => None,
-                },
-            }),
+            Payload::Template(template) => Self::Template(Template::of(template, file)?),
             Payload::Reaction(reaction) => Self::Reaction {
                 message_id: &reaction.key.id,
                 emoji: &reaction.emoji,

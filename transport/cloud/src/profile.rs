@@ -15,8 +15,12 @@ use crate::instance::Instance;
 use crate::json::{Lenient, Scalar};
 use crate::numbers::Profile;
 
-const FIELDS: &str = "display_phone_number,quality_rating,throughput,\
+const FIELDS: &str = "display_phone_number,quality_rating,throughput,is_on_biz_app,\
                       whatsapp_business_manager_messaging_limit";
+
+/// Messages per second of numbers that the WhatsApp Business app uses, too. Meta shows their level
+/// as standard.
+const SHARED_THROUGHPUT: u32 = 20;
 
 /// Messages per second of standard numbers.
 const STANDARD_THROUGHPUT: u32 = 80;
@@ -35,6 +39,7 @@ struct Answer<'a> {
     whatsapp_business_manager_messaging_limit: Scalar<'a>,
     #[serde(borrow)]
     throughput: Lenient<Throughput<'a>>,
+    is_on_biz_app: Lenient<bool>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -56,6 +61,7 @@ impl Profile {
                 people_a_day: people_a_day(limit.text()),
                 messaging_limit: limit.boxed(),
                 per_second: match level {
+                    _ if answer.is_on_biz_app.0 == Some(true) => Some(SHARED_THROUGHPUT),
                     Some("STANDARD") => Some(STANDARD_THROUGHPUT),
                     Some("HIGH") => Some(HIGH_THROUGHPUT),
                     _ => None,
@@ -68,10 +74,15 @@ impl Profile {
 impl Instance {
     pub(crate) async fn read_profile(&self) {
         let path = format!("{}?fields={FIELDS}", self.number.id);
-        let Some(uri) = self.shared.graph.uri(&path) else {
+        let Some(uri) = self.access.uri(&self.shared.graph, &path) else {
             return;
         };
-        let request = request(Method::GET, uri, self.authorization.clone(), Vec::new());
+        let request = request(
+            Method::GET,
+            uri,
+            self.access.authorization.clone(),
+            Vec::new(),
+        );
         let answer = self.shared.graph.fetch(request, MAX_ANSWER).await;
         let error = match answer.map(|body| Profile::parse(&body)) {
             Ok(Some(profile)) => {
@@ -169,6 +180,17 @@ mod tests {
         let phone = Phone::parse("+12025550100").ok();
         assert_eq!(Profile::parse(body), Some(Profile { phone, quality }));
         assert_eq!(Profile::parse(b"{}"), Some(Profile::default()));
+    }
+
+    #[test]
+    fn number_shared_with_the_business_app_sends_twenty() {
+        let rates = [true, false].map(|is_shared| {
+            let body = format!(
+                r#"{{"throughput": {{"level": "STANDARD"}}, "is_on_biz_app": {is_shared}}}"#
+            );
+            Profile::parse(body.as_bytes()).unwrap().quality.per_second
+        });
+        assert_eq!(rates, [Some(20), Some(80)]);
     }
 
     #[test]

@@ -26,6 +26,9 @@ struct Answer<'a> {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Token<'a> {
+    /// The app for which the token was made.
+    #[serde(borrow)]
+    pub(crate) app_id: Scalar<'a>,
     #[serde(borrow)]
     scopes: Items<Scalar<'a>>,
     /// Unix time in seconds; 0 for tokens that never expire.
@@ -62,13 +65,11 @@ impl<'a> Token<'a> {
 impl Instance {
     /// Warns if the access token of the instance ends soon.
     pub(crate) async fn check_token(&self) {
-        let (graph, authorization) = (&self.shared.graph, &self.authorization);
-        let header = authorization.to_str().unwrap_or_default();
-        let token = header.strip_prefix("Bearer ").unwrap_or_default();
-        let Some(uri) = graph.uri(&path(token)) else {
+        let (graph, access) = (&self.shared.graph, &self.access);
+        let Some(uri) = access.uri(graph, &path(access.token())) else {
             return;
         };
-        let request = request(Method::GET, uri, authorization.clone(), Vec::new());
+        let request = request(Method::GET, uri, access.authorization.clone(), Vec::new());
         let body = graph.fetch(request, MAX_ANSWER).await.unwrap_or_default();
         let now = self.shared.clock.now();
         if let Some(ends) = Token::parse(&body).and_then(|token| token.ends(now)) {

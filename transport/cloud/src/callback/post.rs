@@ -28,6 +28,8 @@ struct Entry<'a> {
     #[serde(borrow, default)]
     id: Scalar<'a>,
     #[serde(borrow, default)]
+    time: Scalar<'a>,
+    #[serde(borrow, default)]
     changes: Vec<Change<'a>>,
 }
 
@@ -66,10 +68,6 @@ struct Metadata<'a> {
 #[derive(Debug)]
 pub(super) struct Read {
     pub(super) notices: Vec<Notice>,
-    /// Accounts whose numbers may have a new rating.
-    pub(super) changed: Vec<Box<str>>,
-    /// Accounts that may send again.
-    pub(super) released: Vec<Box<str>>,
     pub(super) now: Timestamp,
     /// Restrictions that follow from failed messages: at most one per scope, even if many messages
     /// failed.
@@ -80,30 +78,29 @@ pub(super) struct Read {
 ///
 /// # Errors
 /// The body is not JSON or has no entries.
-pub(super) fn read(body: &[u8], now: Timestamp) -> Result<Read, String> {
+pub(super) fn read(body: &[u8], now: Timestamp) -> Result<Vec<Notice>, String> {
     let text = std::str::from_utf8(body).map_err(|error| error.to_string())?;
     let post: Post<'_> = serde_json::from_str(text).map_err(|error| error.to_string())?;
     let mut read = Read {
         notices: Vec::new(),
-        changed: Vec::new(),
-        released: Vec::new(),
         now,
         holds: Vec::new(),
     };
     for entry in &post.entry {
         for value in entry.changes.iter().filter_map(|change| change.value) {
-            read.change(entry.id.text(), value);
+            read.change(entry, value);
         }
     }
     for (account, number, hold) in std::mem::take(&mut read.holds) {
         let restricted = TransportEvent::Session(SessionEvent::Restricted(hold));
         read.add(&account, number.as_deref(), vec![restricted]);
     }
-    Ok(read)
+    Ok(read.notices)
 }
 
 impl Read {
-    fn change(&mut self, account: &str, value: &RawValue) {
+    fn change(&mut self, entry: &Entry<'_>, value: &RawValue) {
+        let account = entry.id.text();
         let Ok(change) = serde_json::from_str::<NumberChange<'_>>(value.get()) else {
             return Skipped::Malformed.count();
         };
@@ -111,7 +108,7 @@ impl Read {
         match metadata.and_then(|metadata| metadata.phone_number_id.get()) {
             Some(number) => self.number_change(account, number, &change),
             None => match serde_json::from_str::<AccountChange<'_>>(value.get()) {
-                Ok(change) => change.read(account, self),
+                Ok(change) => change.read(account, &entry.time, self),
                 Err(_) => Skipped::Malformed.count(),
             },
         }
@@ -155,13 +152,14 @@ impl Read {
     }
 
     /// Adds events. Consecutive events of the same number share a [`Notice`].
-    pub(super) fn add(&mut self, account: &str, number: Option<&str>, events: Vec<TransportEvent>) {
+    fn add(&mut self, account: &str, number: Option<&str>, events: Vec<TransportEvent>) {
         if events.is_empty() {
             return;
         }
         if let Some(last) = self.notices.last_mut()
             && *last.account == *account
             && last.number.as_deref() == number
+            && last.stated_at.is_none()
         {
             return last.events.extend(events);
         }
@@ -169,6 +167,7 @@ impl Read {
             account: account.into(),
             number: number.map(Into::into),
             events,
+            stated_at: None,
         });
     }
 

@@ -11,7 +11,7 @@ use zajil_transport::TransportEvent;
 
 use super::inbound::person;
 use super::post::time;
-use crate::errors::{self, MARKETING_STOPPED};
+use crate::errors::{self, MARKETING_STOPPED, TEMPLATE_MISMATCH};
 use crate::json::{Items, Scalar};
 use crate::metrics::Skipped;
 
@@ -71,6 +71,9 @@ impl Status<'_> {
                 channel_id: self.id.text().into(),
                 at: time(&self.timestamp, now),
             });
+        }
+        if TEMPLATE_MISMATCH.contains(&self.code()) {
+            events.push(TransportEvent::Template { name: None });
         }
         if self.code() == MARKETING_STOPPED {
             events.push(TransportEvent::Preference {

@@ -125,6 +125,7 @@ mod tests {
             name: "offer".into(),
             language: "ar".into(),
             components: Some(components.into()),
+            header: None,
         };
         check(&mut faults, &template);
         faults.into_vec()

@@ -1,18 +1,18 @@
 //! Diagnosis of an instance's connection to Meta: access token, permissions, phone number and
 //! callbacks. The texts are for the owner of the business, who is not a developer.
 
+use std::time::Duration;
+
 use bytes::Bytes;
-use http::Method;
-use serde::Deserialize;
 use zajil_model::instance::TransportSettings;
 use zajil_model::time::Timestamp;
 use zajil_transport::{Check, ManagementError, Secrets};
 
+use super::subscription::{self, Setup};
 use super::{get, number};
 use crate::errors::INVALID_TOKEN;
-use crate::fields::{self, ACCESS_TOKEN, APP_ID, APP_SECRET, Access, VERIFY_TOKEN};
-use crate::graph::{Graph, MAX_ANSWER, bearer, request};
-use crate::json::{Items, Lenient, Scalar};
+use crate::fields::{self, APP_ID, APP_SECRET, Access, VERIFY_TOKEN};
+use crate::graph::MAX_ANSWER;
 use crate::outcome::PROOF;
 use crate::shared::Shared;
 use crate::token::{self, Token};
@@ -26,58 +26,55 @@ const PERMISSIONS: [&str; 2] = [
 const NEW_TOKEN: &str = "Create a new token in Meta Business Settings under System users, and save \
                          it as access_token of this instance.";
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Subscriptions<'a> {
-    #[serde(borrow)]
-    data: Items<Subscription<'a>>,
-}
+const NEW_APP_SECRET: &str = "Copy the app secret from the Meta app under App settings > Basic, and \
+                              save it as app_secret of this instance.";
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Subscription<'a> {
-    #[serde(borrow)]
-    whatsapp_business_api_data: Lenient<App<'a>>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct App<'a> {
-    #[serde(borrow)]
-    id: Scalar<'a>,
-}
+/// A callback within this time shows that the callback URL leads to this server.
+const RECEIVING_WITHIN: Duration = Duration::from_secs(86_400);
 
 /// Runs all checks. Skips those that depend on a failed one.
 pub(super) async fn run(
     shared: &Shared,
     settings: &TransportSettings,
     secrets: &Secrets,
+    last_callback: Option<Timestamp>,
 ) -> Vec<Check> {
     let Ok(access) = Access::of(settings, secrets) else {
         return settings_faults(settings, secrets);
     };
-    let paths = [
-        format!("{}?fields={}", access.number, number::FIELDS),
-        token::path(secrets.get(ACCESS_TOKEN).unwrap_or_default()),
-        format!("{}/subscribed_apps", access.account),
-    ];
-    let [number, token, subscribed] = paths
+    let (graph, app) = (&shared.graph, settings.get(APP_ID));
+    let number = format!("{}?fields={}", access.number, number::FIELDS);
+    let paths = [number, token::path(access.token())];
+    let [number, token] = paths
         .each_ref()
-        .map(|path| get(&shared.graph, &access, path, MAX_ANSWER));
-    let app_secret = app_secret(&shared.graph, settings, secrets);
-    let (number, token, subscribed, app_secret) =
-        tokio::join!(number, token, subscribed, app_secret);
+        .map(|path| get(graph, &access, path, MAX_ANSWER));
+    let subscribed = subscription::subscribed_apps(graph, &access);
+    let of_app = async { Some(subscription::of_app(graph, app?, secrets.get(APP_SECRET)?).await) };
+    let (number, token, subscribed, of_app) = tokio::join!(number, token, subscribed, of_app);
     let number = match number {
         Ok(body) => body,
-        Err(error) => return vec![no_access(&error)],
+        Err(error) => return vec![no_access(shared, &access, &error).await],
     };
     let (now, token) = (shared.clock.now(), token.unwrap_or_default());
     let token = Token::parse(&token).unwrap_or_default();
     let mut checks = vec![access_token(&token, now)];
     checks.extend(permissions(&token));
     checks.extend(number::checks(&number));
-    checks.push(callback(settings, secrets, subscribed));
-    checks.extend(app_secret);
+    let app = app.filter(|_| of_app.is_some() && secrets.get(VERIFY_TOKEN).is_some());
+    checks.push(match (app, subscribed) {
+        (None, _) => no_callbacks(),
+        (_, Err(error)) => no_business_account(&error),
+        (Some(app), Ok(subscribed)) => Setup {
+            app,
+            number: &number,
+            subscribed_apps: &subscribed,
+            subscriptions: of_app.as_ref().and_then(|read| read.as_deref().ok()),
+            is_receiving: last_callback.is_some_and(|at| now.since(at) < RECEIVING_WITHIN),
+        }
+        .check(),
+    });
+    checks.extend(of_app.as_ref().and_then(app_secret));
+    checks.extend(app.map(|_| arrival(last_callback, now)));
     checks.extend(api_version(shared, now));
     checks
 }
@@ -95,13 +92,20 @@ fn settings_faults(settings: &TransportSettings, secrets: &Secrets) -> Vec<Check
 }
 
 /// Returns the check that explains why the phone number cannot be read.
-fn no_access(error: &ManagementError) -> Check {
+async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) -> Check {
     match error {
-        ManagementError::Unreachable(reason) => bad(
-            "connection",
-            format!("Meta's servers do not respond: {reason}."),
-            "Check that this server can open HTTPS connections to graph.facebook.com.",
-        ),
+        ManagementError::Unreachable(reason) => {
+            let cause = shared.graph.connection_error().await;
+            bad(
+                "connection",
+                format!(
+                    "Meta's servers do not respond: {}.",
+                    cause.as_ref().unwrap_or(reason)
+                ),
+                "Check that this server can open HTTPS connections to graph.facebook.com. Behind a \
+                 proxy, set cloud.proxy; if it has certificates of its own, also cloud.tls_ca.",
+            )
+        }
         ManagementError::Refused {
             code: 0 | INVALID_TOKEN,
             message,
@@ -113,7 +117,13 @@ fn no_access(error: &ManagementError) -> Check {
         ManagementError::Refused { message, .. } if message.contains(PROOF) => bad(
             "access_token",
             format!("The Meta app refuses the access token: {message}"),
-            "Switch off \"Require App Secret\" in the Meta app under App settings > Advanced.",
+            match access.proof {
+                Some(_) => NEW_APP_SECRET,
+                None => {
+                    "The app has \"Require App Secret\": set the option appsecret_proof of this \
+                     instance to true."
+                }
+            },
         ),
         ManagementError::Refused {
             code: 100 | 33,
@@ -161,18 +171,10 @@ fn permissions(token: &Token<'_>) -> Option<Check> {
     })
 }
 
-/// Checks the secret that verifies callbacks. `None` if it is missing, or Meta does not respond.
-async fn app_secret(
-    graph: &Graph,
-    settings: &TransportSettings,
-    secrets: &Secrets,
-) -> Option<Check> {
-    let (app, secret) = (settings.get(APP_ID)?, secrets.get(APP_SECRET)?);
-    // Meta accepts app id and secret together as an access token for the app itself.
-    let authorization = bearer(&format!("{app}|{secret}"))?;
-    let uri = graph.uri(&format!("{app}?fields=id"))?;
-    let request = request(Method::GET, uri, authorization, Vec::new());
-    match graph.fetch(request, MAX_ANSWER).await {
+/// Checks the secret that verifies callbacks, by the result of a request with it. `None` if Meta
+/// does not tell.
+fn app_secret(read: &Result<Bytes, ManagementError>) -> Option<Check> {
+    match read {
         Ok(_) => Some(good("app_secret", "Meta accepts the app secret.")),
         Err(ManagementError::Refused {
             code: INVALID_TOKEN,
@@ -180,8 +182,7 @@ async fn app_secret(
         }) => Some(bad(
             "app_secret",
             format!("Receipts and replies are refused, because the app secret is wrong: {message}"),
-            "Copy the app secret from the Meta app under App settings > Basic, and save it as \
-             app_secret of this instance.",
+            NEW_APP_SECRET,
         )),
         Err(_) => None,
     }
@@ -198,43 +199,28 @@ fn api_version(shared: &Shared, now: Timestamp) -> Option<Check> {
     Some(bad("api_version", message, remedy))
 }
 
-/// Checks whether receipts and replies can arrive.
-fn callback(
-    settings: &TransportSettings,
-    secrets: &Secrets,
-    subscribed: Result<Bytes, ManagementError>,
-) -> Check {
-    let name = "webhook";
-    let app = settings.get(APP_ID);
-    if app.is_none() || secrets.get(APP_SECRET).is_none() || secrets.get(VERIFY_TOKEN).is_none() {
-        let message = "Receipts and replies cannot arrive: the webhook is not set up.".to_owned();
-        return bad(
-            name,
-            message,
-            "Set app_id, app_secret and verify_token of this instance.",
-        );
-    }
-    let body = match subscribed {
-        Ok(body) => body,
-        Err(error) => {
-            let message = format!("Cannot read the business account: {error}");
-            let remedy = "Compare waba_id with the Meta app under WhatsApp > API Setup.";
-            return bad(name, message, remedy);
-        }
+fn no_callbacks() -> Check {
+    let message = "Receipts and replies cannot arrive: the webhook is not set up.".to_owned();
+    let remedy = "Set app_id, app_secret and verify_token of this instance.";
+    bad(subscription::CHECK, message, remedy)
+}
+
+fn no_business_account(error: &ManagementError) -> Check {
+    let message = format!("Cannot read the business account: {error}");
+    let remedy = "Compare waba_id with the Meta app under WhatsApp > API Setup.";
+    bad(subscription::CHECK, message, remedy)
+}
+
+/// Says when the last callback arrived. A number that is not in use gets none, so this never fails.
+fn arrival(last_callback: Option<Timestamp>, now: Timestamp) -> Check {
+    let message = match last_callback.map(|at| now.since(at).as_secs() / 60) {
+        None => "None has arrived yet. Write to the number to cause one.".to_owned(),
+        Some(..10) => "One arrived within the last ten minutes.".to_owned(),
+        Some(minutes @ ..120) => format!("The last one arrived about {minutes} minutes ago."),
+        Some(minutes @ ..2_880) => format!("The last one arrived {} hours ago.", minutes / 60),
+        Some(minutes) => format!("The last one arrived {} days ago.", minutes / 1_440),
     };
-    let list: Subscriptions<'_> = serde_json::from_slice(&body).unwrap_or_default();
-    let mut apps = list
-        .data
-        .items()
-        .filter_map(|item| item.whatsapp_business_api_data.0.as_ref());
-    if apps.any(|subscribed| subscribed.id.get() == app) {
-        return good(name, "The business account sends its events to the app.");
-    }
-    let message = "Receipts and replies do not arrive: the business account does not send its \
-                   events to the app.";
-    let remedy = "Subscribe the app to the business account: in the Meta app under WhatsApp > \
-                  Configuration, save the webhook and subscribe to `messages`.";
-    bad(name, message.to_owned(), remedy)
+    good("last_webhook", &message)
 }
 
 pub(super) fn good(name: &str, message: &str) -> Check {

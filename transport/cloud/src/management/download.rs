@@ -1,9 +1,9 @@
 //! Downloads files that people sent: requests the URL of a file from Meta, then its bytes.
 //!
-//! The URL is usually at another host than the Graph API, and the download needs the access token,
-//! too. Such a host is contacted only over HTTPS, at public IP addresses and without redirects,
-//! like the URLs that accounts configure. These rules do not apply to the host of the Graph API
-//! itself, because an operator chose it.
+//! The URL is usually at another of Meta's hosts than the Graph API, and the download needs the
+//! access token, too. These hosts are reached like the Graph API, so through the proxy of the node.
+//! Any other host is contacted only over HTTPS, at public IP addresses and without redirects, like
+//! the URLs that accounts configure.
 
 use std::fmt::Display;
 use std::io;
@@ -26,6 +26,9 @@ use crate::shared::Shared;
 /// Value of the header `User-Agent`. Meta refuses downloads without it.
 const PROGRAM: &str = concat!("Zajil/", env!("CARGO_PKG_VERSION"));
 
+/// Endings of the hosts at which Meta keeps files.
+const FILE_HOSTS: [&str; 3] = [".fbsbx.com", ".fbcdn.net", ".whatsapp.net"];
+
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Address<'a> {
@@ -47,11 +50,17 @@ pub(super) async fn download(
     let (Some(uri), Some(size)) = (uri, address.file_size.number()) else {
         return Err(failed(&"Meta did not state its address and size"));
     };
-    if shared.graph.is_own(&uri) {
+    if shared.graph.is_own(&uri) || is_at_meta(&uri) {
         from_graph(shared, access, uri, size).await
     } else {
         from_elsewhere(shared, access, &uri, size).await
     }
+}
+
+fn is_at_meta(uri: &Uri) -> bool {
+    let host = uri.host().unwrap_or_default();
+    let is_known = FILE_HOSTS.iter().any(|ending| host.ends_with(ending));
+    is_known && uri.scheme_str() == Some("https") && uri.port().is_none()
 }
 
 async fn from_graph(
@@ -110,4 +119,24 @@ fn check_status(status: StatusCode) -> Result<(), ManagementError> {
 
 fn failed(reason: &dyn Display) -> ManagementError {
     ManagementError::Unreachable(format!("cannot download the file: {reason}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_hosts_of_meta_skip_the_address_check() {
+        let is_at_meta = |url: &str| is_at_meta(&url.parse().unwrap());
+
+        assert!(is_at_meta("https://lookaside.fbsbx.com/attachments/?mid=1"));
+        for other in [
+            "http://lookaside.fbsbx.com/",
+            "https://lookaside.fbsbx.com:8443/",
+            "https://notfbsbx.com/",
+            "https://a.fbsbx.com@shop.example/",
+        ] {
+            assert!(!is_at_meta(other), "{other}");
+        }
+    }
 }

@@ -5,9 +5,11 @@ use serde::Deserialize;
 use zajil_transport::Check;
 
 use super::diagnosis::{bad, good};
-use crate::json::{Items, Lenient, Scalar};
+use super::health::Health;
+use crate::json::{Lenient, Scalar};
 
-pub(super) const FIELDS: &str = "status,platform_type,quality_rating,health_status";
+pub(super) const FIELDS: &str =
+    "status,platform_type,quality_rating,health_status,webhook_configuration";
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -22,59 +24,28 @@ struct Number<'a> {
     health_status: Lenient<Health<'a>>,
 }
 
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Health<'a> {
-    #[serde(borrow)]
-    entities: Items<Entity<'a>>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Entity<'a> {
-    #[serde(borrow)]
-    errors: Items<Problem<'a>>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Problem<'a> {
-    #[serde(borrow)]
-    error_description: Scalar<'a>,
-    #[serde(borrow)]
-    possible_solution: Scalar<'a>,
-}
-
 pub(super) fn checks(body: &Bytes) -> Vec<Check> {
     let number: Number<'_> = serde_json::from_slice(body).unwrap_or_default();
-    let mut checks = vec![registration(&number), quality(&number)];
-    let health = number.health_status.0.as_ref();
-    let entities = health
-        .into_iter()
-        .flat_map(|health| health.entities.items());
-    let problems = entities.flat_map(|entity| entity.errors.items());
-    let count = checks.len();
-    checks.extend(problems.map(|problem| {
-        let message = problem.error_description.text().to_owned();
-        bad("health", message, problem.possible_solution.text())
-    }));
-    if checks.len() == count {
-        checks.push(good(
-            "health",
-            "Meta reports no problem with the account or its payment.",
-        ));
-    }
+    let mut checks = vec![status(&number), quality(&number)];
+    checks.extend(number.health_status.0.unwrap_or_default().checks());
     checks
 }
 
-fn registration(number: &Number<'_>) -> Check {
-    let is_registered =
-        number.platform_type.text() == "CLOUD_API" || number.status.text() == "CONNECTED";
-    if is_registered {
-        return good("phone_number", "The number is registered.");
-    }
-    let message = "The number is not registered for the Cloud API, so it cannot send.".to_owned();
-    let remedy = "Register the number in WhatsApp Manager under Phone numbers.";
+/// Only a connected number can send.
+fn status(number: &Number<'_>) -> Check {
+    let (message, remedy) = match (number.status.text(), number.platform_type.text()) {
+        ("CONNECTED", "CLOUD_API" | "") | ("", "CLOUD_API") => {
+            return good("phone_number", "The number is registered and connected.");
+        }
+        ("CONNECTED" | "PENDING" | "DISCONNECTED" | "", _) => (
+            "The number is not registered for the Cloud API, so it cannot send.".to_owned(),
+            "Register it with `zajil instance register`.",
+        ),
+        (other, _) => (
+            format!("The number cannot send, because its status at Meta is {other}."),
+            "WhatsApp Manager shows the reason under Phone numbers, and how to appeal.",
+        ),
+    };
     bad("phone_number", message, remedy)
 }
 

@@ -59,13 +59,17 @@ struct Cursors<'a> {
     after: Scalar<'a>,
 }
 
-pub(super) async fn read_all(
+/// Reads all templates, or those with this name.
+pub(super) async fn read(
     graph: &Graph,
     access: &Access,
+    name: Option<&str>,
 ) -> Result<Vec<ChannelTemplate>, ManagementError> {
+    let filter = name.map(|name| format!("&name={}", encoded(name)));
     let first = format!(
-        "{}/message_templates?fields=name,language,category,status,components&limit={PAGE}",
-        access.account
+        "{}/message_templates?fields=name,language,category,status,components&limit={PAGE}{}",
+        access.account,
+        filter.unwrap_or_default()
     );
     let mut templates = Vec::new();
     let mut path = first.clone();
@@ -80,6 +84,8 @@ pub(super) async fn read_all(
             None => break,
         }
     }
+    // Meta also returns the templates whose names contain the given one.
+    templates.retain(|template| name.is_none_or(|name| *template.name == *name));
     Ok(templates)
 }
 
@@ -105,7 +111,8 @@ impl Item<'_> {
             _ => TemplateCategory::Marketing,
         };
         let status = match self.status.text() {
-            "APPROVED" => TemplateStatus::Approved,
+            // A locked template cannot be edited, and a flagged one may be disabled later.
+            "APPROVED" | "REINSTATED" | "LOCKED" | "FLAGGED" => TemplateStatus::Approved,
             "PENDING" | "IN_APPEAL" => TemplateStatus::Pending,
             "REJECTED" => TemplateStatus::Rejected,
             "PAUSED" => TemplateStatus::Paused,

@@ -1,6 +1,7 @@
 //! Messages with a file, in the JSON format of Meta's Cloud API.
 
 use serde::Serialize;
+use serde_json::{Value, json};
 use zajil_model::message::{MediaKind, MediaMessage};
 
 use crate::media_types::is_voice_note;
@@ -33,4 +34,10 @@ impl<'a> File<'a> {
             voice: is_voice.then_some(true),
         }
     }
+}
+
+/// Returns the header component of a template that shows the file.
+pub(super) fn header(file: &MediaMessage, id: &str) -> Value {
+    let kind = file.kind.label();
+    json!({ "type": "header", "parameters": [{ "type": kind, (kind): File::of(file, id) }] })
 }

@@ -68,6 +68,7 @@ fn template_parameters_are_passed_unchanged() {
             name: "offer".into(),
             language: "ar".into(),
             components: components.map(Into::into),
+            header: None,
         }))
     };
     let components = json!([{"type": "body", "parameters": [{"type": "text", "text": "7"}]}]);
@@ -88,6 +89,7 @@ fn unsupported_messages_have_no_body() {
         name: "offer".into(),
         language: "ar".into(),
         components: Some("[{".into()),
+        header: None,
     }));
     for payload in [poll, broken] {
         let message = message("+966501234567", payload);

@@ -10,13 +10,14 @@ use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt};
 use hyper::body::Bytes;
 use parking_lot::Mutex;
+use serde_json::json;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::Instant;
 use tokio_util::task::TaskTracker;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::InstanceId;
-use zajil_model::message::{MediaFile, MediaKind, MediaMessage, Payload};
+use zajil_model::message::{MediaFile, MediaKind, MediaMessage, Payload, TemplateMessage};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_transport::{
     ManagementError, MediaBytes, MediaIdError, MediaIds, Outbound, SessionEvent, TransportEvent,
@@ -103,6 +104,30 @@ async fn forgotten_file_is_uploaded_again() {
 
     assert!(matches!(events.next().await, TransportEvent::Acked { .. }));
     assert_eq!(*ids.rejected.lock(), ["17"]);
+}
+
+#[tokio::test]
+async fn stored_file_fills_the_header_of_a_template() {
+    let server = Server::start().await;
+    let (transport, _events) = online(&client(&server, &Ids::new([Ok("17")]))).await;
+    let menu = MediaMessage {
+        kind: MediaKind::Document,
+        file: picture().into(),
+        caption: None,
+        file_name: Some("Menu.pdf".into()),
+    };
+    let template = TemplateMessage {
+        name: "menu".into(),
+        language: "ar".into(),
+        components: Some(r#"[{"type": "body"}]"#.into()),
+        header: Some(Box::new(menu)),
+    };
+
+    transport.submit(vec![frame_with(1, Payload::Template(Box::new(template)))]);
+
+    let file = json!({"type": "document", "document": {"id": "17", "filename": "Menu.pdf"}});
+    let expected = json!([{"type": "header", "parameters": [file]}, {"type": "body"}]);
+    assert_eq!(server.sent().await.body["template"]["components"], expected);
 }
 
 #[tokio::test]

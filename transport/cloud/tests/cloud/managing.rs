@@ -1,114 +1,113 @@
-//! Tests of management functions: diagnosis, read marks and templates.
+//! Tests of management functions: registration, subscription, read marks and templates.
 
+use serde_json::json;
 use zajil_model::channel_template::{TemplateCategory, TemplateStatus};
-use zajil_transport::{Check, ManagementError, TransportFactory};
+use zajil_transport::{ManagementError, TransportFactory};
 
-use crate::support::{ACCOUNT, NUMBER, SECRET, Server, TestClient, secrets, settings};
+use crate::support::{ACCOUNT, NUMBER, Server, TestClient, frame, secrets, settings};
 
-const NUMBER_ANSWER: &str = r#"{"status": "CONNECTED", "quality_rating": "GREEN"}"#;
-const TOKEN_ANSWER: &str = r#"{"data": {"scopes": ["whatsapp_business_messaging",
-    "whatsapp_business_management"]}}"#;
-const APPS_ANSWER: &str =
-    r#"{"data": [{"whatsapp_business_api_data": {"id": "900000000000001"}}]}"#;
-
-const APP_ANSWER: (u16, &str) = (200, r#"{"id": "900000000000001"}"#);
-
-/// Runs a diagnosis, responds to its concurrent requests and returns the checks.
-async fn diagnosed(number: (u16, &str), token: &str, apps: &str, app: (u16, &str)) -> Vec<Check> {
+/// Subscribes while Meta lists these apps, and names `token_app` as that of the token. Returns
+/// whether the subscription was posted.
+async fn posts_subscription(subscribed: &[&str], token_app: Option<&str>) -> bool {
     let server = Server::start().await;
-    *server.token.answer.lock() = token.to_owned();
+    *server.token.answer.lock() = json!({"data": {"app_id": token_app}}).to_string();
+    let client = TestClient::new(&server.url);
+    let (settings, secrets) = (settings(NUMBER), secrets());
+    let subscribing = client
+        .factory
+        .management()
+        .unwrap()
+        .subscribe(&settings, &secrets);
+    let app = |id| json!({"whatsapp_business_api_data": {"id": id}});
+    let apps = json!({"data": subscribed.iter().map(app).collect::<Vec<_>>()});
+    let posted = async {
+        server.read().await.answer(200, &apps.to_string());
+        server.sent().await
+    };
+    tokio::select! {
+        result = subscribing => {
+            result.unwrap();
+            false
+        }
+        request = posted => request.path.ends_with("/subscribed_apps"),
+    }
+}
+
+#[tokio::test]
+async fn subscribed_app_is_not_subscribed_again() {
+    let own = "900000000000001";
+
+    assert!(!posts_subscription(&["5", own], None).await);
+    assert!(!posts_subscription(&["5"], Some("5")).await);
+    assert!(posts_subscription(&["5"], Some(own)).await);
+    assert!(posts_subscription(&[], None).await);
+}
+
+#[tokio::test]
+async fn registration_without_a_response_invites_no_repetition() {
+    let server = Server::start().await;
     let client = TestClient::new(&server.url);
     let (settings, secrets) = (settings(NUMBER), secrets());
     let management = client.factory.management().unwrap();
-    let answers = async {
-        for _ in 0..3 {
-            let request = server.read().await;
-            match request.path.as_str() {
-                path if path.contains("subscribed_apps") => request.answer(200, apps),
-                path if path.contains(NUMBER) => request.answer(number.0, number.1),
-                _ => {
-                    let token = format!("Bearer 900000000000001|{SECRET}");
-                    assert_eq!(request.headers["authorization"], token);
-                    request.answer(app.0, app.1);
-                }
-            }
-        }
+    let lose = async { server.sent().await.body.take() };
+
+    let (result, body) = tokio::join!(management.register(&settings, &secrets, "012345"), lose);
+
+    assert_eq!(
+        body,
+        json!({"messaging_product": "whatsapp", "pin": "012345"})
+    );
+    let Err(ManagementError::Refused { message, .. }) = result else {
+        panic!("{result:?}");
     };
-    tokio::join!(management.diagnose(&settings, &secrets), answers).0
-}
-
-/// Returns the names of the failed checks, and asserts that each has a remedy.
-fn failed(checks: &[Check]) -> Vec<&str> {
-    let failed = checks.iter().filter(|check| !check.ok);
-    let failed = failed.inspect(|check| assert!(check.remedy.is_some(), "{check:?}"));
-    failed.map(|check| &*check.name).collect()
+    assert!(message.contains("may be registered"), "{message}");
+    assert!(!server.has_sent().await);
 }
 
 #[tokio::test]
-async fn working_instance_passes_all_checks() {
-    let number = (200, NUMBER_ANSWER);
-    let checks = diagnosed(number, TOKEN_ANSWER, APPS_ANSWER, APP_ANSWER).await;
-    assert_eq!(failed(&checks), [""; 0]);
-    assert_eq!(checks.len(), 7);
+async fn proof_is_sent_with_messages_and_reads() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let settings = settings(NUMBER).with("appsecret_proof", "true");
+    let (transport, _events) = client.open_in(1, settings).await;
+
+    transport.submit(vec![frame(1, "hello")]);
+
+    let proof = "appsecret_proof=141a002ae0614c01c9561797b2084f320b717ee74a9e59f857cd955b0eb9b4ce";
+    assert_eq!(
+        server.sent().await.path,
+        format!("/v25.0/{NUMBER}/messages?{proof}")
+    );
+    assert!(server.read().await.path.ends_with(&format!("&{proof}")));
 }
 
 #[tokio::test]
-async fn diagnosis_reports_every_problem() {
-    let number = r#"{"status": "PENDING", "quality_rating": "RED", "health_status": {"entities": [
-        {"entity_type": "WABA", "errors": [{"error_code": 141006,
-         "error_description": "No payment method", "possible_solution": "Add one"}]}]}}"#;
-    let token = r#"{"data": {"scopes": ["whatsapp_business_messaging"]}}"#;
-    let checks = diagnosed((200, number), token, r#"{"data": []}"#, APP_ANSWER).await;
+async fn read_by_name_skips_similar_names() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (settings, secrets) = (settings(NUMBER), secrets());
+    let management = client.factory.management().unwrap();
+    let answer = async {
+        let request = server.read().await;
+        assert!(request.path.ends_with("&name=a%26b"), "{}", request.path);
+        let template = |name| json!({"name": name, "language": "ar", "status": "LOCKED"});
+        request.answer(
+            200,
+            &json!({"data": [template("a&b_2"), template("a&b")]}).to_string(),
+        );
+    };
 
-    let names = [
-        "permissions",
-        "phone_number",
-        "quality",
-        "health",
-        "webhook",
-    ];
-    assert_eq!(failed(&checks), names);
-}
+    let (read, ()) = tokio::join!(
+        management.templates(&settings, &secrets, Some("a&b")),
+        answer
+    );
 
-#[tokio::test]
-async fn invalid_token_is_the_only_reported_problem() {
-    let expired = r#"{"error": {"message": "Session has expired", "code": 190}}"#;
-    let checks = diagnosed((401, expired), expired, expired, (401, expired)).await;
-    assert_eq!(failed(&checks), ["access_token"]);
-    assert_eq!(checks.len(), 1);
-}
-
-#[tokio::test]
-async fn token_that_ends_soon_is_a_problem() {
-    let in_three_days = 1_800_000_000 + 3 * 86_400;
-    let token = format!(r#"{{"data": {{"expires_at": {in_three_days}}}}}"#);
-
-    let checks = diagnosed((200, NUMBER_ANSWER), &token, APPS_ANSWER, APP_ANSWER).await;
-
-    assert_eq!(failed(&checks), ["access_token"]);
-    assert!(checks[0].message.contains("within 4 days"));
-}
-
-#[tokio::test]
-async fn wrong_app_secret_is_a_problem() {
-    let wrong = r#"{"error": {"message": "Invalid OAuth access token signature.", "code": 190}}"#;
-
-    let number = (200, NUMBER_ANSWER);
-    let checks = diagnosed(number, TOKEN_ANSWER, APPS_ANSWER, (400, wrong)).await;
-
-    assert_eq!(failed(&checks), ["app_secret"]);
-}
-
-#[tokio::test]
-async fn app_that_requires_a_proof_is_named_as_the_cause() {
-    let refused = r#"{"error": {"code": 100,
-        "message": "API calls from the server require an appsecret_proof argument"}}"#;
-
-    let checks = diagnosed((400, refused), refused, refused, APP_ANSWER).await;
-
-    assert_eq!(failed(&checks), ["access_token"]);
-    let remedy = checks[0].remedy.as_deref().unwrap();
-    assert!(remedy.contains("Require App Secret"), "{remedy}");
+    let read: Vec<_> = read
+        .unwrap()
+        .into_iter()
+        .map(|it| (it.name, it.status))
+        .collect();
+    assert_eq!(read, [("a&b".into(), TemplateStatus::Approved)]);
 }
 
 #[tokio::test]
@@ -171,7 +170,7 @@ async fn templates_are_read_page_by_page() {
             "category": "AUTHENTICATION"}, 7], "paging": {"cursors": {"after": "c"}}}"#,
         );
     };
-    let (templates, ()) = tokio::join!(management.templates(&settings, &secrets), answers);
+    let (templates, ()) = tokio::join!(management.templates(&settings, &secrets, None), answers);
 
     let templates = templates.unwrap();
     let [offer, code] = templates.as_slice() else {

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use zajil_model::hold::HoldScope;
+use zajil_model::id::AccountId;
 use zajil_transport::{Quality, SessionEvent, TransportEvent, TransportFactory};
 
-use crate::support::{ACCOUNT, NUMBER, Server, TestClient, frame};
+use crate::support::{ACCOUNT, NUMBER, Server, TestClient, frame, settings};
 
 const PROFILE: &str = r#"{"display_phone_number": "+966 50 123 4567", "quality_rating": "GREEN",
     "throughput": {"level": "STANDARD"}, "id": "1"}"#;
@@ -91,13 +92,10 @@ async fn reported_change_triggers_another_read() {
         r#"{{"entry": [{{"id": "{ACCOUNT}", "changes": [{{"field": "phone_number_quality_update",
             "value": {{"event": "UPGRADE", "current_limit": "TIER_10K"}}}}]}}]}}"#
     );
-    let notices = client
-        .factory
-        .callback()
-        .unwrap()
-        .read(change.as_bytes())
-        .unwrap();
-    assert_eq!(notices.len(), 1);
+    let callback = client.factory.callback().unwrap();
+    let notices = callback.read(change.as_bytes()).unwrap();
+    let account = AccountId::new(1).unwrap();
+    callback.on_events(account, &settings(NUMBER), &notices[0].events);
     transport.submit(vec![frame(1, "hello")]);
     server.read().await;
 }

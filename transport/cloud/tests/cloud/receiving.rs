@@ -3,7 +3,6 @@
 use proptest::prelude::*;
 use ring::hmac::{self, HMAC_SHA256, Key};
 use serde_json::{Value, json};
-use zajil_model::channel_template::TemplateStatus;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::refusal::{Reason, Refusal};
@@ -354,27 +353,34 @@ fn restrictions_hold_until_their_end() {
 }
 
 #[test]
-fn templates_and_accounts_are_held_and_lifted() {
-    let template = |event| {
-        account_events(json!({"event": event, "message_template_id": 5,
-            "message_template_name": "offer", "message_template_language": "ar"}))
-    };
-    let named = Some(("offer".into(), "ar".into()));
-    assert_eq!(holds(&template("PAUSED"))[0].template, named);
-    let lifted = SessionEvent::Lifted {
-        scope: HoldScope::Template,
-        template: named,
-    };
-    let approved = TransportEvent::Template {
-        name: "offer".into(),
-        language: "ar".into(),
-        status: TemplateStatus::Approved,
-    };
-    assert_eq!(
-        template("APPROVED"),
-        [approved, TransportEvent::Session(lifted)]
-    );
+fn every_change_of_a_template_only_asks_for_a_read() {
+    for mut change in [
+        json!({"event": "REJECTED"}),
+        json!({"event": "LOCKED"}),
+        json!({"message_template_element": "Hello {{1}} and {{2}}"}),
+        json!({"previous_category": "UTILITY", "new_category": "MARKETING"}),
+    ] {
+        change["message_template_name"] = json!("offer");
+        change["message_template_language"] = json!("en-US");
 
+        let name = Some("offer".into());
+        assert_eq!(account_events(change), [TransportEvent::Template { name }]);
+    }
+}
+
+#[test]
+fn mismatch_in_a_status_asks_for_a_read() {
+    let asks = [132_000, 132_012, 132_005].map(|code| {
+        let value = json!({"metadata": {"phone_number_id": NUMBER}, "statuses": [failed(1, code)]});
+        let events = &read(&post(value))[0].events;
+        events.contains(&TransportEvent::Template { name: None })
+    });
+
+    assert_eq!(asks, [true, true, false]);
+}
+
+#[test]
+fn accounts_are_held_and_lifted() {
     let ban = |state| {
         let info = json!({"waba_ban_state": state, "waba_ban_date": "today"});
         account_events(json!({"event": "DISABLED_UPDATE", "ban_info": info}))

@@ -17,7 +17,7 @@ use serde_json::Value;
 use tokio::net::TcpListener;
 use tokio::sync::{Mutex, Notify, mpsc, oneshot};
 use tokio_util::task::TaskTracker;
-use zajil_cloud::{CloudConfig, CloudFactory, KIND};
+use zajil_cloud::{CloudConfig, CloudFactory, ConfigError, KIND};
 use zajil_egress::{Egress, EgressConfig, SystemResolver};
 use zajil_model::id::{AccountId, Epoch, InstanceId, MessageId, RequestId};
 use zajil_model::instance::TransportSettings;
@@ -224,32 +224,46 @@ pub(crate) struct TestClient {
 
 impl TestClient {
     pub(crate) fn new(url: &str) -> Self {
-        let clock = Arc::new(TestClock::default());
         let config = CloudConfig {
             base_url: url.to_owned(),
             ..CloudConfig::default()
         };
+        Self::with(config).unwrap()
+    }
+
+    pub(crate) fn with(config: CloudConfig) -> Result<Self, ConfigError> {
+        let clock = Arc::new(TestClock::default());
         let egress = Egress::new(EgressConfig::default(), Arc::new(SystemResolver::default()));
         let tasks = TaskTracker::new();
         let factory = CloudFactory::new(config, clock.clone(), tasks, egress.unwrap());
-        Self {
-            factory: factory.unwrap(),
+        Ok(Self {
+            factory: factory?,
             clock,
             media: Arc::new(NoMedia),
-        }
+        })
     }
 
     /// Opens an instance for a number.
     pub(crate) async fn open(&self, number: &str) -> (Arc<dyn Transport>, Events) {
+        self.open_in(1, settings(number)).await
+    }
+
+    /// Opens an instance of an account of Zajil.
+    pub(crate) async fn open_in(
+        &self,
+        account: u64,
+        settings: TransportSettings,
+    ) -> (Arc<dyn Transport>, Events) {
         let (sender, batches) = mpsc::channel(1_024);
         let sink = EventSink::new(move |batch: EventBatch| {
             drop(sender.try_send(batch.events));
         });
         let spec = TransportSpec {
             instance: InstanceId::new(7).unwrap(),
+            account: AccountId::new(account).unwrap(),
             epoch: Epoch::default(),
             kind: KIND,
-            settings: settings(number),
+            settings,
             secrets: secrets(),
             phone: None,
             media: self.media.clone(),

@@ -102,6 +102,7 @@ impl TestInstance {
         });
         let spec = TransportSpec {
             instance: InstanceId::new(number).unwrap(),
+            account: AccountId::new(1).unwrap(),
             epoch: Epoch(1),
             kind: TransportKind::SIMULATOR,
             settings,
@@ -370,6 +371,7 @@ async fn ten_thousand_local_instances_need_no_task() {
         let sink = EventSink::new(move |batch| sender.try_send(batch.events).unwrap());
         let spec = TransportSpec {
             instance: InstanceId::new(number).unwrap(),
+            account: AccountId::new(1).unwrap(),
             epoch: Epoch(1),
             kind: TransportKind::SIMULATOR,
             settings: settings.clone(),
@@ -443,6 +445,7 @@ async fn slow_instance_gets_all_events_and_delays_no_other() {
     let (sender, mut batches) = mpsc::channel(1_000);
     let spec = TransportSpec {
         instance: InstanceId::new(5).unwrap(),
+        account: AccountId::new(1).unwrap(),
         epoch: Epoch(1),
         kind: TransportKind::SIMULATOR,
         settings: settings.clone(),

@@ -1,0 +1,235 @@
+//! The way of callbacks from Meta to Zajil: the business account sends its events to an app, and the
+//! app posts some of them to a URL, which the account or the number can override.
+
+use bytes::Bytes;
+use http::Method;
+use serde::Deserialize;
+use zajil_transport::{Check, ManagementError};
+
+use super::diagnosis::{bad, good};
+use super::{get, post, refused};
+use crate::fields::Access;
+use crate::graph::{Graph, MAX_ANSWER, bearer, request};
+use crate::json::{Items, Lenient, Scalar};
+use crate::token::{self, Token};
+
+pub(super) const CHECK: &str = "webhook";
+
+/// Fields of callbacks that Zajil reads besides `messages`. It works without them, but learns later.
+const OTHER_FIELDS: [&str; 7] = [
+    "user_preferences",
+    "message_template_status_update",
+    "message_template_components_update",
+    "template_category_update",
+    "account_update",
+    "phone_number_quality_update",
+    "business_capability_update",
+];
+
+const WHERE: &str = "In the Meta app under WhatsApp > Configuration";
+
+/// What Meta shows about the callbacks of a number.
+pub(super) struct Setup<'a> {
+    pub(super) app: &'a str,
+    /// The number, with its field `webhook_configuration`.
+    pub(super) number: &'a [u8],
+    pub(super) subscribed_apps: &'a [u8],
+    /// `None` if Meta does not show them.
+    pub(super) subscriptions: Option<&'a [u8]>,
+    /// Whether a callback arrived lately. Then a URL with another path leads here, through a proxy.
+    pub(super) is_receiving: bool,
+}
+
+#[derive(Debug, Deserialize)]
+struct List<T> {
+    #[serde(default = "Lenient::default")]
+    data: Items<T>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct SubscribedApp<'a> {
+    #[serde(borrow)]
+    whatsapp_business_api_data: Lenient<Named<'a>>,
+}
+
+/// An app or a field.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Named<'a> {
+    #[serde(borrow)]
+    id: Scalar<'a>,
+    #[serde(borrow)]
+    name: Scalar<'a>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Subscription<'a> {
+    #[serde(borrow)]
+    object: Scalar<'a>,
+    #[serde(borrow)]
+    callback_url: Scalar<'a>,
+    active: Lenient<bool>,
+    #[serde(borrow)]
+    fields: Vec<Field<'a>>,
+}
+
+/// Meta documents names, and returns objects.
+#[derive(Debug, Deserialize)]
+#[serde(untagged)]
+enum Field<'a> {
+    Name(String),
+    Object(#[serde(borrow)] Named<'a>),
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Number<'a> {
+    #[serde(borrow)]
+    webhook_configuration: Lenient<Overrides<'a>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Overrides<'a> {
+    #[serde(borrow)]
+    phone_number: Scalar<'a>,
+    #[serde(borrow)]
+    whatsapp_business_account: Scalar<'a>,
+}
+
+/// Subscribes the app of the token to the business account, unless it is subscribed. To Meta, a
+/// repeated subscription is the request to delete the account's own callback URL, which may be that
+/// of another system. `app` is used if Meta does not name the app of the token.
+pub(super) async fn subscribe(
+    graph: &Graph,
+    access: &Access,
+    app: Option<&str>,
+) -> Result<(), ManagementError> {
+    let token_path = token::path(access.token());
+    let token = get(graph, access, &token_path, MAX_ANSWER);
+    let (subscribed, token) = tokio::join!(subscribed_apps(graph, access), token);
+    let (subscribed, token) = (subscribed?, token.unwrap_or_default());
+    let token = Token::parse(&token).unwrap_or_default();
+    if has_app(&subscribed, token.app_id.get().or(app)) {
+        return Ok(());
+    }
+    post(graph, access, &subscribed_apps_path(access), None).await
+}
+
+pub(super) async fn subscribed_apps(
+    graph: &Graph,
+    access: &Access,
+) -> Result<Bytes, ManagementError> {
+    get(graph, access, &subscribed_apps_path(access), MAX_ANSWER).await
+}
+
+/// Reads the callback URL and the fields of an app. This needs the app secret, and so checks it.
+pub(super) async fn of_app(
+    graph: &Graph,
+    app: &str,
+    secret: &str,
+) -> Result<Bytes, ManagementError> {
+    // Meta accepts app id and secret together as an access token for the app itself.
+    let authorization = bearer(&format!("{app}|{secret}"));
+    let target = graph
+        .uri(&format!("{app}/subscriptions"))
+        .zip(authorization);
+    let (uri, authorization) = target.ok_or_else(|| refused("invalid settings".to_owned()))?;
+    let request = request(Method::GET, uri, authorization, Vec::new());
+    graph.fetch(request, MAX_ANSWER).await
+}
+
+impl Setup<'_> {
+    /// Checks whether receipts and replies can arrive.
+    pub(super) fn check(&self) -> Check {
+        if !has_app(self.subscribed_apps, Some(self.app)) {
+            let remedy = format!("{WHERE}, save the webhook and subscribe to `messages`.");
+            return broken(
+                "the business account does not send its events to the app",
+                &remedy,
+            );
+        }
+        let number: Number<'_> = serde_json::from_slice(self.number).unwrap_or_default();
+        let own = number.webhook_configuration.0.unwrap_or_default();
+        let overridden = own
+            .phone_number
+            .get()
+            .or(own.whatsapp_business_account.get());
+        if let Some(url) = overridden.filter(|url| !url.contains(&self.path())) {
+            let remedy = "Another system has set this URL for the number or its business account. \
+                          Remove it there, or give Zajil a Meta app of its own.";
+            return broken(&format!("Meta sends them to {url}"), remedy);
+        }
+        let list = self.subscriptions.and_then(items::<Subscription<'_>>);
+        let Some(list) = list else {
+            return good(CHECK, "The business account sends its events to the app.");
+        };
+        let mut subscriptions = list.items();
+        let subscription = subscriptions.find(|it| it.object.text() == "whatsapp_business_account");
+        self.check_app(subscription, overridden)
+    }
+
+    fn check_app(
+        &self,
+        subscription: Option<&Subscription<'_>>,
+        overridden: Option<&str>,
+    ) -> Check {
+        let path = self.path();
+        let enter = format!("{WHERE}, enter the callback URL https://YOUR_ADDRESS{path}.");
+        let Some(subscription) = subscription.filter(|it| it.active.0 != Some(false)) else {
+            return broken("the app has no active callback URL", &enter);
+        };
+        let url = overridden.unwrap_or(subscription.callback_url.text());
+        if !url.contains(&path) && !self.is_receiving {
+            return broken(&format!("Meta sends them to {url}"), &enter);
+        }
+        if !subscription.has("messages") {
+            let remedy = format!("{WHERE}, subscribe to `messages`.");
+            return broken("the app has not subscribed to them", &remedy);
+        }
+        let mut missing = OTHER_FIELDS.to_vec();
+        missing.retain(|field| !subscription.has(field));
+        let advice = format!("{WHERE}, also subscribe to: {}.", missing.join(", "));
+        Check {
+            remedy: (!missing.is_empty()).then_some(advice),
+            ..good(CHECK, &format!("Meta sends receipts and replies to {url}"))
+        }
+    }
+
+    fn path(&self) -> String {
+        format!("/webhooks/cloud/{}", self.app)
+    }
+}
+
+impl Subscription<'_> {
+    fn has(&self, wanted: &str) -> bool {
+        self.fields.iter().any(|field| match field {
+            Field::Name(name) => name == wanted,
+            Field::Object(field) => field.name.text() == wanted,
+        })
+    }
+}
+
+fn subscribed_apps_path(access: &Access) -> String {
+    format!("{}/subscribed_apps", access.account)
+}
+
+fn items<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Option<Items<T>> {
+    Some(serde_json::from_slice::<List<T>>(body).ok()?.data)
+}
+
+/// Whether the list has this app. If the app is unknown, it may be any in the list.
+fn has_app(subscribed_apps: &[u8], app: Option<&str>) -> bool {
+    let list = items::<SubscribedApp<'_>>(subscribed_apps).unwrap_or_default();
+    let mut apps = list
+        .items()
+        .filter_map(|it| it.whatsapp_business_api_data.0.as_ref());
+    apps.any(|subscribed| app.is_none_or(|app| subscribed.id.text() == app))
+}
+
+fn broken(reason: &str, remedy: &str) -> Check {
+    let message = format!("Receipts and replies do not arrive: {reason}.");
+    bad(CHECK, message, remedy)
+}

@@ -16,10 +16,11 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{Instance, TransportKind};
-use zajil_model::time::{Day, Mono};
+use zajil_model::time::{Day, Mono, Timestamp};
 use zajil_storage::StoreError;
 use zajil_transport::{Callback, Notice, TransportEvent, Verifier};
 
+use crate::channel_templates::ChannelTemplates;
 use crate::directory::Directory;
 use crate::directory::routes::{Route, SignerId, signer_id};
 use crate::instance::Instances;
@@ -35,6 +36,7 @@ mod group;
 mod intake;
 mod reply;
 pub(crate) mod report;
+mod times;
 mod unrepeated;
 
 pub use report::STORE_TIMEOUT;
@@ -51,9 +53,13 @@ const CACHED_DAYS: usize = 100_000;
 /// Minimum time between two warnings about the secret of an app. Channels repeat refused posts.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Maximum number of signing secrets that are tried for one app. An app has a single secret, so
-/// there are several only while some instances still have an old one.
-const MAX_SIGNERS: usize = 64;
+/// Maximum number of signing secrets of one account that are tried for an app. An app has a single
+/// secret, so there are several only while some instances still have an old one. A limit for all
+/// accounts together would let one of them crowd out the secret of another.
+const MAX_SIGNERS: usize = 8;
+
+/// Number of instances for which a node remembers when it last stored the arrival of a callback.
+const CACHED_ARRIVALS: usize = 100_000;
 
 /// Maximum number of events that wait to be stored after a transport has reported them outside of a
 /// callback: ten seconds of a number that sends 1,000 a second.
@@ -113,6 +119,10 @@ impl App {
             }
             for route in routes {
                 let key = (route.account, route.instance);
+                if let Some(at) = notice.stated_at {
+                    dispatched.bans.push((key, at, notice.events.clone()));
+                    continue;
+                }
                 let events = dispatched.events.entry(key).or_default();
                 events.extend(notice.events.iter().cloned());
             }
@@ -132,6 +142,8 @@ impl App {
 #[derive(Debug, Default)]
 struct Dispatched {
     events: FxHashMap<(AccountId, InstanceId), Vec<TransportEvent>>,
+    /// Bans and their ends, which count only if no later one is known.
+    bans: Vec<((AccountId, InstanceId), Timestamp, Vec<TransportEvent>)>,
     /// Number of events for phone numbers that no instance has.
     unknown: usize,
     unknown_numbers: BTreeSet<Box<str>>,
@@ -173,6 +185,8 @@ pub struct Callbacks {
     instances: Instances,
     opt_outs: OptOuts,
     media: MediaLibrary,
+    templates: ChannelTemplates,
+    arrivals: Arc<Cache<InstanceId, Mono>>,
     apps: Arc<Apps>,
     intakes: Arc<Intakes>,
     periods: Arc<KnownPeriods>,
@@ -186,6 +200,7 @@ impl Callbacks {
         instances: Instances,
         opt_outs: OptOuts,
         media: MediaLibrary,
+        templates: ChannelTemplates,
     ) -> Self {
         Self {
             node,
@@ -193,6 +208,8 @@ impl Callbacks {
             instances,
             opt_outs,
             media,
+            templates,
+            arrivals: Arc::new(Cache::new(CACHED_ARRIVALS)),
             apps: Arc::default(),
             intakes: Arc::default(),
             periods: Arc::default(),
@@ -255,6 +272,9 @@ impl Callbacks {
         }
         if dispatched.unknown > 0 {
             self.node.metrics.unrouted_events(dispatched.unknown);
+        }
+        if !dispatched.bans.is_empty() {
+            Box::pin(self.add_latest_bans(&mut dispatched)).await?;
         }
         let has_old_secrets = dispatched.has_old_secrets;
         if has_old_secrets {
@@ -344,14 +364,17 @@ impl Callbacks {
     ) -> Result<App, CallbackError> {
         let routes = self.directory.routes(kind, app).await?;
         let mut verifiers: Vec<(SignerId, _)> = Vec::new();
+        let mut signers = FxHashMap::<AccountId, usize>::default();
         for route in &routes {
             let is_new = verifiers.iter().all(|(other, _)| *other != route.signer);
+            let of_account = signers.entry(route.account).or_default();
             if is_new
-                && verifiers.len() < MAX_SIGNERS
+                && *of_account < MAX_SIGNERS
                 && let Some(instance) = self.instance(route.account, route.instance).await?
                 && let Ok(secrets) = self.directory.channels().secrets_of(&instance)
                 && let Some(verifier) = callback.verifier(&secrets)
             {
+                *of_account += 1;
                 verifiers.push((route.signer, verifier));
             }
         }
@@ -385,6 +408,7 @@ impl Callbacks {
             // The instance was deleted meanwhile.
             return true;
         };
+        self.note_arrival(id);
         let request = ReportEvents { instance, events };
         self.send_to_owner(request).await.is_ok()
     }
@@ -424,6 +448,7 @@ mod tests {
                 account: "700".into(),
                 number: Some(number.into()),
                 events: vec![TransportEvent::Session(SessionEvent::Replaced)],
+                stated_at: None,
             };
             let dispatched = app.dispatch(signer_id("new"), &[notice]);
             (dispatched.events.len(), dispatched.has_old_secrets)

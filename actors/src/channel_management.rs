@@ -1,4 +1,4 @@
-//! Operations of a channel other than sending: checks, callback subscription, templates, read
+//! Operations of a channel other than sending: checks, registration, callback subscription, read
 //! marks.
 //!
 //! Every node calls the channel directly. These operations do not need the owner of the instance.
@@ -15,11 +15,10 @@ use zajil_transport::{
 
 use crate::channel::{self, Channels};
 use crate::directory::{Directory, DirectoryError};
+use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
-use templates::TemplateReads;
 
 pub(crate) mod support;
-mod templates;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
@@ -37,6 +36,8 @@ pub enum ChannelError {
     /// The result could not be stored.
     #[error(transparent)]
     Directory(#[from] DirectoryError),
+    #[error(transparent)]
+    Engine(#[from] EngineError),
 }
 
 #[derive(Clone, Debug)]
@@ -44,7 +45,6 @@ pub struct ChannelManagement {
     node: Arc<NodeContext>,
     directory: Directory,
     channels: Channels,
-    template_reads: Arc<TemplateReads>,
 }
 
 impl ChannelManagement {
@@ -53,7 +53,6 @@ impl ChannelManagement {
             node,
             channels: directory.channels().clone(),
             directory,
-            template_reads: Arc::default(),
         }
     }
 
@@ -64,7 +63,22 @@ impl ChannelManagement {
     pub async fn check_instance(&self, instance: &Instance) -> Result<Vec<Check>, ChannelError> {
         let (channel, secrets) = self.channel_with_secrets(instance)?;
         let management = self.management_of(&*channel, instance)?;
-        Ok(management.diagnose(&instance.settings, &secrets).await)
+        let last_callback = self.directory.last_callback(instance.id).await?;
+        let checks = management.diagnose(&instance.settings, &secrets, last_callback);
+        Ok(checks.await)
+    }
+
+    /// Registers the number of an instance for its channel.
+    pub(crate) async fn register(
+        &self,
+        instance: &Instance,
+        pin: &str,
+    ) -> Result<(), ChannelError> {
+        let (channel, secrets) = self.channel_with_secrets(instance)?;
+        let management = self.management_of(&*channel, instance)?;
+        Ok(management
+            .register(&instance.settings, &secrets, pin)
+            .await?)
     }
 
     /// Asks the channel to post the events of an instance to the callback of this installation.
@@ -89,21 +103,23 @@ impl ChannelManagement {
             .await?)
     }
 
-    /// Reads the templates of an instance's business account from the channel and stores them.
-    ///
-    /// # Errors
-    /// The channel has no templates or cannot be reached, or the result cannot be stored.
-    pub async fn sync_templates(
+    /// Reads templates from the channel: all, or those with this name.
+    pub(crate) async fn templates(
         &self,
         instance: &Instance,
+        name: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ChannelError> {
         let (channel, secrets) = self.channel_with_secrets(instance)?;
         let management = self.management_of(&*channel, instance)?;
-        let templates = management.templates(&instance.settings, &secrets).await?;
-        self.directory
-            .put_channel_templates(instance.id, &templates)
-            .await?;
-        Ok(templates)
+        Ok(management
+            .templates(&instance.settings, &secrets, name)
+            .await?)
+    }
+
+    /// Fails if the channel has no such operations, or the secrets cannot be decrypted.
+    pub(crate) fn ensure_supported(&self, instance: &Instance) -> Result<(), ChannelError> {
+        let (channel, _) = self.channel_with_secrets(instance)?;
+        self.management_of(&*channel, instance).map(drop)
     }
 
     /// Converts the message id in a client's request to the id that the channel uses. An id that

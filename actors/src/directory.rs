@@ -22,6 +22,7 @@ use sessions::LoginLimiter;
 
 mod accounts;
 mod bootstrap;
+mod callback_times;
 mod channel_templates;
 mod contacts;
 mod instance_count;

@@ -35,6 +35,7 @@ mod reports;
 pub(crate) mod restore_hold;
 mod settle;
 mod shard_moves;
+mod templates;
 pub mod totals;
 mod views;
 pub(crate) mod wake;

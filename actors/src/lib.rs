@@ -23,6 +23,7 @@ pub mod batch;
 pub mod callbacks;
 pub mod channel;
 pub mod channel_management;
+pub mod channel_templates;
 pub mod directory;
 pub mod engine;
 pub mod feed;

@@ -79,7 +79,7 @@ fn describe() {
     describe_counter!(
         FINISHED,
         Unit::Count,
-        "messages that settled without an ack, by outcome"
+        "messages that failed or settled without an ack, by outcome"
     );
     describe_counter!(
         FAILED,
@@ -89,7 +89,7 @@ fn describe() {
     describe_counter!(
         ACKS,
         Unit::Count,
-        "acks and receipts from the channel, by level"
+        "messages that were sent, delivered or read; each counts once for each level"
     );
     describe_counter!(
         RETRIES,
@@ -141,7 +141,7 @@ fn describe() {
     describe_counter!(
         TRANSITIONS,
         Unit::Count,
-        "changes of session states, by new state"
+        "changes of session states, by new state; without sessions that a user closed"
     );
 }
 

@@ -41,8 +41,9 @@ pub struct BatchText {
     /// `None` if the client did not specify it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<Purpose>,
-    /// File that every message contains. The text becomes its caption and may be empty. Comes from
-    /// [`use_until`](crate::media::MediaLibrary::use_until), which keeps the file for the batch.
+    /// File that every message contains. It fills the header of a template, or else the text becomes
+    /// its caption and may be empty. Comes from [`use_until`](crate::media::MediaLibrary::use_until),
+    /// which keeps the file for the batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub media: Option<Box<MediaMessage>>,
 }
@@ -63,11 +64,15 @@ impl BatchText {
         self.media.is_some() && self.content.is_empty() && self.channel_template.is_none()
     }
 
-    /// If the batch has a file, turns a text into the caption of the file.
+    /// If the batch has a file, turns a text into its caption, or puts it into a template.
     pub(super) fn with_file(&self, payload: Payload) -> Payload {
         match (&self.media, payload) {
             (Some(media), Payload::Text(text)) => {
                 Payload::Media(Box::new(media.with_caption(text.into())))
+            }
+            (Some(media), Payload::Template(mut template)) => {
+                template.header = Some(media.clone());
+                Payload::Template(template)
             }
             (_, payload) => payload,
         }

@@ -33,22 +33,28 @@ impl Wording {
         let Some(chosen) = &text.channel_template else {
             return Self::Text(Template::parse(&text.content));
         };
-        let variables = TemplateSlots::of(&chosen.template);
-        let parameter = |variable: &str| {
+        let mut variables = TemplateSlots::of(&chosen.template);
+        if text.media.is_some() {
+            variables.remove_header_file();
+        }
+        let parameter = |variable: &str, default: &str| {
             let mut parameters = chosen.parameters.iter();
             let value =
                 parameters.find_map(|(name, value)| (name == variable).then_some(value.as_str()));
             // A variable without a parameter takes the column of the same name.
             let template = match value {
                 Some(value) => Template::parse(value),
-                None => Template::parse(&format!("{{{{{variable}}}}}")),
+                None => Template::parse(&format!("{{{{{variable}{default}}}}}")),
             };
             (variable.to_owned(), template)
         };
+        let required = variables.names().map(|name| parameter(name, ""));
+        let optional = variables.optional_names().map(|name| parameter(name, "|"));
+        let parameters = required.chain(optional).collect();
         Self::Channel {
             name: chosen.template.name.clone(),
             language: chosen.template.language.clone(),
-            parameters: variables.names().map(parameter).collect(),
+            parameters,
             variables,
         }
     }
@@ -98,7 +104,9 @@ mod tests {
             language: "en_US".into(),
             category: TemplateCategory::Utility,
             status: TemplateStatus::Approved,
-            components: r#"[{"type":"BODY","text":"{{1}}, order {{2}} left."}]"#.into(),
+            components: r#"[{"type":"BODY","text":"{{1}}, order {{2}} left."},
+                {"type":"BUTTONS","buttons":[{"type":"QUICK_REPLY"}]}]"#
+                .into(),
         };
         Wording::parse(&BatchText {
             channel_template: Some(Box::new(ChosenTemplate {
@@ -130,6 +138,29 @@ mod tests {
         assert!(wording.payload(&values(&[("2", "A-7")]), &[]).is_ok());
         let errors = wording.payload(&[], &[]).unwrap_err();
         assert_eq!(errors, fault("variables.2", "The variable 2 has no value."));
+    }
+
+    #[test]
+    fn quick_reply_takes_its_column_if_there_is_one() {
+        let wording = order_update(&[("1", "Sara"), ("2", "A-7")]);
+        let has_payload = |row: &[(&str, &str)]| {
+            let payload = wording.payload(&values(row), &[]).unwrap();
+            format!("{payload:?}").contains("yes-7")
+        };
+
+        assert!(has_payload(&[("button.0", "yes-7")]));
+        assert!(!has_payload(&[("note", "yes-7")]));
+    }
+
+    #[test]
+    fn row_that_makes_the_body_too_long_is_refused() {
+        let wording = order_update(&[("1", "Sara")]);
+
+        let errors = wording.payload(&values(&[("2", &"7".repeat(2_000))]), &[]);
+
+        let sentence = "The parameters.2 field is too long: the body would have 2018 characters, \
+                        and WhatsApp allows 1024.";
+        assert_eq!(errors, Err(fault("parameters.2", sentence)));
     }
 
     #[test]

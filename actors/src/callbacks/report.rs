@@ -3,10 +3,11 @@
 //! Statuses and channel ids share the next append of the instance's actor. What people sent is
 //! appended in groups by the [`intake`](super::intake).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join3;
+use futures_util::future::{join, try_join};
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::instance::Instance;
@@ -15,7 +16,6 @@ use zajil_transport::TransportEvent;
 use super::Callbacks;
 use super::reply::Reply;
 use crate::channel::ids::ChannelId;
-use crate::directory::to_engine_error;
 use crate::rows::RowGroup;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -53,7 +53,6 @@ impl OwnerRequest for ReportEvents {
 #[derive(Default)]
 struct Sorted {
     replies: Vec<Reply>,
-    templates: Vec<TransportEvent>,
     for_actor: Vec<TransportEvent>,
     channel_ids: RowGroup,
 }
@@ -67,24 +66,39 @@ impl Callbacks {
     pub async fn store(
         &self,
         instance: &Arc<Instance>,
-        events: Vec<TransportEvent>,
+        mut events: Vec<TransportEvent>,
     ) -> Result<(), EngineError> {
+        let channel = self.directory.channels().get(instance.transport);
+        if let Some(callback) = channel.and_then(|channel| channel.callback()) {
+            callback.on_events(instance.account, &instance.settings, &events);
+        }
+        let templates = self.read_templates(instance, take_templates(&mut events));
         let sorted = self.sort(instance, events);
-        let stored = try_join3(
+        let stored = try_join(
             self.store_replies(instance, sorted.replies),
             self.store_statuses(instance, sorted.for_actor, sorted.channel_ids),
-            self.store_templates(instance, sorted.templates),
         );
-        stored.await.map(drop)
+        let (stored, templates) = join(stored, templates).await;
+        stored.and(templates)
     }
 
     /// Has events stored by the owner of their instance, on any node.
     ///
     /// # Errors
     /// Those of [`Self::store`], or the owner does not respond.
-    pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
-        let shard = request.instance.id.shard();
-        self.node.shard_router.execute(shard, request, self).await?
+    pub async fn send_to_owner(&self, mut request: ReportEvents) -> Result<(), EngineError> {
+        // Changes of templates have a request of their own: an owner of version 0.2 cannot decode
+        // them, and would refuse the other events with them.
+        let (instance, names) = (
+            Arc::clone(&request.instance),
+            take_templates(&mut request.events),
+        );
+        let stored = self
+            .node
+            .shard_router
+            .execute(instance.id.shard(), request, self);
+        let (stored, templates) = join(stored, self.read_templates(&instance, names)).await;
+        stored?.and(templates)
     }
 
     fn sort(&self, instance: &Instance, events: Vec<TransportEvent>) -> Sorted {
@@ -116,7 +130,6 @@ impl Callbacks {
                         channel_id.put_theirs(id, format, &mut sorted.channel_ids);
                     }
                 }
-                TransportEvent::Template { .. } => sorted.templates.push(event),
                 _ => sorted.for_actor.push(event),
             }
         }
@@ -138,27 +151,28 @@ impl Callbacks {
         self.instances.report(instance, events, rows).await
     }
 
-    async fn store_templates(
+    async fn read_templates(
         &self,
-        instance: &Instance,
-        events: Vec<TransportEvent>,
+        instance: &Arc<Instance>,
+        names: BTreeSet<Option<Box<str>>>,
     ) -> Result<(), EngineError> {
-        for event in events {
-            if let TransportEvent::Template {
-                name,
-                language,
-                status,
-            } = event
-            {
-                let directory = &self.directory;
-                let changed =
-                    directory.set_template_status(instance.id, (&name, &language), status);
-                // Boxed, because every callback awaits this function, and nearly none gets here.
-                Box::pin(changed).await.map_err(|error| {
-                    to_engine_error(error, "the status of the template was not changed")
-                })?;
-            }
+        if names.is_empty() {
+            return Ok(());
         }
-        Ok(())
+        // Boxed, because every callback awaits this function, and nearly none gets here.
+        Box::pin(self.templates.on_changed(instance, names)).await
     }
+}
+
+/// Removes the changes of templates, and returns their names.
+fn take_templates(events: &mut Vec<TransportEvent>) -> BTreeSet<Option<Box<str>>> {
+    let mut names = BTreeSet::new();
+    events.retain_mut(|event| {
+        let TransportEvent::Template { name } = event else {
+            return true;
+        };
+        names.insert(name.take());
+        false
+    });
+    names
 }

@@ -1,10 +1,9 @@
 //! Message templates of an instance, with the status that the channel last reported.
 
-use std::collections::BTreeSet;
-
-use zajil_model::channel_template::{ChannelTemplate, TemplateStatus};
+use zajil_model::channel_template::{ChannelTemplate, MovedToMarketing, TemplateChanges};
 use zajil_model::id::InstanceId;
-use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_model::instance::Instance;
+use zajil_storage::{RowWrite, StoreError, Table};
 
 use super::Directory;
 use crate::rows::{Terminated, TypedRow, TypedTable};
@@ -13,59 +12,79 @@ use crate::rows::{Terminated, TypedRow, TypedTable};
 const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
     TypedTable::new(Table::ChannelTemplates, "channel template");
 
+const MOVED: TypedTable<InstanceId, (), MovedToMarketing> =
+    TypedTable::new(Table::Checkpoints, "templates that became marketing").named("marketing");
+
 /// Number of rows per write. A business account has up to 6,000 templates of several kilobytes
 /// each, which is too much for one write.
 const ROW_BATCH_SIZE: usize = 100;
+
+/// Meta's limit for the name of a template. A longer text must not become a key.
+const MAX_NAME: usize = 512;
+
+/// More languages than Meta offers for a template.
+const MAX_LANGUAGES: usize = 256;
 
 fn template_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<ChannelTemplate> {
     TEMPLATES.row(instance, (Terminated(name.to_owned()), language.to_owned()))
 }
 
 impl Directory {
-    /// Returns the stored templates of an instance, whatever their status.
+    /// Returns the stored templates of an instance, whatever their status: all, or those with this
+    /// name. Reading by name does not depend on the number of templates.
     ///
     /// # Errors
     /// An error of the store.
     pub async fn channel_templates(
         &self,
         instance: InstanceId,
-    ) -> Result<Vec<ChannelTemplate>, super::DirectoryError> {
-        Ok(TEMPLATES.scan(instance).all(self.store()).await?)
-    }
-
-    /// Stores a template status that the channel reported. Ignores a template that is not stored
-    /// yet: the engine reads it from the channel when a message uses it.
-    pub(crate) async fn set_template_status(
-        &self,
-        instance: InstanceId,
-        (name, language): (&str, &str),
-        status: TemplateStatus,
-    ) -> Result<(), super::DirectoryError> {
-        let row = template_row(instance, name, language);
-        if let Some(template) = row.get(self.store()).await? {
-            let changed = ChannelTemplate { status, ..template };
-            row.set(self.store(), &changed).await?;
+        name: Option<&str>,
+    ) -> Result<Vec<ChannelTemplate>, StoreError> {
+        let scan = TEMPLATES.scan(instance);
+        match name {
+            None => scan.all(self.store()).await,
+            Some(name) if name.len() > MAX_NAME => Ok(Vec::new()),
+            Some(name) => {
+                let name = Terminated(name.to_owned());
+                let found = scan.of_first(self.store(), name, None, MAX_LANGUAGES, |_| true);
+                Ok(found.await?.into_iter().map(|(_, it)| it).collect())
+            }
         }
-        Ok(())
     }
 
-    /// Replaces the stored templates of an instance with the current ones of the channel.
-    pub(crate) async fn put_channel_templates(
+    pub(crate) async fn change_channel_templates(
         &self,
         instance: InstanceId,
-        templates: &[ChannelTemplate],
-    ) -> Result<(), super::DirectoryError> {
-        let stored = self.channel_templates(instance).await?;
+        changes: &TemplateChanges<'_>,
+    ) -> Result<(), StoreError> {
         let row_of = |it: &ChannelTemplate| template_row(instance, &it.name, &it.language);
-        let current: BTreeSet<RowKey> = templates.iter().map(|it| row_of(it).key).collect();
-        let stored = stored.iter().map(|template| row_of(template).delete());
-        let deletes = stored.filter(|delete| !current.contains(&delete.key));
-        let puts = templates.iter().map(|it| row_of(it).put(it));
-        let writes: Vec<RowWrite> = deletes.chain(puts).collect();
+        let mut writes: Vec<RowWrite> = changes.removed().map(|it| row_of(it).delete()).collect();
+        writes.extend(changes.changed().map(|it| row_of(it).put(it)));
         for batch in writes.chunks(ROW_BATCH_SIZE) {
             self.store().write(batch.to_vec()).await?;
         }
         Ok(())
+    }
+
+    /// Reads nothing if the channel of the instance has no templates.
+    pub(crate) async fn moved_to_marketing(
+        &self,
+        instance: &Instance,
+    ) -> Result<MovedToMarketing, StoreError> {
+        let channel = self.channels().get(instance.transport);
+        if channel.is_none_or(|channel| channel.management().is_none()) {
+            return Ok(MovedToMarketing::default());
+        }
+        let stored = MOVED.row(instance.id, ()).get(self.store()).await?;
+        Ok(stored.unwrap_or_default())
+    }
+
+    pub(crate) async fn set_moved_to_marketing(
+        &self,
+        instance: InstanceId,
+        moved: &MovedToMarketing,
+    ) -> Result<(), StoreError> {
+        MOVED.row(instance, ()).set(self.store(), moved).await
     }
 }
 
@@ -78,5 +97,7 @@ mod tests {
     fn stored_keys_stay_the_same() {
         let template = template_row(id(1), "hello", "en").key;
         assert_key(&template, Table::ChannelTemplates, &[ONE], &[b"hello\0en"]);
+        let moved = MOVED.row(id(1), ()).key;
+        assert_key(&moved, Table::Checkpoints, &[ONE], &[b"marketing"]);
     }
 }

@@ -147,13 +147,16 @@ impl Directory {
         Ok(false)
     }
 
-    /// Counts the connected numbers of an instance's business account, including its own.
+    /// Counts the connected numbers of an instance's business account, including its own. Those of
+    /// other accounts do not count: anybody can enter the id of a business account.
     pub(crate) async fn numbers_of_business(&self, instance: &Instance) -> Result<u32, StoreError> {
         let Some(own) = self.inner.channels.route_of(instance) else {
             return Ok(1);
         };
         let routes = self.routes(instance.transport, &own.app).await?;
-        let numbers = routes.iter().filter(|route| route.business == own.account);
+        let numbers = routes
+            .iter()
+            .filter(|route| route.account == instance.account && route.business == own.account);
         let numbers: BTreeSet<_> = numbers.map(|route| &route.number).collect();
         Ok(u32::try_from(numbers.len()).unwrap_or(u32::MAX).max(1))
     }

@@ -39,6 +39,7 @@ requests! {
     batch::remote_upload::AppendBatchRows,
     callbacks::report::ReportEvents,
     channel_management::support::SupportsChannel,
+    channel_templates::read::ReadTemplates,
     engine::shards::accept_shard::AcceptShard,
     feed::all_nodes::ReadChanges,
     feed::events::AppendEvents,

@@ -9,6 +9,7 @@ use crate::audit::AuditLog;
 use crate::batch::Batches;
 use crate::callbacks::Callbacks;
 use crate::channel_management::ChannelManagement;
+use crate::channel_templates::ChannelTemplates;
 use crate::directory::Directory;
 use crate::feed::Feed;
 use crate::idempotency::Idempotency;
@@ -47,6 +48,7 @@ features! {
     batches: Batches,
     callbacks: Callbacks,
     channel_management: ChannelManagement,
+    channel_templates: ChannelTemplates,
     directory: Directory,
     feed: Feed,
     idempotency: Idempotency,

@@ -22,6 +22,7 @@ use crate::batch::{BatchPorts, Batches};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
 use crate::channel_management::ChannelManagement;
+use crate::channel_templates::ChannelTemplates;
 use crate::directory::{Directory, InstanceFeeds};
 use crate::feed::Feed;
 use crate::idempotency::Idempotency;
@@ -65,12 +66,19 @@ impl Features {
         let instances = Instances::new(context, channel_management.clone());
         let batches = start_batches(&node, &directory, &feed, &list, &instances).await;
         let opt_outs = OptOuts::new(node.clone(), list, Arc::new(instances.clone()));
+        let channel_templates = ChannelTemplates::new(
+            node.clone(),
+            directory.clone(),
+            channel_management.clone(),
+            instances.clone(),
+        );
         let callbacks = Callbacks::new(
             node.clone(),
             directory.clone(),
             instances.clone(),
             opt_outs.clone(),
             media.clone(),
+            channel_templates.clone(),
         );
         let audit_log = AuditLog::new(node.clone());
         let webhooks = Webhooks::new(
@@ -107,6 +115,7 @@ impl Features {
             batches,
             callbacks,
             channel_management,
+            channel_templates,
             directory,
             feed,
             idempotency,

@@ -182,6 +182,7 @@ impl Actor for InstanceActor {
             Some(parts) => parts,
             None => parts::read_unsettled(&context, instance.id).await,
         };
+        let moved = context.directory.moved_to_marketing(&instance).await?;
         let mut inbox = Inbox::new(&parts);
         inbox.count_unseen(store, instance.id).await?;
         let arrived = context.handovers.take(instance.id, Some(epoch));
@@ -206,7 +207,7 @@ impl Actor for InstanceActor {
             expiry_scan: ExpiryScan::default(),
             corruption: CorruptionTracker::default(),
             outbox: Outbox::new(&me.instance.pace, &saved.pace, mono),
-            opt_outs: OptOuts::default(),
+            opt_outs: OptOuts::new(moved),
             cap,
             claims: OpenClaims::new(me.context.node.metrics.claims.clone()),
             awaited_reports: VecDeque::new(),
@@ -312,6 +313,7 @@ impl InstanceState {
             InstanceMsg::AppendFinished => {}
             InstanceMsg::Suppressions(Some(set)) => self.opt_outs.set(set),
             InstanceMsg::Suppressions(None) => self.me.read_opt_outs(),
+            InstanceMsg::MovedToMarketing(moved) => self.opt_outs.set_moved(moved),
             InstanceMsg::Opened(generation, result) => {
                 self.session.on_opened(&mut self.me, generation, result);
             }

@@ -102,6 +102,20 @@ impl Instances {
         self.node.run_to_end(store_and_apply).await?
     }
 
+    /// Registers the number of an instance for its channel, and sends the messages that waited for
+    /// that. If the instance has not confirmed it, they wait until their hold ends.
+    ///
+    /// # Errors
+    /// The channel refused the registration, or has none.
+    pub async fn register(&self, instance: &Instance, pin: &str) -> Result<Barrier, ChannelError> {
+        self.management.register(instance, pin).await?;
+        // Secrets that are saved again end the holds of the instance, and open its session anew.
+        let (account, id, same) = (instance.account, instance.id, Some(Secrets::default()));
+        let renewed = self.change_instance_and_secrets(account, id, |_| {}, same);
+        let unconfirmed = |_| Barrier::of_instance(false, &instance.name);
+        Ok(renewed.await.map_or_else(unconfirmed, |it| it.barrier))
+    }
+
     /// Sets the session state that an instance should have. For `Connected`, also opens the
     /// session, regardless of why it was closed. The second value is an error if the owner could
     /// not be reached to open the session.

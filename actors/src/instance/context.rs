@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use parking_lot::Mutex;
 use tokio::sync::{Semaphore, mpsc};
+use zajil_model::counted_reports::CountedReports;
 use zajil_model::instance::Instance;
 use zajil_model::pace::CallbackBrake;
 use zajil_transport::TransportEvent;
@@ -29,7 +30,7 @@ pub const WINDOW_BYTES: usize = 64 << 20;
 pub const MAX_CONCURRENT_EXPIRY_SCANS: usize = 4;
 
 /// Event of a channel that must be stored, with its instance: an inbound message, an opt-out, the
-/// status of a template, or the channel's id of a message.
+/// change of a template, or the channel's id of a message.
 pub type Report = (Arc<Instance>, TransportEvent);
 
 pub struct InstanceContext {
@@ -53,6 +54,7 @@ pub struct InstanceContext {
     pub callback_brake: Mutex<CallbackBrake>,
     pub(crate) status_reports: StatusReports,
     pub totals: TotalsByInstance,
+    pub counted_reports: Mutex<CountedReports>,
 }
 
 impl fmt::Debug for InstanceContext {
@@ -87,6 +89,7 @@ impl InstanceContext {
             callback_brake: Mutex::default(),
             status_reports: StatusReports::default(),
             totals: TotalsByInstance::default(),
+            counted_reports: Mutex::default(),
             node,
         }
     }

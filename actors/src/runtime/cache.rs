@@ -58,6 +58,15 @@ impl<K: Hash + Eq + Clone, V: Clone> Cache<K, V> {
         Some(value)
     }
 
+    /// Returns the value of a key, and adds one if there is none. Concurrent callers get the same.
+    pub(crate) fn get_or_insert(&self, key: K, new: impl FnOnce() -> V) -> V {
+        let mut state = self.state.lock();
+        let known = state.young.get(&key).cloned();
+        let value = known.or_else(|| state.old.remove(&key)).unwrap_or_else(new);
+        state.add(self.bound, key, value.clone());
+        value
+    }
+
     /// Returns the current version. Call this before reading a value from the store.
     pub(crate) fn version(&self) -> CacheVersion {
         CacheVersion(self.state.lock().changes)

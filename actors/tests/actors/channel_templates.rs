@@ -1,10 +1,18 @@
-//! Tests how often an engine reads message templates from a channel, and how long it caches them.
+//! Tests when an engine reads message templates from a channel, and what follows for messages.
 
 use std::time::Duration;
 
-use crate::support::{World, per_second};
+use crate::support::{World, opt_out, per_second, text};
+use zajil_actors::opt_outs::Suppression;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
-use zajil_transport::ManagementError;
+use zajil_model::id::MessageId;
+use zajil_model::lifecycle::Status;
+use zajil_model::message::{Message, Payload, Purpose, TemplateMessage};
+use zajil_model::suppression::OptOutScope;
+use zajil_transport::{ManagementError, TransportEvent};
+
+const ANNA: &str = "+966501234567";
+const OMAR: &str = "+966501234568";
 
 async fn world() -> World {
     let world = World::new(per_second(100.0)).await;
@@ -27,11 +35,36 @@ impl World {
     async fn offer(&self) -> Option<(TemplateCategory, TemplateStatus)> {
         let found = self
             .engine
-            .channel_management()
-            .channel_template(&self.instance, "offer", None)
+            .channel_templates()
+            .find(&self.instance, "offer", None)
             .await;
         let found = found.unwrap().pop()?;
         Some((found.category, found.status))
+    }
+
+    /// Returns whether the callback about the template is confirmed.
+    async fn announce(&self) -> bool {
+        let name = Some("offer".into());
+        let events = vec![TransportEvent::Template { name }];
+        let callbacks = self.engine.callbacks();
+        callbacks.store(&self.instance, events).await.is_ok()
+    }
+
+    /// Sends the template as a service message, after `delay` seconds.
+    async fn send_offer(&self, recipient: &str, delay: u64) -> MessageId {
+        let template = TemplateMessage {
+            name: "offer".into(),
+            language: "ar".into(),
+            components: None,
+            header: None,
+        };
+        let message = Message {
+            payload: Payload::Template(Box::new(template)),
+            purpose: Some(Purpose::Service),
+            send_at: Some(self.clock.now() + Duration::from_secs(delay)),
+            ..text(recipient, "")
+        };
+        self.send(vec![message]).await.first
     }
 }
 
@@ -61,11 +94,10 @@ async fn failing_channel_is_asked_for_templates_every_20_seconds() {
     world.whatsapp.files.fail_template_reads(error);
 
     for _ in 0..100 {
-        let found =
-            world
-                .engine
-                .channel_management()
-                .channel_template(&world.instance, "offer", None);
+        let found = world
+            .engine
+            .channel_templates()
+            .find(&world.instance, "offer", None);
         let error = found.await.unwrap_err().to_string();
         assert!(error.contains("no route"), "{error}");
     }
@@ -107,4 +139,108 @@ async fn new_category_applies_after_a_day() {
     seconds(1).await;
     let after = world.offer().await;
     assert_eq!(after, Some((TemplateCategory::Marketing, status)));
+}
+
+/// Returns a world in which the template is stored as an approved utility.
+async fn world_with_offer() -> World {
+    let world = world().await;
+    world.set_offer(TemplateCategory::Utility, TemplateStatus::Approved);
+    world.offer().await;
+    world
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiting_message_follows_the_new_category() {
+    for restarts in [false, true] {
+        let mut world = world_with_offer().await;
+        let no_marketing = Suppression {
+            scope: OptOutScope::Marketing,
+            ..opt_out(ANNA, world.clock.now())
+        };
+        let opt_outs = world.engine.opt_outs();
+        opt_outs
+            .suppress(world.account, no_marketing)
+            .await
+            .unwrap();
+        let (anna, omar) = (
+            world.send_offer(ANNA, 60).await,
+            world.send_offer(OMAR, 60).await,
+        );
+        seconds(1).await;
+
+        world.set_offer(TemplateCategory::Marketing, TemplateStatus::Approved);
+        assert!(world.announce().await);
+        if restarts {
+            world.crash_and_restart().await;
+        }
+
+        world.wait_for_status(omar, Status::Sent).await;
+        assert_eq!(
+            world.state(anna).await.status,
+            Status::Suppressed,
+            "{restarts}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn paused_template_is_held_until_a_sync_finds_it_approved() {
+    let world = world_with_offer().await;
+    world.set_offer(TemplateCategory::Utility, TemplateStatus::Paused);
+    assert!(world.announce().await);
+    let id = world.send_offer(ANNA, 0).await;
+    seconds(3_600).await;
+    assert_eq!(world.whatsapp.frames().len(), 0);
+
+    world.set_offer(TemplateCategory::Utility, TemplateStatus::Approved);
+    let templates = world.engine.channel_templates();
+    templates.sync(&world.instance).await.unwrap();
+
+    seconds(10).await;
+    assert_eq!(world.state(id).await.status, Status::Sent);
+}
+
+#[tokio::test(start_paused = true)]
+async fn announcement_is_repeated_until_the_template_is_read() {
+    let world = world_with_offer().await;
+    let outage = ManagementError::Unreachable("no route".into());
+    world.whatsapp.files.fail_template_reads(outage);
+
+    assert!(!world.announce().await);
+
+    let now = (TemplateCategory::Marketing, TemplateStatus::Approved);
+    world.set_offer(now.0, now.1);
+    assert!(world.announce().await);
+    assert_eq!(world.offer().await, Some(now));
+}
+
+#[tokio::test(start_paused = true)]
+async fn refused_read_is_made_up_for_by_the_next_message() {
+    let world = world_with_offer().await;
+    let (code, message) = (190, "wrong token".to_owned());
+    let refusal = ManagementError::Refused { code, message };
+    world.whatsapp.files.fail_template_reads(refusal);
+    assert!(world.announce().await);
+
+    let now = (TemplateCategory::Marketing, TemplateStatus::Approved);
+    world.set_offer(now.0, now.1);
+    seconds(20).await;
+    world.offer().await;
+    seconds(1).await;
+
+    assert_eq!(world.offer().await, Some(now));
+}
+
+#[tokio::test(start_paused = true)]
+async fn many_refusals_cause_one_read_a_minute() {
+    let world = world_with_offer().await;
+    seconds(1).await;
+
+    for _ in 0..100 {
+        let mismatch = TransportEvent::Template { name: None };
+        world.whatsapp.report(mismatch).await;
+        seconds(1).await;
+    }
+
+    assert_eq!(world.whatsapp.files.template_reads(), 1 + 2);
 }

@@ -1,5 +1,6 @@
 //! Fills the placeholders in the text or template of a batch with the values of each row.
 
+use zajil_model::channel_template::ParameterFault;
 use zajil_model::message::{Payload, TemplateMessage};
 use zajil_model::template::{BindError, BoundTemplate, RenderError};
 
@@ -118,8 +119,20 @@ fn fill(
     Ok(Payload::Template(Box::new(TemplateMessage {
         name: name.clone(),
         language: language.clone(),
-        components: Some(filled.map_err(|missing| missing_values(&missing))?),
+        components: Some(filled.map_err(unfilled)?),
+        header: None,
     })))
+}
+
+fn unfilled(faults: Vec<ParameterFault>) -> RowErrors {
+    let errors = faults.into_iter().flat_map(|parameter| match parameter {
+        ParameterFault::Missing(name) => missing_values(&[name]),
+        ParameterFault::Invalid(name, error) => {
+            let field = format!("parameters.{name}");
+            fault(&field, &format!("The {field} field {error}"))
+        }
+    });
+    errors.collect()
 }
 
 fn unbound(wording: &Wording, error: &BindError) -> RowErrors {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
+use zajil_model::channel_template::MovedToMarketing;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
@@ -51,6 +52,8 @@ pub enum InstanceMsg {
     AppendFinished,
     /// Opt-outs of the account. `None` if they could not be read, so that the actor tries again.
     Suppressions(Option<Arc<SuppressionSet>>),
+    /// A read of the templates has ended.
+    MovedToMarketing(MovedToMarketing),
     /// Result of opening a transport, and the generation (number) of the transport.
     Opened(u32, Result<Arc<dyn Transport>, OpenError>),
     /// Maximum number of first contacts in 24 hours: people to whom the instance writes although

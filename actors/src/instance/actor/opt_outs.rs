@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use zajil_model::channel_template::MovedToMarketing;
 use zajil_model::send_window::WindowEntry;
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
@@ -11,24 +12,35 @@ use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::outbox::PreparedMessage;
 use crate::opt_outs::SuppressionSet;
 
-/// `None` until the opt-outs are known. Nothing is sent before that.
-#[derive(Debug, Default)]
-pub(super) struct OptOuts(Option<Arc<SuppressionSet>>);
+#[derive(Debug)]
+pub(super) struct OptOuts {
+    /// `None` until the opt-outs are known. Nothing is sent before that.
+    set: Option<Arc<SuppressionSet>>,
+    moved: MovedToMarketing,
+}
 
 impl OptOuts {
+    pub(super) const fn new(moved: MovedToMarketing) -> Self {
+        Self { set: None, moved }
+    }
+
+    pub(super) fn set_moved(&mut self, moved: MovedToMarketing) {
+        self.moved = moved;
+    }
+
     pub(super) fn set(&mut self, set: Arc<SuppressionSet>) {
-        self.0 = Some(set);
+        self.set = Some(set);
     }
 
     pub(super) const fn are_known(&self) -> bool {
-        self.0.is_some()
+        self.set.is_some()
     }
 
     /// Whether the recipient has opted out of messages with this purpose. `true` while the opt-outs
     /// are unknown.
     pub(super) fn has_opted_out(&self, ready: &WindowEntry<QueuedMessage>) -> bool {
-        let purpose = ready.item.message.purpose();
-        self.0
+        let purpose = self.moved.purpose_of(&ready.item.message);
+        self.set
             .as_ref()
             .is_none_or(|set| set.suppresses(&ready.recipient, purpose))
     }
@@ -37,9 +49,9 @@ impl OptOuts {
     /// other code creates an [`Outbound`].
     pub(super) fn clear(&self, prepared: &PreparedMessage, wa_id: WaId) -> Option<Outbound> {
         let message = prepared.ready.item.message.clone();
-        let purpose = message.purpose();
+        let purpose = self.moved.purpose_of(&message);
         let cleared = self
-            .0
+            .set
             .as_ref()?
             .clear(&prepared.ready.recipient, purpose, message)
             .ok()?;

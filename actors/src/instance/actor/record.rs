@@ -2,7 +2,7 @@
 
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
-use zajil_model::send_window::WindowEntry;
+use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::RowWrite;
 
@@ -15,8 +15,13 @@ impl InstanceState {
     /// Records an event of a message. With every event except `Due` and `Refused`, the message
     /// leaves its queue, unless it has already left.
     pub(super) fn outcome(&mut self, id: MessageId, at: Timestamp, event: MessageEvent) {
-        self.me.context.node.metrics.outcome(&event);
-        self.me.totals.count(&event);
+        let (context, totals) = (&self.me.context, &self.me.totals);
+        let is_unsettled = self.window.blocked_reason(id) != BlockedBy::Absent;
+        let news = context.counted_reports.lock().news(id, event, is_unsettled);
+        for event in news {
+            context.node.metrics.outcome(&event);
+            totals.count(&event);
+        }
         let stays = matches!(event, MessageEvent::Due | MessageEvent::Refused { .. });
         let ends = !stays && self.reads.remember(id);
         let claim = self.claims.get(id);

@@ -234,6 +234,7 @@ impl SessionManager {
         let spec = TransportSpec {
             secrets,
             instance: me.id(),
+            account: me.instance.account,
             epoch: me
                 .context
                 .node
@@ -321,7 +322,10 @@ impl SessionManager {
         let (now, mut is_new) = (me.now(), false);
         me.handle.update_status(|status| {
             if status.session != session {
-                me.context.node.metrics.session_changed(&session);
+                // An alert takes closed sessions for bans, so leave out those that a user closed.
+                if me.instance.wanted == DesiredSession::Connected {
+                    me.context.node.metrics.session_changed(&session);
+                }
                 status.session = session;
                 status.since = now;
                 is_new = true;

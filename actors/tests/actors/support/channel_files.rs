@@ -14,7 +14,7 @@ use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::{MediaFile, Payload};
-use zajil_model::time::Clock;
+use zajil_model::time::{Clock, Timestamp};
 use zajil_transport::{
     Check, Management, ManagementError, MediaBytes, MediaIds, Outbound, Secrets, UploadedMedia,
 };
@@ -131,8 +131,22 @@ impl ChannelFiles {
 
 #[async_trait]
 impl Management for ChannelFiles {
-    async fn diagnose(&self, _: &TransportSettings, _: &Secrets) -> Vec<Check> {
+    async fn diagnose(
+        &self,
+        _: &TransportSettings,
+        _: &Secrets,
+        _: Option<Timestamp>,
+    ) -> Vec<Check> {
         Vec::new()
+    }
+
+    async fn register(
+        &self,
+        _: &TransportSettings,
+        _: &Secrets,
+        _: &str,
+    ) -> Result<(), ManagementError> {
+        Ok(())
     }
 
     async fn subscribe(&self, _: &TransportSettings, _: &Secrets) -> Result<(), ManagementError> {
@@ -152,13 +166,20 @@ impl Management for ChannelFiles {
         &self,
         _: &TransportSettings,
         _: &Secrets,
+        name: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ManagementError> {
         let mut inside = self.inside.lock();
         inside.template_reads += 1;
         if let Some(error) = &inside.template_error {
             return Err(error.clone());
         }
-        Ok(inside.template.clone().into_iter().collect())
+        let is_named = |it: &ChannelTemplate| name.is_none_or(|name| *it.name == *name);
+        Ok(inside
+            .template
+            .clone()
+            .filter(is_named)
+            .into_iter()
+            .collect())
     }
 
     async fn upload_media(

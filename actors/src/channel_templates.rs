@@ -1,0 +1,177 @@
+//! Templates of a channel: found in the store, and read from the channel when they may have changed.
+//!
+//! No callback is believed. It only causes a read, so late and repeated ones do no harm. The owner
+//! of an instance makes all its reads, one after the other, so an older result never replaces a
+//! newer one.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use zajil_model::channel_template::{ChannelTemplate, ReadCause};
+use zajil_model::id::InstanceId;
+use zajil_model::instance::Instance;
+use zajil_model::time::Mono;
+use zajil_storage::StoredFormat;
+use zajil_transport::ManagementError;
+
+use crate::channel_management::{ChannelError, ChannelManagement};
+use crate::directory::Directory;
+use crate::instance::Instances;
+use crate::runtime::EngineError;
+use crate::runtime::cache::Cache;
+use crate::runtime::context::NodeContext;
+use read::Turn;
+
+pub(crate) mod read;
+
+/// Minimum time between two reads in the background that a node asks for with the same cause. Every
+/// message of a batch may give that cause.
+const BACKGROUND_INTERVAL: Duration = Duration::from_secs(60);
+
+/// Maximum number of instances whose last reads a node remembers. The templates of others are read
+/// again when a message uses them.
+const CACHE_CAPACITY: usize = 20_000;
+
+/// If one callback announces changes of more templates, all are read: most accounts need one or two
+/// requests for that.
+const MAX_ANNOUNCED: usize = 4;
+
+#[derive(Clone, Debug)]
+pub struct ChannelTemplates {
+    node: Arc<NodeContext>,
+    directory: Directory,
+    management: ChannelManagement,
+    instances: Instances,
+    /// On the owner.
+    turns: Arc<Cache<InstanceId, Turn>>,
+    /// When this node last asked for a read in the background, and whether because of the age.
+    asked_at: Arc<Cache<(InstanceId, bool), Mono>>,
+}
+
+impl ChannelTemplates {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        directory: Directory,
+        management: ChannelManagement,
+        instances: Instances,
+    ) -> Self {
+        Self {
+            node,
+            directory,
+            management,
+            instances,
+            turns: Arc::new(Cache::new(CACHE_CAPACITY)),
+            asked_at: Arc::new(Cache::new(CACHE_CAPACITY)),
+        }
+    }
+
+    /// Returns the templates with this name, and this language if one is given. If none of them can
+    /// be sent, reads the templates again, unless that was just done.
+    ///
+    /// # Errors
+    /// No such template is stored and the read failed, or the store cannot be read.
+    pub async fn find(
+        &self,
+        instance: &Arc<Instance>,
+        name: &str,
+        language: Option<&str>,
+    ) -> Result<Vec<ChannelTemplate>, ChannelError> {
+        let stored = self.stored(instance, Some(name), language).await?;
+        if stored.iter().any(|it| it.status.takes_messages()) {
+            self.read_in_background(instance, ReadCause::Age);
+            return Ok(stored);
+        }
+        // Boxed, because nearly no message gets here.
+        let read = Box::pin(self.read(instance, ReadCause::Missing)).await;
+        let stored = self.stored(instance, Some(name), language).await?;
+        match read {
+            Err(error) if stored.is_empty() => Err(error),
+            _ => Ok(stored),
+        }
+    }
+
+    /// Reads all templates of an instance from its channel, and returns them.
+    ///
+    /// # Errors
+    /// The channel has no templates or cannot be reached, or the result cannot be stored.
+    pub async fn sync(
+        &self,
+        instance: &Arc<Instance>,
+    ) -> Result<Vec<ChannelTemplate>, ChannelError> {
+        self.read(instance, ReadCause::Asked).await?;
+        Ok(self.stored(instance, None, None).await?)
+    }
+
+    /// Whether all nodes can send a template whose header is a stored file.
+    pub fn takes_stored_files(&self) -> bool {
+        self.node.format() >= StoredFormat::V3
+    }
+
+    /// Reads the templates whose change the channel announced. A name of `None` stands for a refusal
+    /// that suggests a change; nobody waits for that read.
+    ///
+    /// # Errors
+    /// The channel has to announce the change again.
+    pub(crate) async fn on_changed(
+        &self,
+        instance: &Arc<Instance>,
+        names: BTreeSet<Option<Box<str>>>,
+    ) -> Result<(), EngineError> {
+        if names.contains(&None) {
+            self.read_in_background(instance, ReadCause::Asked);
+        }
+        let announced = names.into_iter().flatten().map(ReadCause::Announced);
+        let mut causes: Vec<ReadCause> = announced.collect();
+        if causes.len() > MAX_ANNOUNCED {
+            causes = vec![ReadCause::Asked];
+        }
+        for cause in causes {
+            let Err(error) = self.read(instance, cause).await else {
+                continue;
+            };
+            tracing::warn!(instance = %instance.id, %error, "cannot read a changed template");
+            // A repeated callback would not repair a token. The next message causes another read.
+            if !matches!(
+                error,
+                ChannelError::Channel(ManagementError::Refused { .. })
+            ) {
+                return Err(EngineError::Unavailable(
+                    "a changed template is not read yet",
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    async fn stored(
+        &self,
+        instance: &Instance,
+        name: Option<&str>,
+        language: Option<&str>,
+    ) -> Result<Vec<ChannelTemplate>, EngineError> {
+        let mut templates = self.directory.channel_templates(instance.id, name).await?;
+        templates.retain(|it| language.is_none_or(|language| *it.language == *language));
+        Ok(templates)
+    }
+
+    fn read_in_background(&self, instance: &Arc<Instance>, cause: ReadCause) {
+        let (key, now) = (
+            (instance.id, cause == ReadCause::Age),
+            self.node.clock.mono(),
+        );
+        let asked_at = self.asked_at.get(&key);
+        if asked_at.is_some_and(|at| now.since(at) < BACKGROUND_INTERVAL) {
+            return;
+        }
+        self.asked_at.insert_written(key, now);
+        let (templates, instance) = (self.clone(), Arc::clone(instance));
+        let read = async move {
+            if let Err(error) = Box::pin(templates.read(&instance, cause)).await {
+                tracing::warn!(instance = %instance.id, %error, "cannot update the templates");
+            }
+        };
+        let read = self.node.stop.clone().run_until_cancelled_owned(read);
+        self.node.tasks.spawn(read);
+    }
+}

@@ -1,0 +1,143 @@
+//! Reads templates from the channel on the owner of their instance, and applies what has changed.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tokio::sync::Mutex;
+use zajil_cluster::link::Method;
+use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateChanges, TemplateReads};
+use zajil_model::instance::Instance;
+use zajil_storage::StoredFormat;
+use zajil_transport::ManagementError;
+
+use super::ChannelTemplates;
+use crate::channel_management::ChannelError;
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy};
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReadTemplates {
+    pub instance: Arc<Instance>,
+    pub cause: ReadCause,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum ReadError {
+    Channel(ManagementError),
+    Engine(EngineError),
+}
+
+/// Held during a read, so that other requests wait for its result. No message of a stored template
+/// needs it.
+pub(super) type Turn = Arc<Mutex<LastRead>>;
+
+#[derive(Debug, Default)]
+pub(super) struct LastRead {
+    reads: TemplateReads,
+    /// Until the next read, messages that name an unknown template get this error, too.
+    error: Option<ReadError>,
+}
+
+impl OwnerRequest for ReadTemplates {
+    const METHOD: Method = Method(170);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    /// Meta's maximum of 6,000 templates takes 30 requests.
+    const TIMEOUT: Duration = Duration::from_secs(60);
+    /// If the owner has version 0.2, the caller reads the templates.
+    const IS_OPTIONAL: bool = true;
+    type Response = Result<(), ReadError>;
+    type Owner = ChannelTemplates;
+
+    async fn execute(self, templates: &ChannelTemplates) -> Self::Response {
+        let (Self { instance, cause }, clock) = (self, &templates.node.clock);
+        let turn = templates.turn_of(&instance);
+        let mut last = turn.lock().await;
+        let before = last.reads;
+        if !before.is_due(&cause, clock.mono()) {
+            let error = last.error.clone().filter(|_| cause == ReadCause::Missing);
+            return error.map_or(Ok(()), Err);
+        }
+        let name = match &cause {
+            ReadCause::Announced(name) => Some(&**name),
+            ReadCause::Asked | ReadCause::Missing | ReadCause::Age => None,
+        };
+        // If the caller stops waiting, the read ends here.
+        last.reads = before.interrupted();
+        let read = templates.read_and_apply(&instance, name).await;
+        last.reads = before.after(&cause, read.is_err(), clock.mono());
+        last.error = read.clone().err();
+        read
+    }
+}
+
+impl ChannelTemplates {
+    pub(super) async fn read(
+        &self,
+        instance: &Arc<Instance>,
+        cause: ReadCause,
+    ) -> Result<(), ChannelError> {
+        self.management.ensure_supported(instance)?;
+        let request = || ReadTemplates {
+            instance: Arc::clone(instance),
+            cause: cause.clone(),
+        };
+        let router = &self.node.shard_router;
+        let read = match router.execute(instance.id.shard(), request(), self).await {
+            Err(OwnerError::EarlierRelease) => request().execute(self).await,
+            response => response.map_err(EngineError::from)?,
+        };
+        read.map_err(|error| match error {
+            ReadError::Channel(error) => error.into(),
+            ReadError::Engine(error) => error.into(),
+        })
+    }
+
+    fn turn_of(&self, instance: &Instance) -> Turn {
+        self.turns.get_or_insert(instance.id, Turn::default)
+    }
+
+    async fn read_and_apply(
+        &self,
+        instance: &Arc<Instance>,
+        name: Option<&str>,
+    ) -> Result<(), ReadError> {
+        let current = self.management.templates(instance, name).await;
+        let current = current.map_err(|error| match error {
+            ChannelError::Channel(error) => ReadError::Channel(error),
+            _ => ReadError::Engine(EngineError::Unavailable("the channel cannot be used")),
+        })?;
+        let applied = self.apply(instance, name, &current).await;
+        applied.map_err(ReadError::Engine)
+    }
+
+    /// Stores the templates last. So after a failure, the next read finds the same changes.
+    async fn apply(
+        &self,
+        instance: &Arc<Instance>,
+        name: Option<&str>,
+        current: &[ChannelTemplate],
+    ) -> Result<(), EngineError> {
+        let directory = &self.directory;
+        let stored = directory.channel_templates(instance.id, name).await?;
+        let changes = TemplateChanges::between(&stored, current);
+        let before = directory.moved_to_marketing(instance).await?;
+        let mut moved = before.clone();
+        moved.update(&changes);
+        if moved != before && self.node.format() >= StoredFormat::V3 {
+            directory
+                .set_moved_to_marketing(instance.id, &moved)
+                .await?;
+        }
+        let told = self
+            .instances
+            .on_templates(instance, current, &changes, moved);
+        // An instance whose actor does not run must still get its templates. Its holds follow from
+        // refusals then.
+        let told = told.await;
+        directory
+            .change_channel_templates(instance.id, &changes)
+            .await?;
+        told
+    }
+}

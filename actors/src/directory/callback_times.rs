@@ -1,0 +1,58 @@
+//! Times of an instance's callbacks: when the last one arrived, and the newest word about a ban.
+
+use zajil_model::id::InstanceId;
+use zajil_model::time::Timestamp;
+use zajil_storage::{StoreError, Table};
+
+use super::Directory;
+use crate::rows::TypedTable;
+
+const ARRIVED: TypedTable<InstanceId, (), Timestamp> =
+    TypedTable::plain(Table::Checkpoints, "time of the last callback").named("callback");
+
+const BAN_STATED: TypedTable<InstanceId, (), Timestamp> =
+    TypedTable::plain(Table::Checkpoints, "time of a ban or its end").named("ban");
+
+impl Directory {
+    pub(crate) async fn last_callback(
+        &self,
+        instance: InstanceId,
+    ) -> Result<Option<Timestamp>, super::DirectoryError> {
+        Ok(ARRIVED.row(instance, ()).get(self.store()).await?)
+    }
+
+    pub(crate) async fn set_last_callback(&self, instance: InstanceId) -> Result<(), StoreError> {
+        let now = self.now();
+        ARRIVED.row(instance, ()).set(self.store(), &now).await
+    }
+
+    /// Records when the channel stated a ban or its end. Returns `false` if a later statement is
+    /// known.
+    pub(crate) async fn advance_ban_time(
+        &self,
+        instance: InstanceId,
+        stated_at: Timestamp,
+    ) -> Result<bool, StoreError> {
+        let row = BAN_STATED.row(instance, ());
+        if row.get(self.store()).await? > Some(stated_at) {
+            return Ok(false);
+        }
+        // A time in the future would outrank all real statements.
+        row.set(self.store(), &stated_at.min(self.now())).await?;
+        Ok(true)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let arrived = ARRIVED.row(id(1), ()).key;
+        assert_key(&arrived, Table::Checkpoints, &[ONE], &[b"callback"]);
+        let stated = BAN_STATED.row(id(1), ()).key;
+        assert_key(&stated, Table::Checkpoints, &[ONE], &[b"ban"]);
+    }
+}

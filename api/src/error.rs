@@ -433,6 +433,7 @@ impl From<ChannelError> for ApiError {
                 ))
             }
             ChannelError::Directory(error) => error.into(),
+            ChannelError::Engine(error) => error.into(),
             ChannelError::Channel(ManagementError::Unreachable(reason)) => {
                 Self::unavailable(format!("the channel cannot be reached ({reason})"))
             }

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 use crate::auth::AuthScheme;
+use crate::dashboard::instances::channel as instance_channel;
 use crate::dashboard::{api_keys, audit, instances as own_instances, login, pacing};
 use crate::integration::batches::{create, preview};
 use crate::integration::contacts::import as contact_import;
@@ -110,7 +111,8 @@ fn dashboard_routes(classes: &mut RouteClasses) -> OpenApiRouter<ApiState> {
         route!(own_instances::connect_instance),
         route!(own_instances::disconnect_instance),
         route!(own_instances::logout_instance),
-        route!(own_instances::check_instance),
+        route!(instance_channel::check_instance),
+        route!(instance_channel::register_instance),
         route!(pacing::get_pacing, pacing::set_pacing),
         route!(audit::list_audit),
     ];

@@ -1,4 +1,4 @@
-//! Routes that create, change, connect, check and delete instances.
+//! Routes that create, change, connect and delete instances.
 
 use axum::extract::{Request, State};
 use http::StatusCode;
@@ -17,6 +17,7 @@ use crate::request::{PathParam, WriteRequest};
 use crate::state::ApiState;
 
 mod body;
+pub(crate) mod channel;
 
 use body::{InstanceChange, NewInstance};
 
@@ -73,6 +74,8 @@ pub(crate) async fn create_instance(
 }
 
 /// Updates the given fields of an instance.
+///
+/// New secrets are stored, then checked at the channel. `warnings` has what it finds.
 #[utoipa::path(
     patch, path = "/instances/{instance}", operation_id = "update_instance", tag = "Instances",
     params(("instance" = String, Path, description = "Id or name of the instance", example = "my-instance")),
@@ -99,7 +102,7 @@ pub(crate) async fn update_instance(
         .unwrap_or_default();
     let (body, mut report) = request.read(InstanceChange::read)?;
     let (change, secrets) = body.check(&instance, current_secrets, &*factory, &mut report);
-    let warnings = report.into_warnings()?;
+    let (mut warnings, has_secrets) = (report.into_warnings()?, secrets.is_some());
     let apply = move |instance: &mut Instance| change.apply(instance);
     let changed = api
         .engine
@@ -109,6 +112,9 @@ pub(crate) async fn update_instance(
     caller
         .audit(&api, "instance.updated", instance.id, None)
         .await;
+    if has_secrets {
+        warnings.extend(Box::pin(channel::secret_warnings(&api, &changed.instance)).await);
+    }
     let response = instance_response(&api, &changed.instance, changed.barrier).await;
     response
         .message("Instance updated successfully")
@@ -254,56 +260,4 @@ fn connect_warning(instance: &Instance, connected: Result<(), EngineError>) -> O
          next message."
             .to_owned(),
     )
-}
-
-/// Result of one check of an instance.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct InstanceCheck {
-    /// Subject of the check, such as `access_token`.
-    name: Box<str>,
-    /// Whether the check passed.
-    ok: bool,
-    /// Result of the check in words.
-    message: String,
-    /// How to solve the problem, if there is one.
-    remedy: Option<String>,
-}
-
-/// Results of all checks of an instance.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct InstanceChecks {
-    /// Result of each check.
-    checks: Vec<InstanceCheck>,
-}
-
-/// Checks whether an instance can send and receive messages.
-///
-/// The instance needs the channel `cloud`: the simulator refuses this with
-/// `unsupported_by_channel`.
-#[utoipa::path(
-    post, path = "/instances/{instance}/check", operation_id = "check_instance", tag = "Instances",
-    params(("instance" = String, Path, description = "Id or name of the instance", example = "my-instance")),
-    responses((status = 200, body = Data<InstanceChecks>, description = "The results of all checks, passed or not."))
-)]
-pub(crate) async fn check_instance(
-    State(api): State<ApiState>,
-    caller: Authorized<InstancesGrant>,
-    PathParam(named): PathParam,
-) -> HandlerResult {
-    let instance = find(&api, &caller, &named).await?;
-    let checks = api
-        .engine
-        .channel_management()
-        .check_instance(&instance)
-        .await?;
-    let results = checks.into_iter().map(|check| InstanceCheck {
-        name: check.name,
-        ok: check.ok,
-        message: check.message,
-        remedy: check.remedy,
-    });
-    envelope::data(InstanceChecks {
-        checks: results.collect(),
-    })
-    .answer()
 }

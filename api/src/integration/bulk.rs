@@ -103,25 +103,30 @@ pub(crate) async fn send_bulk(
     let mut delivery = bulk.delivery;
     let instance =
         send_common::find_instance(&api, &caller, Some(&bulk.instance), &mut report).await?;
-    let shared = match (bulk.template, &instance) {
+    let last_attempt = last_expiry(&bulk.items, &delivery, api.now());
+    let sender = instance.as_ref();
+    let (shared, file) = match (bulk.template, sender) {
         (Some(chosen), Some(instance)) => {
-            let text = batches::template::find(&api, from_ref(instance), chosen, &mut report);
-            text.await?.map_or(DefaultText::Faulty, |text| {
+            let instances = from_ref(instance);
+            let text = batches::template::find(&api, instances, chosen, bulk.media, &mut report);
+            let (text, choice) = text.await?;
+            let file = find_file(&api, &caller, choice, sender, last_attempt, &mut report).await?;
+            let text = text.filter(|_| report.is_clean());
+            let shared = text.map_or(DefaultText::Faulty, |mut text| {
                 delivery.purpose = Some(text.purpose());
+                text.media = file.clone().map(Box::new);
                 DefaultText::Channel(Wording::parse(&text))
-            })
+            });
+            (shared, file)
         }
-        (Some(_), None) => DefaultText::Faulty,
-        (None, _) => DefaultText::find(&api, &caller, bulk.text, &mut report).await?,
-    };
-    let (shared, file) = match bulk.media {
-        None => (shared, None),
-        Some(choice) => {
-            let last_attempt = last_expiry(&bulk.items, &delivery, api.now());
-            let sender = instance.as_ref();
+        (Some(_), None) => (DefaultText::Faulty, None),
+        (None, _) => {
+            let shared = DefaultText::find(&api, &caller, bulk.text, &mut report).await?;
+            let (has_file, choice) = (bulk.media.is_some(), bulk.media.map(|it| it.at("media.")));
             match find_file(&api, &caller, choice, sender, last_attempt, &mut report).await? {
                 Some(file) => (shared.or_empty(), Some(file)),
-                None => (DefaultText::Faulty, None),
+                None if has_file => (DefaultText::Faulty, None),
+                None => (shared, None),
             }
         }
     };

@@ -94,7 +94,7 @@ pub(crate) async fn list_channel_templates(
         let templates = api
             .engine
             .directory()
-            .channel_templates(instance.id)
+            .channel_templates(instance.id, None)
             .await?;
         listed.extend(
             templates
@@ -123,11 +123,7 @@ pub(crate) async fn sync_channel_templates(
     let (body, report) = request.parse::<SyncTemplates>()?;
     let warnings = report.into_warnings()?;
     let instance = find_in_field(&api, &caller, &body.instance.0).await?;
-    let templates = api
-        .engine
-        .channel_management()
-        .sync_templates(&instance)
-        .await?;
+    let templates = api.engine.channel_templates().sync(&instance).await?;
     let listed: Vec<_> = templates
         .iter()
         .map(|template| ListedChannelTemplate::new(&instance, template))

@@ -18,6 +18,7 @@ pub(crate) mod chosen_file;
 pub(crate) mod content;
 mod file_name;
 mod file_rules;
+pub(crate) mod header;
 pub(crate) mod upload;
 
 const MAX_FILE: usize = MAX_FILE_BYTES as usize;

@@ -12,7 +12,7 @@ use zajil_model::address::Address;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageState, Status};
-use zajil_model::message::{List, Payload};
+use zajil_model::message::{List, MediaMessage, Payload};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
@@ -369,6 +369,7 @@ fn payload_json(payload: &Payload) -> Value {
             "name": template.name,
             "language": template.language,
             "components": template.components.as_deref().and_then(parse_components),
+            "header": template.header.as_deref().map(media_payload),
         }),
         Payload::Buttons(buttons) => json!({
             "header": buttons.header,
@@ -389,14 +390,18 @@ fn payload_json(payload: &Payload) -> Value {
             "address": location.address,
         }),
         Payload::Contacts(cards) => json!({ "contacts": cards }),
-        Payload::Media(media) => json!({
-            "mime_type": media.file.mime_type,
-            "size": media.file.size,
-            "sha256": media.file.sha256_hex(),
-            "caption": media.caption,
-            "filename": media.file_name,
-        }),
+        Payload::Media(media) => media_payload(media),
     }
+}
+
+fn media_payload(media: &MediaMessage) -> Value {
+    json!({
+        "mime_type": media.file.mime_type,
+        "size": media.file.size,
+        "sha256": media.file.sha256_hex(),
+        "caption": media.caption,
+        "filename": media.file_name,
+    })
 }
 
 fn parse_components(json: &str) -> Option<Value> {

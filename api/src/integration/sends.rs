@@ -14,7 +14,7 @@ use zajil_model::message::{Lane, Payload, Purpose};
 
 use super::channel_rules::ChannelRules;
 use super::instances::InstanceName;
-use super::media::choice::MediaChoice;
+use super::media::choice::FileChoice;
 use super::media::chosen_file::attach;
 use super::send_common::{self, DeliveryOptions, RecipientRef, SendPlan, TextSource};
 use crate::auth::Caller;
@@ -66,8 +66,8 @@ struct SendDraft {
     instance: String,
     target: Option<RecipientRef>,
     body: DraftBody,
-    /// File that gets the text as its caption.
-    file: Option<MediaChoice>,
+    /// File that gets the text as its caption, or fills the header of the template.
+    file: Option<FileChoice>,
     lane: Lane,
     delivery: DeliveryOptions,
     client_ref: Option<Box<str>>,
@@ -117,7 +117,7 @@ async fn send(
             .map(|content| Payload::Text(content.into())),
     };
     let file = match draft.file {
-        Some(choice) => choice.find(api, caller, "", report_mut).await?,
+        Some(choice) => choice.find(api, caller, report_mut).await?,
         None => None,
     };
     let warnings = report.into_warnings()?;

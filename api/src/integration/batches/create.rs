@@ -73,16 +73,20 @@ impl NewBatch {
         let several = self.instances.unwrap_or_default().0;
         let named: Vec<IdOrName> = self.instance.into_iter().chain(several).collect();
         let senders = find_senders(api, caller, &named, &mut report).await?;
-        let text = match (self.channel_template, self.content) {
-            (Some(chosen), _) => template::find(api, &senders, chosen, &mut report).await?,
-            (None, Some(content)) => Some(BatchText {
-                content,
-                ..BatchText::default()
-            }),
-            (None, None) => find_template(api, caller, self.template_id, &mut report).await?,
+        let (text, file) = if let Some(chosen) = self.channel_template {
+            template::find(api, &senders, chosen, self.media, &mut report).await?
+        } else {
+            let text = match self.content {
+                Some(content) => Some(BatchText {
+                    content,
+                    ..BatchText::default()
+                }),
+                None => find_template(api, caller, self.template_id, &mut report).await?,
+            };
+            (text, self.media.map(|media| media.at("media.")))
         };
-        let file = match self.media {
-            Some(choice) => choice.find(api, caller, "media.", &mut report).await?,
+        let file = match file {
+            Some(choice) => choice.find(api, caller, &mut report).await?,
             None => None,
         };
         let warnings = report.into_warnings()?;

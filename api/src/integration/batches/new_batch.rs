@@ -56,7 +56,8 @@ request_body! {
         template_id: Option<TemplateId>,
         /// Default text for rows that have no `content` of their own.
         content: Option<String>,
-        /// A file for all messages. The text becomes its caption, and may be left out.
+        /// A file for all messages. The text becomes its caption, and may be left out. With
+        /// `channel_template`, the file fills its header.
         media: Option<MediaChoice>,
         /// Default values for the template variables. A row can override them.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
@@ -164,9 +165,6 @@ fn refuse_ambiguity(form: &mut ObjectReader<'_, '_>) {
             let error = "must not be present beside content or template id.";
             form.error("channel_template", error);
         }
-        if media {
-            form.error("media", "must not be present beside channel template.");
-        }
         // With `channel_template`, the client must leave out `content` and `template_id`. Remove
         // them, so that errors in their values are not reported.
         form.take("content");
@@ -191,7 +189,7 @@ impl NewBatch {
         ];
         let texts = texts.into_iter().filter(|is_present| *is_present).count();
         let is_clear = match &self.media {
-            Some(_) => texts == 0 || texts == 1 && self.channel_template.is_none(),
+            Some(_) => texts <= 1,
             None => texts == 1,
         };
         self.instance.is_some() == self.instances.is_some() || !is_clear

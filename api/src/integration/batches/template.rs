@@ -3,11 +3,14 @@
 use std::sync::Arc;
 
 use zajil_actors::batch::{BatchText, ChosenTemplate};
-use zajil_model::channel_template::{TemplateSlots, check_value};
+use zajil_model::channel_template::{HEADER, NOT_A_FILE, TemplateSlots, check_value};
 use zajil_model::instance::Instance;
+use zajil_model::message::link;
 use zajil_model::template::Template;
 
 use crate::error::ApiError;
+use crate::integration::media::choice::{FileChoice, MediaChoice};
+use crate::integration::media::header::HeaderFields;
 use crate::integration::sends::template::find as find_one;
 use crate::integration::sends::values::Parameters;
 use crate::state::ApiState;
@@ -35,34 +38,36 @@ request_body! {
 }
 
 /// Finds the template, and checks the parameters. The template must be the same in all instances,
-/// because any instance may send any row.
+/// because any instance may send any row. Also returns the stored file of its header, which `media`
+/// or a parameter names.
 pub(crate) async fn find(
     api: &ApiState,
     instances: &[Arc<Instance>],
     chosen: BatchTemplate,
+    media: Option<MediaChoice>,
     report: &mut ValidationReport,
-) -> Result<Option<BatchText>, ApiError> {
+) -> Result<(Option<BatchText>, Option<FileChoice>), ApiError> {
     let mut common = None;
     for instance in instances {
         let name = (chosen.name.as_str(), chosen.language.as_deref());
-        let Some(template) = find_one(api, instance, name, PATH_PREFIX, report).await? else {
-            return Ok(None);
+        let Some((template, slots)) = find_one(api, instance, name, PATH_PREFIX, report).await?
+        else {
+            return Ok((None, None));
         };
-        let slots = TemplateSlots::of(&template);
         let (first, first_slots) = common.get_or_insert_with(|| (template.clone(), slots.clone()));
-        if (&slots, &template.language, template.category)
-            != (first_slots, &first.language, first.category)
+        if !slots.has_same_variables(first_slots)
+            || (&template.language, template.category) != (&first.language, first.category)
         {
             let message = format!(
                 "differs between the instances: {} has another one.",
                 instance.name
             );
             report.add_error(format_args!("{PATH_PREFIX}name"), message);
-            return Ok(None);
+            return Ok((None, None));
         }
     }
     let Some((template, slots)) = common else {
-        return Ok(None);
+        return Ok((None, None));
     };
     if let Some(part) = slots.unsupported_part() {
         let error = format!(
@@ -70,25 +75,43 @@ pub(crate) async fn find(
              /messages/send-template."
         );
         report.add_error(format_args!("{PATH_PREFIX}name"), error);
-        return Ok(None);
+        return Ok((None, None));
     }
-    let parameters = chosen.parameters.unwrap_or_default().0;
-    for (name, text) in &parameters {
-        let path = format!("{PATH_PREFIX}parameters.{name}");
-        if !slots.names().any(|slot| slot == name) {
-            report.add_ignored(path);
-        } else if let Err(error) = Template::strict(text) {
-            report.add_error(path, format!("is not valid: {error}."));
-        } else if let Err(error) = check_value(text) {
-            // Refuse the request now. Otherwise, the channel would refuse every message.
-            report.add_error(path, error);
-        }
-    }
-    Ok(Some(BatchText {
+    let mut parameters = chosen.parameters.unwrap_or_default().0;
+    let header = HeaderFields {
+        media,
+        parameters: &mut parameters,
+        path_prefix: PATH_PREFIX,
+    };
+    let file = header.choose(api, &slots, report);
+    check_parameters(&slots, &parameters, report);
+    let text = BatchText {
         channel_template: Some(Box::new(ChosenTemplate {
             template,
             parameters,
         })),
         ..BatchText::default()
-    }))
+    };
+    Ok((Some(text), file))
+}
+
+/// Refuses values now with which every row would be refused.
+fn check_parameters(
+    slots: &TemplateSlots,
+    parameters: &[(String, String)],
+    report: &mut ValidationReport,
+) {
+    for (name, text) in parameters {
+        let path = format!("{PATH_PREFIX}parameters.{name}");
+        let is_file = name == HEADER && slots.header_file().is_some();
+        if !slots.takes(name) {
+            report.add_ignored(path);
+        } else if let Err(error) = Template::strict(text) {
+            report.add_error(path, format!("is not valid: {error}."));
+        } else if let Err(error) = check_value(text) {
+            report.add_error(path, error);
+        } else if is_file && !text.contains("{{") && !link::is_url(text.trim()) {
+            report.add_error(path, NOT_A_FILE);
+        }
+    }
 }

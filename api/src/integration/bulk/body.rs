@@ -189,9 +189,6 @@ pub(super) fn read(
 
 fn allow_one_content(form: &ObjectReader<'_, '_>) {
     let (has_text, has_template) = (allow_one_text(form), form.has("channel_template"));
-    if has_template && form.has("media") {
-        form.error("media", "must not be present beside channel template.");
-    }
     if has_template && has_text {
         let error = "must not be present beside content or template id.";
         form.error("channel_template", error);

@@ -12,7 +12,7 @@ use zajil_model::time::Timestamp;
 
 use crate::auth::Caller;
 use crate::error::ApiError;
-use crate::integration::media::choice::MediaChoice;
+use crate::integration::media::choice::FileChoice;
 use crate::integration::send_common::{self, TextSource};
 use crate::state::ApiState;
 use crate::validate::ValidationReport;
@@ -119,12 +119,15 @@ async fn find_template(
 pub(super) async fn find_file(
     api: &ApiState,
     caller: &Caller,
-    choice: MediaChoice,
+    choice: Option<FileChoice>,
     instance: Option<&Arc<Instance>>,
     last_attempt: Timestamp,
     report: &mut ValidationReport,
 ) -> Result<Option<MediaMessage>, ApiError> {
-    let file = choice.find(api, caller, "media.", report).await?;
+    let Some(choice) = choice else {
+        return Ok(None);
+    };
+    let file = choice.find(api, caller, report).await?;
     let (Some(file), Some(instance), true) = (file, instance, report.is_clean()) else {
         return Ok(None);
     };

@@ -49,6 +49,8 @@ pub(crate) struct TransportSettings {
     waba_id: Option<String>,
     /// Meta's id of the app.
     app_id: Option<String>,
+    /// `true` if the Meta app requires a proof of its secret in each request.
+    appsecret_proof: Option<String>,
 }
 
 /// An instance in a list.

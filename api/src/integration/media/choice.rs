@@ -2,11 +2,10 @@
 
 use zajil_actors::media::Target;
 use zajil_model::id::MediaId;
-use zajil_model::message::MediaKind;
 use zajil_model::message::limits::{self, MAX_FILE_NAME};
+use zajil_model::message::{MediaKind, link};
 
 use super::chosen_file::{ChosenFile, FileSource, UNKNOWN};
-use super::file_name::name_in_link;
 use crate::auth::Caller;
 use crate::error::ApiError;
 use crate::json::JsonValue;
@@ -23,7 +22,8 @@ const KINDS: &[(&str, MediaKind)] = &[
 ];
 
 request_body! {
-    /// A file for all messages of the request. Their text becomes its caption.
+    /// A file for all messages of the request. Their text becomes its caption, or the file fills
+    /// the header of their template.
     #[derive(utoipa::ToSchema)]
     pub(crate) struct MediaChoice {
         /// How WhatsApp shows the file: `image`, `video`, `audio`, `document` or `sticker`.
@@ -60,23 +60,38 @@ impl FromValue for Target {
     }
 }
 
+/// A choice with the paths that its errors name: those of the id, the link and the file name.
+#[derive(Debug)]
+pub(crate) struct FileChoice {
+    pub(super) choice: MediaChoice,
+    pub(super) paths: [String; 3],
+}
+
 impl MediaChoice {
-    /// Looks up the file of `media_id`. The file of `link` is downloaded later. Reports invalid
-    /// fields: in errors, their names begin with `path_prefix`, such as `media.`.
+    /// In errors, the names of the fields begin with `path_prefix`, such as `media.`.
+    pub(crate) fn at(self, path_prefix: &str) -> FileChoice {
+        FileChoice {
+            choice: self,
+            paths: ["media_id", "link", "filename"].map(|name| format!("{path_prefix}{name}")),
+        }
+    }
+}
+
+impl FileChoice {
+    /// Looks up the file of `media_id`, and reports invalid fields. The file of `link` is downloaded
+    /// later.
     pub(crate) async fn find(
         self,
         api: &ApiState,
         caller: &Caller,
-        path_prefix: &str,
         report: &mut ValidationReport,
     ) -> Result<Option<ChosenFile>, ApiError> {
-        let [by_id, by_link, filename] =
-            ["media_id", "link", "filename"].map(|name| format!("{path_prefix}{name}"));
-        let name = self.filename.unwrap_or_default();
+        let (choice, [by_id, by_link, filename]) = (self.choice, self.paths);
+        let name = choice.filename.unwrap_or_default();
         if let Err(sentence) = limits::check_at_most(&filename, &name, MAX_FILE_NAME) {
             report.add_sentence(filename, sentence);
         }
-        let (source, field, own_name) = match (self.media_id, self.link) {
+        let (source, field, own_name) = match (choice.media_id, choice.link) {
             (Some(id), None) => match super::find_by_id(api, caller, id).await {
                 Ok(stored) => {
                     let name = stored.name.clone();
@@ -89,7 +104,7 @@ impl MediaChoice {
                 Err(error) => return Err(error),
             },
             (None, Some(link)) => {
-                let name = name_in_link(&link).map(String::into_boxed_str);
+                let name = link::file_name(&link.to_string()).map(String::into_boxed_str);
                 (FileSource::Link(link), by_link, name)
             }
             (Some(_), Some(_)) => {
@@ -104,7 +119,7 @@ impl MediaChoice {
             }
         };
         Ok(Some(ChosenFile {
-            kind: self.r#type,
+            kind: choice.r#type,
             name: Some(name.into_boxed_str())
                 .filter(|name| !name.is_empty())
                 .or(own_name),

@@ -123,9 +123,12 @@ impl ChosenFile {
     }
 }
 
-/// Turns a text message into a file with the text as its caption. Returns the errors of the new
-/// message, by field.
+/// Turns a text message into a file with the text as its caption, or puts the file into the header
+/// of a template. Returns the errors of the new message, by field.
 pub(crate) fn attach(file: &MediaMessage, payload: &mut Payload) -> Vec<(String, String)> {
+    if let Payload::Template(template) = payload {
+        template.header = Some(Box::new(file.clone()));
+    }
     let Payload::Text(text) = payload else {
         return Vec::new();
     };

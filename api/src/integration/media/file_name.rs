@@ -1,11 +1,9 @@
-//! File names: taken from paths and links, and written into the header `Content-Disposition`.
+//! File names: chosen for files without one, and written into the header `Content-Disposition`.
 
 use std::fmt::Write as _;
 
 use http::HeaderValue;
-use zajil_actors::media::Target;
 use zajil_model::id::MediaId;
-use zajil_model::message::limits::MAX_FILE_NAME;
 
 /// Media types that WhatsApp accepts, with their file extensions.
 const EXTENSIONS: [(&str, &str); 18] = [
@@ -37,22 +35,6 @@ const EXTENSIONS: [(&str, &str); 18] = [
         "pptx",
     ),
 ];
-
-/// Returns the last part of a path. `None` if it is empty, or too long for a file name.
-pub(super) fn base_name(path: &str) -> Option<String> {
-    let last = path.rsplit(['/', '\\']).next()?;
-    let name: String = last.chars().filter(|letter| !letter.is_control()).collect();
-    let length = name.chars().count();
-    (1..=MAX_FILE_NAME).contains(&length).then_some(name)
-}
-
-/// Returns the name at the end of a link.
-pub(super) fn name_in_link(link: &Target) -> Option<String> {
-    let link = link.to_string();
-    let (_, rest) = link.split_once("://")?;
-    let (_, path) = rest.split('?').next()?.split_once('/')?;
-    base_name(&decoded(path)?)
-}
 
 /// Returns a name for a file that has none, such as a picture that a person sent. `None` if
 /// WhatsApp does not accept its type.
@@ -93,45 +75,9 @@ fn encoded(text: &str) -> String {
     encoded
 }
 
-/// Decodes percent-encoded characters such as `%20`. Returns `None` if the result is not UTF-8.
-fn decoded(text: &str) -> Option<String> {
-    let (mut bytes, mut rest) = (Vec::with_capacity(text.len()), text.as_bytes());
-    while let Some((first, others)) = rest.split_first() {
-        let digits = others.get(..2).filter(|_| *first == b'%');
-        let code = digits.and_then(|digits| str::from_utf8(digits).ok());
-        let code = code.and_then(|digits| u8::from_str_radix(digits, 16).ok());
-        bytes.push(code.unwrap_or(*first));
-        rest = if code.is_some() { &others[2..] } else { others };
-    }
-    String::from_utf8(bytes).ok()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn name_is_the_last_part_of_a_link() {
-        let name = |link: &str| name_in_link(&link.parse().unwrap());
-
-        let invoice = "https://example.com/2026/Invoice%20%D9%A7.pdf?for=sara/x";
-        assert_eq!(name(invoice).as_deref(), Some("Invoice ٧.pdf"));
-        for unnamed in [
-            "https://example.com",
-            "https://example.com/files/",
-            "https://example.com/%FF",
-        ] {
-            assert_eq!(name(unnamed), None, "{unnamed}");
-        }
-    }
-
-    #[test]
-    fn folders_and_control_characters_are_removed() {
-        let name = base_name("C:\\files\\..\\of\r\nfer.pdf");
-
-        assert_eq!(name.as_deref(), Some("offer.pdf"));
-        assert_eq!(base_name(&"x".repeat(MAX_FILE_NAME + 1)), None);
-    }
 
     #[test]
     fn name_cannot_add_headers_or_parameters() {

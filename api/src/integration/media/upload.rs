@@ -10,8 +10,8 @@ use http::StatusCode;
 use utoipa::ToSchema;
 use zajil_actors::media::{MediaError, StoredMedia};
 use zajil_model::message::limits::MAX_FILE_NAME;
+use zajil_model::message::link::base_name;
 
-use super::file_name::base_name;
 use super::{MAX_FILE, Media};
 use crate::auth::{Authorized, Caller, SendGrant};
 use crate::body::form::{malformed, read_form};

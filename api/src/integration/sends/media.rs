@@ -63,12 +63,13 @@ pub(crate) async fn send_media(
 ) -> HandlerResult {
     let (body, mut message) = TypedSend::read::<SendMedia>(&api, &caller, request).await?;
     message.purpose = body.purpose;
-    message.file = Some(MediaChoice {
+    let file = MediaChoice {
         r#type: body.r#type,
         media_id: body.media_id,
         link: body.link,
         filename: body.filename,
-    });
+    };
+    message.file = Some(file.at(""));
     let text = body.caption.unwrap_or_default().0;
     message.send(Payload::Text(text.into())).await
 }

@@ -1,7 +1,9 @@
 //! Route that sends a message from a template that WhatsApp approved.
 
+use std::sync::Arc;
+
 use axum::extract::{Request, State};
-use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
+use zajil_model::channel_template::{ChannelTemplate, ParameterFault, TemplateSlots};
 use zajil_model::instance::Instance;
 use zajil_model::message::{Payload, TemplateMessage};
 
@@ -12,6 +14,8 @@ use super::values::Parameters;
 use crate::auth::{Authorized, SendGrant};
 use crate::envelope::{Data, HandlerResult};
 use crate::error::ApiError;
+use crate::integration::media::choice::FileChoice;
+use crate::integration::media::header::HeaderFields;
 use crate::integration::send_common;
 use crate::json::JsonValue;
 use crate::state::ApiState;
@@ -38,7 +42,9 @@ send_request! {
         #[schema(example = "en_US")]
         language: Option<String>,
         /// Values of the template variables. Keys: `1`, `2` … or a name for a variable of the body,
-        /// `header` for that of the header, `button.0` for the URL or code of the first button.
+        /// `header` for that of the header, or for its file: the id of a stored one, or a URL.
+        /// `header.filename` names a document. `button.0` is the URL, code or payload of the first
+        /// button.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         parameters: Option<Parameters>,
         /// Parameters in Meta's own format, in place of `parameters`.
@@ -82,39 +88,43 @@ pub(crate) async fn send_template(
     let report = &mut message.report;
     let named = Some(message.options.instance.as_str()).filter(|name| !name.is_empty());
     let instance = send_common::find_instance(&api, &caller, named, report).await?;
-    let template = match &instance {
+    let found = match &instance {
         Some(instance) if !body.name.is_empty() => {
             let named = (body.name.as_str(), body.language.as_deref());
             find(&api, instance, named, "", report).await?
         }
         _ => None,
     };
-    let components = template
-        .as_ref()
-        .and_then(|template| fill(template, &body, report));
+    let (template, slots) = found.unzip();
+    let (components, file) = match slots {
+        Some(slots) => fill(&api, slots, &body, report),
+        None => (None, None),
+    };
+    message.file = file;
     let language = template.as_ref().map(|template| template.language.clone());
     message.purpose = template.map(|template| template.category.purpose());
     let template = TemplateMessage {
         name: body.name.into(),
         language: language.unwrap_or_default(),
         components,
+        header: None,
     };
     message.send(Payload::Template(Box::new(template))).await
 }
 
-/// Finds a template that can be sent, or reports an error. In errors, field names begin with
-/// `path_prefix`, such as `channel_template.`.
+/// Finds a template that can be sent, with its variables, or reports an error. In errors, field
+/// names begin with `path_prefix`, such as `channel_template.`.
 pub(crate) async fn find(
     api: &ApiState,
-    instance: &Instance,
+    instance: &Arc<Instance>,
     (name, language): (&str, Option<&str>),
     path_prefix: &str,
     report: &mut ValidationReport,
-) -> Result<Option<ChannelTemplate>, ApiError> {
+) -> Result<Option<(ChannelTemplate, TemplateSlots)>, ApiError> {
     let mut templates = api
         .engine
-        .channel_management()
-        .channel_template(instance, name, language)
+        .channel_templates()
+        .find(instance, name, language)
         .await?;
     let languages: Vec<String> = templates.iter().map(|it| it.language.to_string()).collect();
     match templates.len() {
@@ -127,7 +137,15 @@ pub(crate) async fn find(
             let error = format!("names a template that is {status}.");
             report.add_error(format_args!("{path_prefix}name"), error);
         }
-        1 => return Ok(templates.pop()),
+        1 => {
+            let slots = TemplateSlots::of(&templates[0]);
+            if !slots.has_gif() {
+                return Ok(templates.pop().zip(Some(slots)));
+            }
+            let error = "names a template with a GIF, which Meta sends only through its Marketing \
+                         Messages API. Use a template with a video.";
+            report.add_error(format_args!("{path_prefix}name"), error);
+        }
         _ => {
             let all = languages.join(", ");
             let error = format!("is required: the template has {all}.");
@@ -137,14 +155,15 @@ pub(crate) async fn find(
     Ok(None)
 }
 
-/// Returns the template parameters of a message, as JSON. Reports an error for each missing one.
+/// Returns the template parameters of a message as JSON, and the stored file of its header. Reports
+/// an error for each missing or invalid parameter.
 fn fill(
-    template: &ChannelTemplate,
+    api: &ApiState,
+    mut slots: TemplateSlots,
     body: &SendTemplate,
     report: &mut ValidationReport,
-) -> Option<Box<str>> {
-    let parameters = body.parameters.clone().unwrap_or_default().0;
-    let slots = TemplateSlots::of(template);
+) -> (Option<Box<str>>, Option<FileChoice>) {
+    let mut parameters = body.parameters.clone().unwrap_or_default().0;
     if let Some(components) = &body.components {
         if !parameters.is_empty() {
             report.add_error("parameters", "must not be present beside components.");
@@ -154,29 +173,37 @@ fn fill(
             let error = format!("lacks parts of the template: {}.", missing.join(", "));
             report.add_error("components", error);
         }
-        return Some(components.0.clone());
+        return (Some(components.0.clone()), None);
     }
     if let Some(part) = slots.unsupported_part() {
         let error = format!("is required: the template has {part}, which parameters cannot fill.");
         report.add_error("components", error);
-        return None;
+        return (None, None);
     }
-    for (name, _) in &parameters {
-        if !slots.names().any(|slot| slot == name) {
-            report.add_ignored(format_args!("parameters.{name}"));
-        }
+    let header = HeaderFields {
+        media: None,
+        parameters: &mut parameters,
+        path_prefix: "",
+    };
+    let file = header.choose(api, &slots, report);
+    if file.is_some() {
+        slots.remove_header_file();
+    }
+    for (name, _) in parameters.iter().filter(|(name, _)| !slots.takes(name)) {
+        report.add_ignored(format_args!("parameters.{name}"));
     }
     let value = |name: &str| {
         let mut pairs = parameters.iter();
         pairs.find_map(|(key, value)| (key == name).then(|| value.clone()))
     };
-    match slots.fill(value) {
-        Ok(components) => Some(components),
-        Err(missing) => {
-            for name in missing {
-                report.add_error(format_args!("parameters.{name}"), "is required.");
-            }
-            None
+    let components = slots.fill(value).map_err(|faults| {
+        for fault in faults {
+            let (name, error) = match fault {
+                ParameterFault::Missing(name) => (name, "is required.".to_owned()),
+                ParameterFault::Invalid(name, error) => (name, error),
+            };
+            report.add_error(format_args!("parameters.{name}"), error);
         }
-    }
+    });
+    (components.ok(), file)
 }

@@ -9,7 +9,7 @@ use crate::auth::Caller;
 use crate::body::MAX_BODY;
 use crate::envelope::HandlerResult;
 use crate::error::ApiError;
-use crate::integration::media::choice::MediaChoice;
+use crate::integration::media::choice::FileChoice;
 use crate::integration::send_common::SendContext;
 use crate::request::WriteRequest;
 use crate::state::ApiState;
@@ -24,8 +24,8 @@ pub(super) struct TypedSend<'a> {
     context: SendContext,
     pub(super) options: SendOptions,
     pub(super) purpose: Option<Purpose>,
-    /// File that gets the text as its caption.
-    pub(super) file: Option<MediaChoice>,
+    /// File that gets the text as its caption, or fills the header of the template.
+    pub(super) file: Option<FileChoice>,
     /// Errors in the body. If there are any, nothing is sent.
     pub(super) report: ValidationReport,
 }

@@ -85,6 +85,7 @@ mod tests {
             name: "sale".into(),
             language: "en".into(),
             components: Some(values.into()),
+            header: None,
         };
 
         assert_eq!(

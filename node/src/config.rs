@@ -130,6 +130,8 @@ impl Config {
             cloud: CloudConfig {
                 base_url: text("cloud.base_url").to_owned(),
                 api_version: text("cloud.api_version").to_owned(),
+                proxy: layers.optional("cloud.proxy"),
+                tls_ca: layers.optional("cloud.tls_ca").map(PathBuf::from),
             },
             webhook_networks: networks(layers, "webhooks.allow_networks"),
             webhook_concurrency: count(layers, "webhooks.max_concurrency"),

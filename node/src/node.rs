@@ -169,6 +169,11 @@ impl Node {
             api: addresses.api,
             operations: addresses.operations,
         };
+        // Before `/readyz` answers: a script that has waited for it then runs commands, which find
+        // the node by this file.
+        endpoints
+            .write(&config.data_dir)
+            .context("cannot write to the data folder")?;
         let listeners = bound.serve(
             &config,
             &engine,
@@ -176,9 +181,6 @@ impl Node {
             &process,
             &tasks,
         );
-        endpoints
-            .write(&config.data_dir)
-            .context("cannot write to the data folder")?;
         maintenance::start(&config, &engine, &store, &clock, &tasks, &stopping);
         tracing::info!(api = %addresses.api, operations = %addresses.operations, "node started");
         Ok(Self {

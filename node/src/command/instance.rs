@@ -77,7 +77,17 @@ pub enum InstanceAction {
         /// Id or name of the instance.
         instance: String,
     },
-    /// Replace secrets, such as an access token, while the instance sends. Other secrets stay.
+    /// Register a new number for the Cloud API. Meta allows ten attempts in 72 hours.
+    Register {
+        /// Id or name of the instance.
+        instance: String,
+        /// Six digits of the two-step verification, from a file (@FILE), or from a prompt or
+        /// standard input (-). A number without a PIN gets this one.
+        #[arg(long, value_name = "@FILE", default_value = "-")]
+        pin: String,
+    },
+    /// Replace secrets, such as an access token, while the instance sends, and check them. Other
+    /// secrets stay.
     Secrets {
         /// Id or name of the instance.
         instance: String,
@@ -183,6 +193,14 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
         }
         InstanceAction::Check { instance } => {
             check::run(&client, &path_of(&instance), json).await?
+        }
+        InstanceAction::Register { instance, pin } => {
+            let body = json!({ "pin": secrets::read_one("--pin", "PIN", &pin)? });
+            let path = format!("{}/register", path_of(&instance));
+            client
+                .call_dashboard(Method::POST, &path, Some(body))
+                .await?;
+            output::print_done(&format!("the number of {instance} is registered"), json)?;
         }
         InstanceAction::Secrets { instance, secrets } => {
             let body = json!({ "secrets": secrets::read("--secret", secrets)? });

@@ -32,23 +32,39 @@ pub(super) fn read(
 ) -> Result<Option<BTreeMap<String, String>>> {
     let mut secrets = BTreeMap::new();
     for (key, source) in named {
-        let value = match source.strip_prefix('@') {
-            Some(STDIN) => ask(&key)?,
-            Some(file) => read_file(Path::new(file))
-                .with_context(|| format!("cannot read the value of {option} {key}"))?,
-            None if source == STDIN => ask(&key)?,
-            None => {
-                let name = if key.is_empty() { "KEY" } else { key.as_str() };
-                let error = format!(
-                    "{option} {name} needs a file with the value ({name}=@FILE) or a prompt \
-                     ({name}=-): other users of this machine can see arguments"
-                );
-                return Err(UsageError(error).into());
-            }
+        let Some(value) = from_source(&format!("{option} {key}"), &key, &source)? else {
+            let name = if key.is_empty() { "KEY" } else { key.as_str() };
+            return Err(visible(&format!("{option} {name}"), &format!("{name}=")));
         };
-        secrets.insert(key, value.trim().to_owned());
+        secrets.insert(key, value);
     }
     Ok((!secrets.is_empty()).then_some(secrets))
+}
+
+/// Reads the secret of an option that has only one, such as `--pin`. `name` is its prompt.
+pub(super) fn read_one(option: &str, name: &str, source: &str) -> Result<String> {
+    from_source(option, name, source)?.ok_or_else(|| visible(option, ""))
+}
+
+/// Returns `None` if the source is neither `@FILE` nor `-`.
+fn from_source(argument: &str, name: &str, source: &str) -> Result<Option<String>> {
+    let value = match source.strip_prefix('@') {
+        Some(STDIN) => ask(name)?,
+        Some(file) => read_file(Path::new(file))
+            .with_context(|| format!("cannot read the value of {argument}"))?,
+        None if source == STDIN => ask(name)?,
+        None => return Ok(None),
+    };
+    Ok(Some(value.trim().to_owned()))
+}
+
+/// Returns the error for a secret in an argument.
+fn visible(argument: &str, prefix: &str) -> anyhow::Error {
+    let error = format!(
+        "{argument} needs a file with the value ({prefix}@FILE) or a prompt ({prefix}-): other \
+         users of this machine can see arguments"
+    );
+    UsageError(error).into()
 }
 
 /// Reads a secret from standard input. On a terminal, prompts for the secret and hides the input.
@@ -81,6 +97,16 @@ mod tests {
         let secrets = read("--secret", vec![("access_token".to_owned(), source)]).unwrap();
 
         assert_eq!(secrets.unwrap()["access_token"], "EAAG");
+    }
+
+    #[test]
+    fn pin_in_an_argument_is_refused() {
+        let error = read_one("--pin", "PIN", "123456").unwrap_err().to_string();
+
+        assert!(
+            error.starts_with("--pin needs a file with the value (@FILE)"),
+            "{error}"
+        );
     }
 
     #[test]

@@ -42,8 +42,8 @@ pub struct SendArgs {
     #[arg(long, conflicts_with = "template")]
     pub content: Option<String>,
     /// File for all recipients: a path, `-` for standard input, the id of a stored file, or a URL.
-    /// The text becomes its caption.
-    #[arg(long, value_name = "FILE|ID|URL", conflicts_with = "channel_template")]
+    /// The text becomes its caption. With --channel-template, it fills the header.
+    #[arg(long, value_name = "FILE|ID|URL")]
     pub media: Option<String>,
     /// How WhatsApp shows the file [default: by its content].
     #[arg(long, value_name = "TYPE", requires = "media", value_parser = KINDS)]

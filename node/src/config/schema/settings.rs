@@ -270,7 +270,7 @@ pub const SETTINGS: &[Setting] = &[
         "cloud.base_url",
         ValueKind::Text,
         "https://graph.facebook.com",
-        "URL of Meta's Graph API. Change it only to use a simulator or your own proxy.",
+        "URL of Meta's Graph API. Change it only to use a simulator or your own gateway.",
     ),
     setting(
         "cloud.api_version",
@@ -278,6 +278,18 @@ pub const SETTINGS: &[Setting] = &[
         "v25.0",
         "Version of Meta's Graph API. Change it only if Meta ends this version before you can \
          update Zajil.",
+    ),
+    secret(
+        "cloud.proxy",
+        "HTTP proxy for all connections to Meta: `http://HOST:PORT` or \
+         `http://USER:PASSWORD@HOST:PORT`. Webhooks and links of customers do not use it.",
+    ),
+    setting(
+        "cloud.tls_ca",
+        ValueKind::Path,
+        "",
+        "PEM file with authorities that are trusted for connections to Meta, besides the public \
+         ones. For a proxy that inspects TLS.",
     ),
     setting(
         "webhooks.allow_networks",

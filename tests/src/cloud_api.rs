@@ -172,6 +172,22 @@ impl CloudApi {
         response.expect("the simulator responds").expect_status(200)
     }
 
+    /// Calls the Graph API with the access token, as another system would. `path` follows the
+    /// version.
+    ///
+    /// # Panics
+    /// The simulator refuses the request.
+    pub async fn call(&self, method: Method, path: &str, document: &Value) -> Value {
+        let url = format!("http://{}/v25.0/{path}", self.simulator.address);
+        let token = format!("Bearer {}", credentials::ACCESS_TOKEN);
+        let options = RequestOptions::json(document).with("authorization", token);
+        let response = self.http.call(method, &url, options).await;
+        response
+            .expect("the simulator responds")
+            .expect_status(200)
+            .json()
+    }
+
     /// Applies these faults to all further send requests.
     pub async fn set_faults(&self, faults: Value) {
         self.command(Method::PUT, "faults", &faults).await;

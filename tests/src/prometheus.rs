@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use http::Method;
+use serde_json::Value;
 
 use crate::http::{Http, RequestOptions};
 use crate::node::Node;
@@ -60,18 +61,18 @@ impl Prometheus {
         Ok(Some(prometheus))
     }
 
-    /// Returns the number of series in the result of a query.
+    /// Returns the series in the result of a query, each with its labels in `metric`.
     ///
     /// # Errors
     /// Prometheus does not respond, or refuses the query.
-    pub async fn query(&self, query: &str) -> Result<usize> {
+    pub async fn query(&self, query: &str) -> Result<Vec<Value>> {
         let encoded: String = query.bytes().map(|byte| format!("%{byte:02X}")).collect();
         let url = format!("http://{}/api/v1/query?query={encoded}", self.address);
         let response = self.http.call(Method::GET, &url, RequestOptions::empty());
         let document = response.await?.json();
         ensure!(document["status"] == "success", "{query}: {document}");
         let series = document["data"]["result"].as_array();
-        Ok(series.context("a result is a list")?.len())
+        Ok(series.context("a result is a list")?.clone())
     }
 }
 

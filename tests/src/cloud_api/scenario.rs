@@ -8,7 +8,8 @@ use tempfile::TempDir;
 
 use super::CloudApi;
 use crate::checker::{self, Evidence, Report, Rules};
-use crate::customer::Customer;
+use crate::customer::{Customer, TextMessage};
+use crate::http::Response;
 use crate::node::{Node, NodeOptions};
 use crate::operator::{Account, Operator, Pace};
 use crate::scenario::settle_timeout;
@@ -106,6 +107,30 @@ impl CloudScenario {
     /// A process cannot be started.
     pub async fn start_default() -> Result<Self> {
         CloudScenarioBuilder::new().start().await
+    }
+
+    /// Returns the holds of the first instance.
+    pub async fn holds(&self) -> Vec<Value> {
+        let instance = self
+            .customer
+            .get(&format!("/instances/{}", self.instance))
+            .await;
+        serde_json::from_value(instance.data()["holds"].take()).unwrap_or_default()
+    }
+
+    /// Sends a template from the first instance. `fields` has its name and parameters.
+    ///
+    /// # Panics
+    /// The node does not respond.
+    pub async fn send_template(&self, recipient: &str, fields: &Value) -> Response {
+        let (path, message) = (
+            "/messages/send-template",
+            TextMessage::to(recipient, "template"),
+        );
+        let sent = self
+            .customer
+            .send_via(path, self.instance, &message, fields);
+        sent.await.expect("a running node responds")
     }
 
     /// Waits until all messages are settled, and collects the evidence for the checker.

@@ -67,7 +67,7 @@ async fn await_values(prometheus: &Prometheus, dashboard: &str) -> Result<()> {
         let mut empty = Vec::new();
         for Query { panel, text } in &queries {
             let series = prometheus.query(text).await.expect("a valid query");
-            if series == 0 && !ERRORS_ONLY.contains(&panel.as_str()) {
+            if series.is_empty() && !ERRORS_ONLY.contains(&panel.as_str()) {
                 empty.push(format!("{dashboard}, {panel}: {text}"));
             }
         }

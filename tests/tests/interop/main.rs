@@ -3,4 +3,5 @@
 mod first_request;
 mod full_disk;
 mod guide_samples;
+mod panels;
 mod webhook_samples;

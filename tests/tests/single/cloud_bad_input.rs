@@ -127,12 +127,7 @@ async fn account_connects_a_phone_number_only_once() -> Result<()> {
 
 /// Sends a template, and returns the errors by field.
 async fn template_errors(scenario: &CloudScenario, fields: &Value) -> Value {
-    let path = "/messages/send-template";
-    let message = TextMessage::to(&phone_number(1), "template");
-    let sent = scenario
-        .customer
-        .send_via(path, scenario.instance, &message, fields);
-    let response = sent.await.expect("the node responds");
+    let response = scenario.send_template(&phone_number(1), fields).await;
     response.expect_status(422).json()["errors"].take()
 }
 

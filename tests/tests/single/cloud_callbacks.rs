@@ -12,6 +12,7 @@ use zajil_tests::cloud_api::{
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::eventually;
 use zajil_tests::load::phone_number;
+use zajil_tests::metrics_page::MetricsPage;
 use zajil_tests::operator::Pace;
 use zajil_tests::wait::seconds;
 
@@ -65,6 +66,9 @@ async fn early_repeated_and_unordered_webhooks_are_accepted() -> Result<()> {
     let report = scenario.check_guarantees().await;
     report.assert_clean();
     assert_eq!(report.frames, 30);
+    let page = MetricsPage::of(&scenario.node).await;
+    let acks = |level| page.value(&format!("zajil_acks_total{{level=\"{level}\"}}"));
+    assert_eq!(["sent", "delivered", "read"].map(acks), [30.0; 3]);
     Ok(())
 }
 
@@ -183,5 +187,25 @@ async fn new_instance_receives_its_events_immediately() -> Result<()> {
 
     scenario.customer.await_read(id, seconds(20)).await;
     scenario.check_guarantees().await.assert_clean();
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ban_that_arrives_after_its_end_is_ignored() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let holds_after = async |state: &str, time: i64| {
+        let value = json!({ "event": "DISABLED_UPDATE", "ban_info": { "waba_ban_state": state } });
+        let body =
+            json!({ "entry": [{ "id": WABA_ID, "time": time, "changes": [{ "value": value }] }] });
+        let posted = post_signed_webhook(&scenario.node, APP_SECRET, &body.to_string()).await;
+        posted.expect_status(200);
+        scenario.holds().await.len()
+    };
+
+    assert_eq!(holds_after("DISABLE", 1_700_000_000).await, 1);
+    assert_eq!(holds_after("REINSTATE", 1_700_000_100).await, 0);
+    assert_eq!(holds_after("DISABLE", 1_700_000_000).await, 0);
+    assert_eq!(holds_after("DISABLE", 1_700_000_200).await, 1);
+    assert_eq!(holds_after("REINSTATE", 1_700_000_100).await, 1);
     Ok(())
 }

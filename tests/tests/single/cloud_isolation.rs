@@ -1,0 +1,99 @@
+//! A second account enters Meta's ids of the first one, with secrets that Meta refuses for them.
+
+use anyhow::Result;
+use http::Method;
+use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::{WABA_ID, phone_number_id};
+use zajil_model::lifecycle::Status;
+use zajil_tests::cloud_api::{
+    CloudScenario, appointment_template, instance_request, post_signed_webhook,
+};
+use zajil_tests::customer::ids;
+use zajil_tests::eventually;
+use zajil_tests::load::phone_number;
+use zajil_tests::operator::Account;
+use zajil_tests::wait::seconds;
+
+/// Creates an account with an instance for each number. Their app secrets are the ids of the numbers.
+async fn other_account(scenario: &CloudScenario, numbers: impl Iterator<Item = String>) -> Account {
+    let account = scenario.operator.create_account("other").await;
+    for number in numbers {
+        let mut instance = instance_request(&format!("number-{number}"), &number);
+        instance["secrets"] = json!({ "access_token": "other", "app_secret": number });
+        let created = scenario.operator.create_instance(account.id, &instance);
+        created.await.expect_status(201);
+    }
+    account
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn other_account_sees_and_stops_nothing_of_a_number() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let (number, own) = (
+        phone_number_id(0),
+        format!("/instances/{}", scenario.instance),
+    );
+    let quality = async || scenario.customer.get(&own).await.data()["quality"].take();
+    eventually(seconds(20), json!("high"), quality).await;
+
+    let account = other_account(&scenario, [number.clone()].into_iter()).await;
+    let ban = json!({ "event": "DISABLED_UPDATE", "ban_info": { "waba_ban_state": "DISABLE" } });
+    let body = json!({ "entry": [{ "id": WABA_ID, "changes": [{ "value": ban }] }] }).to_string();
+    post_signed_webhook(&scenario.node, &number, &body)
+        .await
+        .expect_status(200);
+
+    let sent = scenario
+        .send_template(&phone_number(1), &appointment_template())
+        .await;
+    scenario
+        .customer
+        .await_read(ids(&sent)[0], seconds(20))
+        .await;
+    let other = scenario.operator.customer(&account.key);
+    let seen = other
+        .get(&format!("/instances/number-{number}"))
+        .await
+        .data();
+    assert_eq!([&seen["phone_number"], &seen["quality"]], [&Value::Null; 2]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn many_numbers_of_another_account_take_no_callbacks_and_no_limit() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    // These ids sort before the real one, so their secrets are tried first.
+    other_account(&scenario, (100..170).map(|id: u32| id.to_string())).await;
+
+    let limit = json!({ "field": "business_capability_update",
+        "value": { "max_daily_conversations_per_business": 5 } });
+    let shown_limit = async || {
+        let instance = scenario
+            .customer
+            .get(&format!("/instances/{}", scenario.instance))
+            .await;
+        instance.data()["messaging_limit"].take()
+    };
+    eventually(seconds(20), json!("TIER_UNLIMITED"), shown_limit).await;
+    scenario
+        .cloud_api
+        .command(Method::POST, "event", &limit)
+        .await;
+    eventually(seconds(20), json!("5"), shown_limit).await;
+
+    let messages: Vec<_> = (0..5)
+        .map(|n| json!({ "recipient": phone_number(n) }))
+        .collect();
+    let bulk = json!({ "instance": scenario.instance, "channel_template": appointment_template(),
+        "messages": messages });
+    scenario
+        .customer
+        .post("/messages/send-bulk", &bulk)
+        .await
+        .expect_status(200);
+    eventually(seconds(20), 5, async || {
+        scenario.customer.count(Status::Read).await
+    })
+    .await;
+    Ok(())
+}

@@ -131,8 +131,7 @@ impl Graph {
         })
     }
 
-    /// Sets the node that receives the status callbacks. Call this after the last instance (WhatsApp
-    /// number) was created, because each creation resets the address.
+    /// Sets the node that receives the status callbacks.
     pub(crate) async fn post_statuses_to(&self, node: SocketAddr) -> Result<()> {
         let receiver = json!({
             "override_callback_uri": format!("http://{node}/webhooks/cloud/{APP_ID}"),
@@ -145,6 +144,17 @@ impl Graph {
             status == StatusCode::OK,
             "the simulator returned {status}: {answer:?}"
         );
+        Ok(())
+    }
+
+    /// Removes or adds templates until the account has this many.
+    pub(crate) async fn set_template_count(&self, count: u32) -> Result<()> {
+        let body = json!({ "count": count }).to_string().into();
+        let (status, _) = self
+            .client
+            .call(Method::PUT, "/simulator/templates", body)
+            .await?;
+        ensure!(status == StatusCode::OK, "the simulator returned {status}");
         Ok(())
     }
 

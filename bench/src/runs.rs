@@ -31,6 +31,7 @@ mod paced;
 mod placement;
 mod restart;
 mod rounds;
+mod send_template;
 mod stalls;
 mod webhooks;
 
@@ -177,6 +178,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "media_batch",
         what: "100,000 messages with an image over ten numbers: uploads, memory of the node",
         run: |run| Box::pin(media_batch::run(run)),
+    },
+    Benchmark {
+        name: "send_template",
+        what: "CPU per single template message if the account has 6,000 templates, beside 5",
+        run: |run| Box::pin(send_template::run(run)),
     },
     Benchmark {
         name: "overload",

@@ -222,6 +222,7 @@ impl Work {
         for n in 0..NUMBERS {
             let spec = TransportSpec {
                 instance: InstanceId::new(n as u64 + 1).context("no id")?,
+                account: AccountId::new(1).context("no id")?,
                 epoch: Epoch::default(),
                 kind: zajil_cloud::KIND,
                 settings: graph::settings(n),

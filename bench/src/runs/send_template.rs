@@ -1,0 +1,72 @@
+//! Benchmark `send_template`: the CPU time of single template messages for an account with Meta's
+//! maximum of templates, beside one with a few.
+
+use anyhow::Result;
+use serde_json::json;
+use zajil_tests::cloud_api::appointment_template;
+use zajil_tests::load::phone_number;
+use zajil_tests::wait::{seconds, until};
+
+use crate::cloud_node::CloudNode;
+use crate::graph::Graph;
+use crate::measure::{cpu_of, each};
+use crate::result::{BenchResult, Goal};
+use crate::runs::{BenchOptions, print_result};
+
+const BENCH: &str = "send_template";
+
+/// Enough to include the template that is sent.
+const FEW: u32 = 5;
+
+/// Meta's limit for an account.
+const MANY: u32 = 6_000;
+
+/// Messages per second: so many that none waits.
+const RATE: u32 = 1_000;
+
+/// Maximum CPU time with many templates, as a multiple of that with few.
+const MAX_GROWTH: f64 = 1.2;
+
+pub(super) async fn run(run: BenchOptions) -> Result<()> {
+    let messages = run.count(5_000, 200);
+    let few = cpu_per_message(&run, FEW, messages).await?;
+    let many = cpu_per_message(&run, MANY, messages).await?;
+    let details = json!({ "messages": messages, "templates": MANY });
+    print_result(
+        &BenchResult::new(BENCH, "cpu", many, "us", details)
+            .with_baseline("the same with 5 templates", few)
+            .with_goal(Goal::AtMost(MAX_GROWTH)),
+    );
+    Ok(())
+}
+
+/// Returns the microseconds that a new node needs to accept and send a message.
+async fn cpu_per_message(run: &BenchOptions, templates: u32, messages: u32) -> Result<f64> {
+    let folder = run.folder()?;
+    let graph = Graph::start(folder.path(), 1).await?;
+    graph.set_template_count(templates).await?;
+    let node = CloudNode::start(folder.path(), &graph, 1, RATE).await?;
+    let mut message = appointment_template();
+    message["instance"] = json!("number-0");
+    let mut send = async |n: u32| {
+        message["recipient"] = json!(phone_number(n));
+        let response = node
+            .customer
+            .post("/messages/send-template", &message)
+            .await;
+        response.expect_status(200);
+    };
+    // The first message reads the templates from Meta, which is not measured.
+    send(0).await;
+    let before = cpu_of(node.process()?)?;
+    for n in 1..=messages {
+        send(n).await;
+    }
+    let sent = until("all messages are sent", seconds(60), async || {
+        let counts = graph.counts().await.ok()?;
+        (counts.accepted > u64::from(messages)).then_some(())
+    });
+    sent.await;
+    let cpu = cpu_of(node.process()?)?.saturating_sub(before);
+    Ok(each(cpu, u64::from(messages)))
+}

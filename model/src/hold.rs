@@ -242,6 +242,7 @@ mod tests {
             name: name.into(),
             language: "ar".into(),
             components: None,
+            header: None,
         })))
     }
 

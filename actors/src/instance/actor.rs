@@ -193,6 +193,7 @@ impl Actor for InstanceActor {
             None => parts::read_unsettled(&context, instance.id).await,
         };
         let daily_limit = DailyLimit::read(&context, instance.id, saved.people_a_day).await?;
+        let moved = context.directory.moved_to_marketing(&instance).await?;
         let mut inbox = Inbox::new(&parts);
         inbox.count_unseen(store, instance.id).await?;
         let arrived = context.handovers.take(instance.id, Some(epoch));
@@ -217,7 +218,7 @@ impl Actor for InstanceActor {
             expiry_scan: ExpiryScan::default(),
             corruption: CorruptionTracker::default(),
             outbox: Outbox::new(&me.instance.pace, &saved.pace, mono),
-            opt_outs: OptOuts::default(),
+            opt_outs: OptOuts::new(moved),
             cap,
             daily_limit,
             notes: ChannelNotes::default(),
@@ -326,6 +327,7 @@ impl InstanceState {
             InstanceMsg::AppendFinished => {}
             InstanceMsg::Suppressions(Some(set)) => self.opt_outs.set(set),
             InstanceMsg::Suppressions(None) => self.me.read_opt_outs(),
+            InstanceMsg::MovedToMarketing(moved) => self.opt_outs.set_moved(moved),
             InstanceMsg::Opened(generation, result) => {
                 self.session.on_opened(&mut self.me, generation, result);
             }

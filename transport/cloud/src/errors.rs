@@ -16,6 +16,9 @@ pub(crate) const MARKETING_STOPPED: u32 = 131_050;
 /// parameter is wrong.
 pub(crate) const DROPPED: u32 = 135_000;
 
+/// The parameters do not match the template, so it has probably changed at Meta.
+pub(crate) const TEMPLATE_MISMATCH: [u32; 2] = [132_000, 132_012];
+
 /// The access token is invalid, or has expired.
 pub(crate) const INVALID_TOKEN: u32 = 190;
 

@@ -6,7 +6,7 @@ use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Outbound, TransportEvent};
 
-use crate::errors::{self, MARKETING_STOPPED};
+use crate::errors::{self, MARKETING_STOPPED, TEMPLATE_MISMATCH};
 use crate::outcome::{Outcome, Particulars};
 
 pub(crate) fn of(
@@ -43,6 +43,8 @@ pub(crate) fn of(
         stop_marketing: true,
         at,
     });
+    let is_mismatch = TEMPLATE_MISMATCH.contains(&code);
+    let template = is_mismatch.then_some(TransportEvent::Template { name: None });
     let explained = particulars.error.filter(|error| error.code == code);
     let explained = explained.map(|error| TransportEvent::Explained { wa_id, error });
     let named = particulars.id.map(|channel_id| TransportEvent::Named {
@@ -50,7 +52,7 @@ pub(crate) fn of(
         channel_id,
         at,
     });
-    [explained, Some(event), named, preference]
+    [explained, Some(event), named, preference, template]
         .into_iter()
         .flatten()
 }

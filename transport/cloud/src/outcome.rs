@@ -23,8 +23,7 @@ const HELD_BACK: &str = "held_for_quality_assessment";
 /// proxy. The pause limits the load on the proxy, and sending resumes automatically.
 const FOREIGN_REFUSAL: u32 = 60;
 
-/// Parameter that a Meta app can require in every request. Zajil does not send it, because a wrong
-/// app secret would then stop all messages.
+/// Parameter that a Meta app can require in every request, and the option that makes Zajil send it.
 pub(crate) const PROOF: &str = "appsecret_proof";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -32,6 +32,7 @@ async fn limited_to_250() -> World {
 async fn gets_code(world: &World, recipient: &str) -> bool {
     let mut message = text(recipient, "");
     message.payload = Payload::Template(Box::new(TemplateMessage {
+        header: None,
         name: "login_code".into(),
         language: "ar".into(),
         components: None,

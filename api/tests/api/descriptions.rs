@@ -185,8 +185,10 @@ async fn send_examples(path: &str, base: &str) -> usize {
                     .header("x-api-key", &server.key)
                     .header("authorization", format!("Bearer {OPERATOR}"));
                 let answer = server.send(request.body(Body::from(body)).unwrap()).await;
-                let is_good =
-                    answer.status.is_success() || answer.code() == "unsupported_by_channel";
+                // The example batch has not ended, so a retry gets no further than its state.
+                let is_good = answer.status.is_success()
+                    || answer.code() == "unsupported_by_channel"
+                    || (path.contains("/retry") && answer.code() == "wrong_state");
                 assert!(is_good, "{method} {called}: {}", answer.text);
                 if let Some(id) = answer.data()["id"].as_u64() {
                     ids.insert(collection, id.to_string());

@@ -316,7 +316,7 @@ async fn rows_of_a_batch_become_captions() {
         (&json!("document"), &json!("Hello Sara"))
     );
     assert_eq!(alone.status, 201, "{}", alone.text);
-    assert_eq!(template.invalid_fields(), ["channel_template", "media"]);
+    assert_eq!(template.invalid_fields(), ["channel_template"]);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -364,14 +364,15 @@ mod tests {
     #[test]
     fn claims_without_outcome_are_limited() {
         let mut claims = Claims::default();
-        let made = (0..300).filter(|n| claims.claim(id(*n), 1).is_ok()).count();
+        let made = (0..2_000).filter(|n| claims.claim(id(*n), 1).is_ok());
+        let made = made.count();
 
         assert_eq!((made, claims.remaining()), (MAX_CLAIMS, 0));
-        assert_eq!(claims.claim(id(299), 1), Err(ClaimError::LimitReached));
+        assert_eq!(claims.claim(id(1_999), 1), Err(ClaimError::LimitReached));
         claims.resolve(Claim {
             id: id(0),
             attempt: 1,
         });
-        assert!(claims.claim(id(299), 1).is_ok());
+        assert!(claims.claim(id(1_999), 1).is_ok());
     }
 }

@@ -62,7 +62,6 @@ fn outcomes() -> Vec<Outcome> {
         MessageEvent::Read,
         MessageEvent::Rejected(failure),
         MessageEvent::Failed(failure),
-        MessageEvent::HeldBack,
         MessageEvent::Expired,
         MessageEvent::Cancelled,
         MessageEvent::Suppressed,
@@ -181,6 +180,17 @@ fn outcome_format_is_stable() {
     let encoded = encode_single(Record::Outcomes(outcomes()));
 
     assert_eq!(hex(&encoded.payload), GOLDEN_OUTCOMES);
+}
+
+#[test]
+fn held_back_event_has_a_stable_tag() {
+    let (id, at, event) = (id(0), at(0), MessageEvent::HeldBack);
+    let record = Record::Outcomes(vec![Outcome { id, at, event }]);
+
+    let encoded = encode_single(record.clone());
+
+    assert_eq!(encoded.payload.last(), Some(&13));
+    assert_eq!(decode(&encoded.payload).unwrap().1, record);
 }
 
 #[test]

@@ -51,10 +51,10 @@ pub(crate) struct RetryPreview {
     not_before: Option<ApiTime>,
 }
 
-/// Makes a new draft of the rows of an ended batch that can be sent again.
+/// Makes a new draft of the rows that can be sent again.
 ///
-/// Start the draft to send them. No row is taken twice, and none that the person may have got. If
-/// the request is interrupted, repeat it.
+/// The batch must have ended. Start the draft to send its rows. No row is taken twice, and none
+/// that the person may have got. If the request is interrupted, repeat it.
 #[utoipa::path(
     post, path = "/{id}/retry", operation_id = "retry_batch", tag = "Batches",
     params(("id" = u64, Path, description = "The id of the batch")),

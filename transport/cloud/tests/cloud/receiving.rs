@@ -11,7 +11,7 @@ use zajil_transport::{
     Callback, Notice, Quality, Secrets, SessionEvent, TransportEvent, TransportFactory,
 };
 
-use crate::support::{ACCOUNT, NUMBER, SECRET, TestClient, secrets, wa_id};
+use crate::support::{ACCOUNT, NUMBER, SECRET, TestClient, is_note, secrets, wa_id};
 
 const AT: i64 = 1_800_000_000;
 
@@ -177,9 +177,21 @@ fn failed_message_is_refused_permanently() {
         refused(1, Reason::NoSuchRecipient, 131_026),
         refused(2, Reason::Temporary, 131_000),
         refused(3, Reason::TemplateUnavailable, 132_015),
+        // The effect on other messages with this template.
+        TransportEvent::Refused {
+            wa_id: wa_id(3),
+            refusal: Refusal::Hold {
+                scope: HoldScope::Template,
+                seconds: 10_800,
+            },
+            code: 132_015,
+            at: Timestamp::from_seconds(AT),
+        },
         refused(4, Reason::Temporary, 0),
     ];
-    assert_eq!(number_events(json!({"statuses": statuses})), expected);
+    let mut events = number_events(json!({"statuses": statuses}));
+    events.retain(|event| !is_note(event));
+    assert_eq!(events, expected);
 }
 
 #[test]
@@ -190,7 +202,8 @@ fn many_failures_restrict_the_account_once() {
     let [number, account] = notices.as_slice() else {
         panic!("{} notices", notices.len());
     };
-    assert_eq!((number.events.len(), &account.number), (1_000, &None));
+    let refusals = number.events.iter().filter(|event| !is_note(event));
+    assert_eq!((refusals.count(), &account.number), (1_000, &None));
     let hold = holds(&account.events)[0];
     assert_eq!(
         (hold.scope, hold.failure.code),

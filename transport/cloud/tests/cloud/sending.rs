@@ -6,7 +6,8 @@ use std::time::Duration;
 use tokio::net::TcpListener;
 use zajil_model::hold::HoldScope;
 use zajil_model::message::{Payload, TemplateMessage};
-use zajil_model::refusal::{Reason, Refusal};
+use zajil_model::refusal::{ChannelError, Reason, Refusal};
+use zajil_model::send_window::MAX_IN_FLIGHT;
 use zajil_transport::{SessionEvent, StopMode, Transport, TransportEvent};
 
 use crate::support::{Events, NUMBER, Server, TOKEN, TestClient, frame, frame_with, wa_id};
@@ -160,9 +161,10 @@ async fn frames_above_the_limit_are_returned() {
     let client = TestClient::new(&server.url);
     let (transport, _events) = online(&client).await;
 
-    let left = transport.submit((1..=514).map(|id| frame(id, "hello")).collect());
+    let limit = MAX_IN_FLIGHT as u32;
+    let left = transport.submit((1..=limit + 2).map(|id| frame(id, "hello")).collect());
     let ids: Vec<_> = left.iter().map(|frame| frame.wa_id).collect();
-    assert_eq!(ids, [wa_id(513), wa_id(514)]);
+    assert_eq!(ids, [wa_id(limit + 1), wa_id(limit + 2)]);
 }
 
 #[tokio::test]
@@ -367,4 +369,22 @@ async fn mismatch_in_a_response_asks_for_a_read() {
 
     assert_eq!(refused(&events.next().await).1, 132_000);
     assert_eq!(events.next().await, TransportEvent::Template { name: None });
+}
+
+#[tokio::test]
+async fn explanation_comes_before_its_refusal() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let (transport, mut events) = online(&client).await;
+    let body = r#"{"error": {"message": "no", "code": 131026, "fbtrace_id": "A1",
+        "error_data": {"details": "Message undeliverable"}}}"#;
+
+    transport.submit(vec![frame(1, "offer")]);
+    server.sent().await.answer(400, body);
+
+    let error = ChannelError::new(131_026, "Message undeliverable", Some("A1"));
+    let (wa_id, error) = (wa_id(1), Box::new(error));
+    let explained = TransportEvent::Explained { wa_id, error };
+    assert_eq!(events.next_with_notes().await, explained);
+    assert_eq!(refused(&events.next_with_notes().await).1, 131_026);
 }

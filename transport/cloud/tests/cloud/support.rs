@@ -206,12 +206,29 @@ pub(crate) struct Events {
 }
 
 impl Events {
+    /// Returns the next event that is not just a note about a message: Meta's id or explanation.
     pub(crate) async fn next(&mut self) -> TransportEvent {
+        loop {
+            let event = self.next_with_notes().await;
+            if !is_note(&event) {
+                return event;
+            }
+        }
+    }
+
+    pub(crate) async fn next_with_notes(&mut self) -> TransportEvent {
         while self.read.is_empty() {
             self.read.extend(next(&mut self.batches).await);
         }
         self.read.pop_front().unwrap()
     }
+}
+
+pub(crate) const fn is_note(event: &TransportEvent) -> bool {
+    matches!(
+        event,
+        TransportEvent::Named { .. } | TransportEvent::Explained { .. }
+    )
 }
 
 /// A Cloud API client and its clock.

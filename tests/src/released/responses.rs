@@ -32,9 +32,19 @@ pub(super) fn differences(place: &str, released: &Value, today: &Value) -> Vec<S
         (Value::Array(old), Value::Array(new)) if old.len() == new.len() => (0..old.len())
             .flat_map(|n| below(&n.to_string(), &old[n], &new[n]))
             .collect(),
+        (Value::String(old), Value::String(new))
+            if place.contains(".csv") && only_adds_columns(old, new) =>
+        {
+            Vec::new()
+        }
         _ if released == today || released == VARIES => Vec::new(),
         _ => vec![format!("{place}: {released} → {today}")],
     }
+}
+
+fn only_adds_columns(old: &str, new: &str) -> bool {
+    let is_extended = |(old, new): (&str, &str)| new.starts_with(&format!("{old},"));
+    old.lines().count() == new.lines().count() && old.lines().zip(new.lines()).all(is_extended)
 }
 
 #[cfg(test)]

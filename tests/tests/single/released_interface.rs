@@ -29,8 +29,15 @@ const INTENDED_CHANGES: [&str; 2] = [
     "Change.status: string → absent | null | string",
 ];
 
-/// A new word that is in a response only if a request has named it, so no earlier client meets it.
-const REQUESTED_WORD: &str = " | \"endpoint.gap\"";
+/// New words of enumerations. Released clients accept unknown words, but programs may not expect
+/// them. The first is in a response only on request. The others correct a reason that was wrong.
+const NEW_WORDS: [&str; 5] = [
+    "endpoint.gap",
+    "dropped",
+    "invalid_token",
+    "missing_permission",
+    "payment_required",
+];
 
 /// Prefix of the files, and path, of each OpenAPI document.
 const DOCUMENTS: [(&str, &str); 3] = [
@@ -128,6 +135,15 @@ fn operator_requests(backup: &Path) -> [(Method, &'static str, Value); 8] {
     ]
 }
 
+fn adds_only_new_words(change: &str) -> bool {
+    let types = change.split_once(": ").map(|(_, types)| types);
+    let sides = types.and_then(|types| types.split_once(" → "));
+    sides.is_some_and(|(old, new)| {
+        let is_old = |word: &&str| !NEW_WORDS.contains(&word.trim_matches('"'));
+        old.split(" | ").eq(new.split(" | ").filter(is_old))
+    })
+}
+
 /// Returns the changes in `today` that break clients of a version.
 fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<String>> {
     // Version 0.1 has no documents for clients.
@@ -142,11 +158,7 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
         released.requests_broken_by(today)
     };
     changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
-    changes.retain(|change| {
-        let words = change.strip_prefix("EventType: ");
-        let sides = words.and_then(|words| words.split_once(" → "));
-        sides.is_none_or(|(old, new)| old != new.replace(REQUESTED_WORD, ""))
-    });
+    changes.retain(|change| !adds_only_new_words(change));
     let named = |change: &String| format!("{version}/{file}: {change}");
     Ok(changes.iter().map(named).collect())
 }

@@ -20,6 +20,7 @@ use zajil_model::time::{Day, Mono, Timestamp};
 use zajil_storage::StoreError;
 use zajil_transport::{Callback, Notice, TransportEvent, Verifier};
 
+use crate::accept::Acceptor;
 use crate::channel_templates::ChannelTemplates;
 use crate::directory::Directory;
 use crate::directory::routes::{Route, SignerId, signer_id};
@@ -32,6 +33,7 @@ use crate::runtime::context::NodeContext;
 use intake::Intakes;
 use report::ReportEvents;
 
+mod confirmation;
 mod group;
 mod intake;
 mod late_failures;
@@ -187,6 +189,7 @@ pub struct Callbacks {
     opt_outs: OptOuts,
     media: MediaLibrary,
     templates: ChannelTemplates,
+    acceptor: Acceptor,
     arrivals: Arc<Cache<InstanceId, Mono>>,
     apps: Arc<Apps>,
     intakes: Arc<Intakes>,
@@ -202,6 +205,7 @@ impl Callbacks {
         opt_outs: OptOuts,
         media: MediaLibrary,
         templates: ChannelTemplates,
+        acceptor: Acceptor,
     ) -> Self {
         Self {
             node,
@@ -210,6 +214,7 @@ impl Callbacks {
             opt_outs,
             media,
             templates,
+            acceptor,
             arrivals: Arc::new(Cache::new(CACHED_ARRIVALS)),
             apps: Arc::default(),
             intakes: Arc::default(),

@@ -35,7 +35,9 @@ use draft::MAX_PART_WRITES;
 use transfer_slots::TransferSlots;
 
 mod channel_files;
+mod container;
 mod contents;
+mod disposition;
 mod downloads;
 mod draft;
 mod expiry;
@@ -51,6 +53,7 @@ mod tests;
 mod transfer_slots;
 pub(crate) mod upload_ahead;
 
+pub use disposition::stated_file_name;
 pub(crate) use downloads::download_row;
 pub use inbound_file::InboundFile;
 pub use save::FileCheck;
@@ -77,7 +80,7 @@ const INBOUND_LIFETIME: Duration = Duration::from_secs(45 * 86_400);
 const LINK_LIFETIME: Duration = Duration::from_secs(86_400);
 
 /// Maximum number of files that arrive at once on a node, as uploads or from links. Each takes up
-/// to 256 KiB of memory, for the part that is arriving.
+/// to 512 KiB of memory, for the part that is arriving and the end of an archive.
 const MAX_UPLOADS: usize = 64;
 
 /// Maximum number of files that clients download at once from a node. Each takes up to 512 KiB of
@@ -146,6 +149,9 @@ pub enum MediaError {
     Empty,
     #[error("the file is larger than {} MB", MAX_FILE_BYTES >> 20)]
     TooLarge,
+    /// The content is not the file that was meant, but for example a login page. A clause says why.
+    #[error("{0}")]
+    WrongContent(String),
     /// The channel does not accept the type or the size.
     #[error("the channel does not accept the file")]
     Unfit(Unfit),

@@ -19,6 +19,7 @@ use crate::error::ApiError;
 use crate::limits::{BodyBudget, BodyPermit};
 
 pub(crate) mod form;
+mod form_fields;
 
 /// Maximum size of an ordinary body in bytes. Even the largest message is many times smaller.
 pub(crate) const MAX_BODY: usize = 1 << 20;
@@ -64,6 +65,25 @@ pub(crate) async fn json(
     read_all(headers, body, limit, budget).await
 }
 
+/// Like [`json`], but also takes a form, and returns its fields as JSON.
+pub(crate) async fn json_or_form(
+    headers: &HeaderMap,
+    body: Body,
+    limit: usize,
+    budget: &BodyBudget,
+) -> Result<BufferedBody, ApiError> {
+    let Some(encoding) = media_type(headers).and_then(form_fields::Encoding::of) else {
+        return json(headers, body, limit, budget).await;
+    };
+    let form = read_all(headers, body, limit, budget).await?;
+    // Boxed, so that requests with JSON do not carry the state of the form parser.
+    let json = Box::pin(encoding.to_json(headers, form.bytes)).await?;
+    let mut permit = form.permit;
+    budget.cover(&mut permit, json.len())?;
+    let bytes = json.into();
+    Ok(BufferedBody { bytes, permit })
+}
+
 pub(crate) async fn read_all(
     headers: &HeaderMap,
     body: Body,
@@ -78,7 +98,7 @@ pub(crate) async fn read_all(
     let Some(second) = reader.next().await? else {
         return Ok(BufferedBody {
             bytes: first,
-            _permit: permit,
+            permit,
         });
     };
     // The buffer grows with the bytes that arrive. `Content-Length` is not used to reserve memory,
@@ -92,7 +112,7 @@ pub(crate) async fn read_all(
     }
     Ok(BufferedBody {
         bytes: all.freeze(),
-        _permit: permit,
+        permit,
     })
 }
 
@@ -100,7 +120,7 @@ pub(crate) async fn read_all(
 #[derive(Debug, Default)]
 pub(crate) struct BufferedBody {
     bytes: Bytes,
-    _permit: BodyPermit,
+    permit: BodyPermit,
 }
 
 impl Deref for BufferedBody {

@@ -194,7 +194,7 @@ impl ApiError {
                  POST /messages/send-template."
                     .into()
             }
-            Self::InvalidKey => "The API key is missing or not valid.".into(),
+            Self::InvalidKey => "The API key in the header X-API-Key is missing or not valid.".into(),
             Self::InvalidSession => "The session token is missing or not valid.".into(),
             Self::InvalidCredentials => "The email or the password is wrong.".into(),
             Self::MissingPermission(name) => {

@@ -55,6 +55,19 @@ impl JsonValue<'_> {
         (!matches!(self, Self::Null)).then_some(self)
     }
 
+    /// Whether the value is null or an empty text, which is how forms and PHP leave a field out.
+    pub(crate) fn is_blank(&self) -> bool {
+        matches!(self, Self::Null) || matches!(self, Self::Text(text) if text.is_empty())
+    }
+
+    /// Turns `[]`, which is how PHP writes an empty map, into an object.
+    pub(crate) fn or_empty_object(self) -> Self {
+        match self {
+            Self::List(items) if items.is_empty() => Self::Object(Vec::new()),
+            other => other,
+        }
+    }
+
     pub(crate) fn to_json(&self) -> String {
         // Serialization fails only for maps whose keys are not strings. A `JsonValue` contains no
         // such map.

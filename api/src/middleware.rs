@@ -22,6 +22,7 @@ use crate::auth::{self, AuthScheme, RouteAccess};
 use crate::error::{ApiError, ErrorCode};
 use crate::limits::{self, RequestSlot};
 use crate::metrics::RouteMetrics;
+use crate::routes::INTEGRATION;
 use crate::state::ApiState;
 
 const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
@@ -130,13 +131,16 @@ impl Middleware {
         }))
     }
 
-    async fn handle(self, request: Request) -> Response {
+    async fn handle(self, mut request: Request) -> Response {
         let MiddlewareInner {
             state,
             table,
             router,
         } = &*self.0;
         let began = state.engine.clock().mono();
+        if let Some(uri) = without_spare_slashes(request.uri()) {
+            *request.uri_mut() = uri;
+        }
         let route = table.route(request.uri().path());
         let id = request_id(&request);
         let method = request.method().clone();
@@ -187,6 +191,21 @@ impl Middleware {
         let slot = state.in_flight.enter();
         slot.ok_or_else(|| ApiError::unavailable("too many requests are in progress"))
     }
+}
+
+/// Removes the slashes that clients of the Integration API add at the end of a path, or where they
+/// join it to a base URL. Others stay: they stand for an empty id, not for another route.
+fn without_spare_slashes(uri: &http::Uri) -> Option<http::Uri> {
+    let path = uri.path();
+    let relative = path
+        .trim_start_matches('/')
+        .strip_prefix(&INTEGRATION[1..])?;
+    let route = relative.strip_prefix('/')?.trim_matches('/');
+    if path.len() == INTEGRATION.len() + 1 + route.len() {
+        return None;
+    }
+    let query = uri.query().map(|it| format!("?{it}")).unwrap_or_default();
+    format!("{INTEGRATION}/{route}{query}").parse().ok()
 }
 
 fn is_overload(response: &Response) -> bool {

@@ -138,7 +138,7 @@ pub(crate) enum IdempotencyCheck {
 }
 
 impl WriteRequest {
-    /// Reads a JSON body of at most `limit` bytes.
+    /// Reads a JSON body of at most `limit` bytes. The Integration API also takes a form.
     pub(crate) async fn json(
         api: &ApiState,
         request: Request,
@@ -146,7 +146,11 @@ impl WriteRequest {
     ) -> Result<Self, ApiError> {
         let (parts, body) = request.into_parts();
         let key = idempotency_key(&parts.headers)?;
-        let body = body::json(&parts.headers, body, limit, &api.bodies).await?;
+        let body = if parts.uri.path().starts_with(INTEGRATION) {
+            body::json_or_form(&parts.headers, body, limit, &api.bodies).await?
+        } else {
+            body::json(&parts.headers, body, limit, &api.bodies).await?
+        };
         Ok(Self::from_parts(&parts, key, body))
     }
 

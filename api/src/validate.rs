@@ -49,7 +49,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         path: FieldPath<'r>,
         report: &'r RefCell<ValidationReport>,
     ) -> Self {
-        let members = match value {
+        let members = match value.or_empty_object() {
             JsonValue::Object(members) => members,
             other => {
                 let error = format!("must be an object, not {}.", other.kind());
@@ -70,24 +70,26 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         Some(self.members.swap_remove(at).1)
     }
 
-    /// Removes a field and returns its value, or `None` if it is absent or null.
+    /// Removes a field and returns its value, or `None` if it is absent or blank.
     pub(crate) fn take(&mut self, name: &str) -> Option<JsonValue<'a>> {
-        self.take_member(name).and_then(JsonValue::present)
+        self.take_member(name).filter(|value| !value.is_blank())
     }
 
-    /// Whether a field is present and not null.
+    /// Whether a field is present and not blank.
     pub(crate) fn has(&self, name: &str) -> bool {
         self.members
             .iter()
-            .any(|(member, value)| member == name && *value != JsonValue::Null)
+            .any(|(member, value)| member == name && !value.is_blank())
     }
 
+    /// Reads a field that may be absent or null. `parse` decides about an empty text: an empty secret,
+    /// for example, must not leave the old one in use.
     pub(crate) fn optional<T>(
         &mut self,
         name: &str,
         parse: impl FnOnce(JsonValue<'a>) -> Result<T, FieldError>,
     ) -> Option<T> {
-        let value = self.take(name)?;
+        let value = self.take_member(name)?.present()?;
         parse(value).map_err(|error| self.error(name, error)).ok()
     }
 
@@ -111,7 +113,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         name: &str,
         read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
     ) -> Option<T> {
-        let value = self.take(name)?;
+        let value = self.take(name)?.or_empty_object();
         if !matches!(value, JsonValue::Object(_)) {
             self.error(name, "must be an object.");
             return None;
@@ -128,7 +130,8 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         name: &str,
         mut read: impl FnMut(JsonValue<'a>, FieldPath<'_>, &RefCell<ValidationReport>) -> Option<T>,
     ) -> Option<Vec<Option<T>>> {
-        let items = self.optional(name, field::list)?;
+        let items = field::list(self.take(name)?);
+        let items = items.map_err(|error| self.error(name, error)).ok()?;
         let path = FieldPath::Member(&self.path, name);
         let read_one = |(index, item)| read(item, FieldPath::Item(&path, index), self.report);
         Some(items.into_iter().enumerate().map(read_one).collect())
@@ -155,7 +158,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
     /// name of this field. If a wrong name were ignored, the message would be sent at once.
     pub(crate) fn refuse_other_times(&mut self, name: &str) {
         let is_other = |(member, value): &Member<'_>| {
-            member != name && *value != JsonValue::Null && is_time_of_sending(member)
+            member != name && !value.is_blank() && is_time_of_sending(member)
         };
         if self.members.is_empty() {
             return;
@@ -178,11 +181,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
 
     /// Reports the remaining fields as ignored.
     pub(crate) fn finish(self) {
-        for (name, _) in self
-            .members
-            .iter()
-            .filter(|(_, value)| *value != JsonValue::Null)
-        {
+        for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
             self.report
                 .borrow_mut()
                 .add_ignored(FieldPath::Member(&self.path, name));
@@ -214,17 +213,17 @@ pub(crate) fn body<'a, T>(
     Ok((result, report.into_inner()))
 }
 
-/// Reads the query of a URI with `read`. Unknown parameters are errors.
+/// Reads the query of a URI with `read`. Unknown parameters are errors, and empty ones absent.
 pub(crate) fn query<T>(
     uri: &http::Uri,
     read: impl FnOnce(&mut ObjectReader<'_, '_>) -> T,
 ) -> Result<T, ApiError> {
     let pairs = axum::extract::Query::<Vec<(String, String)>>::try_from_uri(uri)
         .map_err(|_| ApiError::Malformed("The query is not well formed.".to_owned()))?;
-    let members = pairs
-        .0
-        .into_iter()
-        .map(|(name, text)| (name.into(), JsonValue::Text(text.into())));
+    let members = pairs.0.into_iter().map(|(name, text)| {
+        let value = (!text.is_empty()).then(|| JsonValue::Text(text.into()));
+        (name.into(), value.unwrap_or(JsonValue::Null))
+    });
     let report = RefCell::new(ValidationReport::default());
     let mut form = ObjectReader {
         members: members.collect(),

@@ -35,6 +35,15 @@ impl Target {
         self.0.host().unwrap_or_default()
     }
 
+    /// Returns the URL to which a redirect from this one leads.
+    ///
+    /// # Errors
+    /// A customer could not have entered that URL.
+    pub fn join(&self, location: &str) -> Result<Self, InvalidTarget> {
+        let url = Url::parse(&self.to_string()).and_then(|base| base.join(location));
+        url.map_err(|_| InvalidTarget::Malformed)?.as_str().parse()
+    }
+
     pub(crate) const fn uri(&self) -> &Uri {
         &self.0
     }

@@ -30,6 +30,9 @@ pub struct InboundMessage {
     /// New addresses of the sender, if this is a notice that their number or user id changed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub moved_to: Option<Box<Sender>>,
+    /// The message as the channel reported it, in JSON, if it has at most [`Self::MAX_OBJECT`] bytes.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub channel_object: Option<Box<str>>,
 }
 
 /// The person who wrote. The channel may hide the phone number, and older messages have no user id.
@@ -46,6 +49,9 @@ pub struct Sender {
 }
 
 impl InboundMessage {
+    /// Room for the longest Arabic text with every letter escaped, or for an order of 200 items.
+    pub const MAX_OBJECT: usize = 32 << 10;
+
     /// Kind of a message that was sent by pressing a button of a template.
     pub const TEMPLATE_BUTTON: &str = "button";
 

@@ -9,6 +9,7 @@ use crate::address::Address;
 use crate::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use crate::time::Timestamp;
 
+pub mod file_name;
 pub mod limits;
 pub mod link;
 mod media;
@@ -96,6 +97,9 @@ pub enum Purpose {
     Marketing,
     /// Codes, receipts, replies. Default for other messages.
     Service,
+    /// The only message that a person's own opt-out does not stop. No client can choose this purpose.
+    /// It is stored from format 3 on.
+    OptOutConfirmation,
 }
 
 impl Purpose {
@@ -103,7 +107,7 @@ impl Purpose {
     pub const fn label(self) -> &'static str {
         match self {
             Self::Marketing => "marketing",
-            Self::Service => "service",
+            Self::Service | Self::OptOutConfirmation => "service",
         }
     }
 

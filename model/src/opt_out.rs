@@ -1,140 +1,83 @@
 //! Stop and start words: replies that opt a person out of messages, or in again.
 //!
-//! A reply counts only if it consists of nothing but one such word or phrase. So "please do not
-//! stop" has no effect. Case, missing accents and surrounding punctuation are ignored.
+//! A reply counts only if it consists of one such phrase, and polite words around it. So "please do
+//! not stop" has no effect. Punctuation is ignored, and so is all that [folding](crate::fold) removes.
 
+use std::iter::successors;
+use std::sync::LazyLock;
+
+use unicode_normalization::char::is_combining_mark;
+
+use crate::fold::folded;
 use crate::inbound::InboundMessage;
-use crate::invisible::is_invisible;
 use crate::suppression::{OptOutScope, Wish};
 
-/// Maximum length of a reply that is checked. The longest phrase is a third as long.
-const MAX_REPLY: usize = 64;
+pub mod confirmation;
+mod phrases;
+#[cfg(test)]
+mod tests;
 
-/// Phrases that stop all messages, in Arabic, English, Spanish, Portuguese, French and Hindi.
-const STOP: &[&str] = &[
-    "إيقاف",
-    "ايقاف",
-    "أوقف",
-    "اوقف",
-    "توقف",
-    "إلغاء",
-    "الغاء",
-    "إلغاء الاشتراك",
-    "الغاء الاشتراك",
-    "قف",
-    "stop",
-    "stop all",
-    "stopall",
-    "unsubscribe",
-    "opt out",
-    "optout",
-    "opt-out",
-    "quit",
-    "end",
-    "cancel",
-    "remove me",
-    "no more messages",
-    "parar",
-    "baja",
-    "alto",
-    "cancelar",
-    "darse de baja",
-    "darme de baja",
-    "no más",
-    "no mas",
-    "sair",
-    "pare",
-    "cancelar inscrição",
-    "cancelar inscricao",
-    "descadastrar",
-    "remover",
-    "arrêt",
-    "arret",
-    "arrêter",
-    "arreter",
-    "arrêtez",
-    "désabonner",
-    "desabonner",
-    "se désabonner",
-    "se desabonner",
-    "désinscrire",
-    "desinscrire",
-    "रोकें",
-    "रोको",
-    "बंद",
-    "बंद करें",
-    "बंद करो",
-    "सदस्यता समाप्त करें",
-    "band karo",
-    "band karen",
-];
-
-/// Phrases that end an opt-out, in the same languages.
-const START: &[&str] = &[
-    "ابدأ",
-    "ابدا",
-    "بدء",
-    "اشترك",
-    "اشتراك",
-    "start",
-    "unstop",
-    "subscribe",
-    "opt in",
-    "optin",
-    "opt-in",
-    "resume",
-    "empezar",
-    "alta",
-    "suscribir",
-    "reanudar",
-    "começar",
-    "comecar",
-    "iniciar",
-    "inscrever",
-    "commencer",
-    "démarrer",
-    "demarrer",
-    "abonner",
-    "s'abonner",
-    "शुरू",
-    "शुरू करें",
-    "शुरू करो",
-    "चालू करें",
-];
-
-/// Labels of template buttons that stop marketing. "Cancel" is not among them: people press it to
-/// cancel an appointment.
-const STOP_BUTTONS: &[&str] = &[
-    "stop",
-    "stop all",
-    "stop promotions",
-    "stop offers",
-    "stop marketing",
-    "unsubscribe",
-    "opt out",
-    "opt-out",
-    "إيقاف",
-    "ايقاف",
-    "إيقاف العروض",
-    "ايقاف العروض",
-    "إلغاء الاشتراك",
-    "الغاء الاشتراك",
-    "detener promociones",
-    "darse de baja",
-    "darme de baja",
-    "parar promoções",
-    "cancelar inscrição",
-    "descadastrar",
-    "arrêter les promotions",
-    "se désabonner",
-    "désinscrire",
-    "रोकें",
-    "सदस्यता समाप्त करें",
-];
+/// Maximum length of a reply that is checked: the longest phrase, a greeting and thanks.
+const MAX_REPLY: usize = 96;
 
 /// Maximum number of stop words that an account can add: enough for several words in each language
 /// of a business.
 pub const MAX_ADDED_WORDS: usize = 100;
+
+/// How an account reads replies.
+#[derive(Clone, Debug, Default)]
+pub struct StopWords {
+    added: Phrases,
+    ambiguous: OptOutScope,
+}
+
+impl StopWords {
+    /// What a reply means at least, whatever its account has chosen.
+    pub const NARROWEST: Self = Self {
+        added: Phrases(Vec::new()),
+        ambiguous: OptOutScope::Marketing,
+    };
+
+    /// `ambiguous` is what words such as "cancel" stop.
+    pub fn new(added: &[String], ambiguous: OptOutScope) -> Self {
+        let added = Phrases::of(added);
+        Self { added, ambiguous }
+    }
+
+    /// Interprets a message as a stop word, a stop button or a start word.
+    pub fn read_message(&self, message: &InboundMessage) -> Option<Wish> {
+        match (message.template_button(), &message.selected, &message.text) {
+            (Some(label), ..) => self.read_button(label),
+            (None, None, Some(text)) => self.read_text(text),
+            _ => None,
+        }
+    }
+
+    fn read_text(&self, text: &str) -> Option<Wish> {
+        let (reply, known) = (normalized(text)?, &*BUILT_IN);
+        let stops = [&self.added, &known.stop, &known.stop_or_button];
+        without_polite_words(&reply).find_map(|phrase| {
+            if stops.iter().any(|list| list.has(phrase)) {
+                Some(Wish::Stop(OptOutScope::All))
+            } else if known.ambiguous.has(phrase) {
+                Some(Wish::Stop(self.ambiguous))
+            } else if known.stop_marketing.has(phrase) {
+                Some(Wish::Stop(OptOutScope::Marketing))
+            } else {
+                is_start(phrase, text).then_some(Wish::Start(OptOutScope::All))
+            }
+        })
+    }
+
+    /// Interprets the label of a template button. Such a button stops only marketing messages.
+    fn read_button(&self, label: &str) -> Option<Wish> {
+        let (reply, known) = (normalized(label)?, &*BUILT_IN);
+        let stops = [&self.added, &known.stop_or_button, &known.stop_marketing];
+        let is_stop = |phrase| stops.iter().any(|list| list.has(phrase));
+        let found = without_polite_words(&reply).any(is_stop);
+        found.then_some(Wish::Stop(OptOutScope::Marketing))
+    }
+}
 
 /// Checks the stop words that an account adds.
 ///
@@ -148,7 +91,7 @@ pub fn check_words(words: &[String]) -> Result<(), String> {
         match normalized(word).as_deref() {
             None => return Err(format!("has an item of more than {MAX_REPLY} characters.")),
             Some("") => return Err("has an item without letters or digits.".to_owned()),
-            Some(reply) if START.contains(&reply) => {
+            Some(phrase) if BUILT_IN.start.has(phrase) => {
                 return Err(format!("has {word}, which ends an opt-out."));
             }
             Some(_) => {}
@@ -157,146 +100,72 @@ pub fn check_words(words: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-/// Interprets a message as a stop word, a stop button or a start word. `words` are stop words that
-/// the account added.
-pub fn read_message(message: &InboundMessage, words: &[String]) -> Option<Wish> {
-    match (message.template_button(), &message.selected, &message.text) {
-        (Some(label), ..) => read_button(label, words),
-        (None, None, Some(text)) => read_text(text, words),
-        _ => None,
+/// Phrases in their [`normalized`] form.
+#[derive(Clone, Debug, Default)]
+struct Phrases(Vec<String>);
+
+impl Phrases {
+    fn of(written: &[impl AsRef<str>]) -> Self {
+        let all = written.iter().filter_map(|it| normalized(it.as_ref()));
+        Self(all.filter(|phrase| !phrase.is_empty()).collect())
+    }
+
+    fn has(&self, phrase: &str) -> bool {
+        self.0.iter().any(|known| known == phrase)
     }
 }
 
-/// Interprets the text of a message. `words` are stop words that the account added. Returns `None`
-/// for ordinary messages.
-fn read_text(text: &str, words: &[String]) -> Option<Wish> {
-    let reply = normalized(text)?;
-    if STOP.contains(&reply.as_str()) || is_added(&reply, words) {
-        Some(Wish::Stop(OptOutScope::All))
-    } else if START.contains(&reply.as_str()) {
-        Some(Wish::Start(OptOutScope::All))
-    } else {
-        None
+struct BuiltIn {
+    stop: Phrases,
+    stop_or_button: Phrases,
+    ambiguous: Phrases,
+    stop_marketing: Phrases,
+    start: Phrases,
+    polite: Phrases,
+}
+
+static BUILT_IN: LazyLock<BuiltIn> = LazyLock::new(|| BuiltIn {
+    stop: Phrases::of(phrases::STOP),
+    stop_or_button: Phrases::of(phrases::STOP_OR_BUTTON),
+    ambiguous: Phrases::of(phrases::AMBIGUOUS),
+    stop_marketing: Phrases::of(phrases::STOP_MARKETING),
+    start: Phrases::of(phrases::START),
+    polite: Phrases::of(phrases::POLITE),
+});
+
+fn is_start(phrase: &str, written: &str) -> bool {
+    let is_written = |word: &&str| written.to_lowercase().contains(word);
+    BUILT_IN.start.has(phrase) && !phrases::NOT_START.iter().any(is_written)
+}
+
+/// Returns a reply, and then what is left as each polite phrase at its ends is removed. The steps in
+/// between count, because an account's own stop word may contain a polite one.
+fn without_polite_words(reply: &str) -> impl Iterator<Item = &str> {
+    fn shortest<'a>(strip: impl Fn(&str) -> Option<&'a str>) -> Option<&'a str> {
+        let rests = BUILT_IN.polite.0.iter().filter_map(|it| strip(it));
+        rests.min_by_key(|rest| rest.len())
     }
+    let tails = successors(Some(reply), |&text| {
+        shortest(|polite| text.strip_prefix(polite)?.strip_prefix(' '))
+    });
+    tails.flat_map(|tail| {
+        successors(Some(tail), |&text| {
+            shortest(|polite| text.strip_suffix(polite)?.strip_suffix(' '))
+        })
+    })
 }
 
-/// Interprets the label of a template button that a person pressed. Such a button stops only
-/// marketing messages.
-fn read_button(label: &str, words: &[String]) -> Option<Wish> {
-    let reply = normalized(label)?;
-    let stops = STOP_BUTTONS.contains(&reply.as_str()) || is_added(&reply, words);
-    stops.then_some(Wish::Stop(OptOutScope::Marketing))
-}
-
-fn is_added(reply: &str, words: &[String]) -> bool {
-    words
-        .iter()
-        .any(|word| normalized(word).as_deref() == Some(reply))
-}
-
-/// Returns a text in lower case with single spaces, without invisible characters and without
-/// punctuation at its ends. Returns `None` if the text is too long.
+/// Returns the folded words of a text with single spaces between them. A word that is repeated counts
+/// once. Returns `None` if the text is too long.
 fn normalized(text: &str) -> Option<String> {
     if text.chars().nth(MAX_REPLY).is_some() {
         return None;
     }
-    let is_mark = |c: char| is_invisible(c) || matches!(c, '\u{64b}'..='\u{652}' | 'ـ');
-    let plain: String = text.chars().filter(|c| !is_mark(*c)).collect();
-    let trimmed = plain.trim_matches(|c: char| !c.is_alphanumeric() && !is_vowel_sign(c));
-    let words: Vec<&str> = trimmed.split_whitespace().collect();
-    Some(words.join(" ").to_lowercase())
-}
-
-/// Returns whether `c` is a Devanagari vowel sign. Many Hindi words end in one, but
-/// `char::is_alphanumeric` does not count them as letters.
-const fn is_vowel_sign(c: char) -> bool {
-    matches!(c, '\u{900}'..='\u{903}' | '\u{93a}'..='\u{94f}')
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const ALL: Option<Wish> = Some(Wish::Stop(OptOutScope::All));
-
-    #[test]
-    fn stop_words_of_every_language_stop_all_messages() {
-        for reply in [
-            "STOP",
-            " stop. ",
-            "Stop!",
-            "إيقاف",
-            "\u{200f}ايقاف",
-            "\u{61c}ايقاف",
-            "أَوقِف",
-            "Baja",
-            "SAIR",
-            "Arrêt",
-            "arret",
-            "रोकें",
-            "बंद करो",
-            "unsubscribe",
-            "«stop»",
-            "Stop\u{a0}all",
-        ] {
-            assert_eq!(read_text(reply, &[]), ALL, "{reply}");
-        }
-    }
-
-    #[test]
-    fn sentences_that_contain_a_stop_word_stop_nothing() {
-        for reply in [
-            "please don't stop",
-            "stop by at 5",
-            "bus stop",
-            "",
-            "👍",
-            "لا توقف الطلب",
-        ] {
-            assert_eq!(read_text(reply, &[]), None, "{reply}");
-        }
-        assert_eq!(read_text(&"stop ".repeat(40), &[]), None);
-    }
-
-    #[test]
-    fn start_words_end_an_opt_out() {
-        for reply in ["START", "ابدأ", "começar", "शुरू करें"] {
-            assert_eq!(
-                read_text(reply, &[]),
-                Some(Wish::Start(OptOutScope::All)),
-                "{reply}"
-            );
-        }
-    }
-
-    #[test]
-    fn accounts_add_words_and_remove_none() {
-        let words = ["Basta".to_owned()];
-        assert_eq!(read_text("basta!", &words), ALL);
-        assert_eq!(read_text("stop", &words), ALL);
-        assert_eq!(read_text("basta", &[]), None);
-        assert_eq!(check_words(&words), Ok(()));
-        for wrong in ["", "?", "Start", &"a".repeat(MAX_REPLY + 1)] {
-            assert!(check_words(&[wrong.to_owned()]).is_err(), "{wrong}");
-        }
-    }
-
-    #[test]
-    fn stop_button_stops_marketing_only() {
-        let marketing = Some(Wish::Stop(OptOutScope::Marketing));
-        for label in ["Stop promotions", "STOP", "إيقاف العروض"] {
-            assert_eq!(read_button(label, &[]), marketing, "{label}");
-        }
-        for other in ["Yes, please", "Cancel", "End"] {
-            assert_eq!(read_button(other, &[]), None, "{other}");
-        }
-    }
-
-    #[test]
-    fn every_phrase_is_written_in_its_normal_form() {
-        for phrase in STOP.iter().chain(START).chain(STOP_BUTTONS) {
-            assert_eq!(normalized(phrase).as_deref(), Some(*phrase));
-        }
-        assert!(STOP.iter().all(|phrase| !START.contains(phrase)));
-    }
+    let text = folded(text);
+    let parts = text.split(|it: char| !it.is_alphanumeric() && !is_combining_mark(it));
+    let mut words: Vec<_> = parts
+        .filter(|it| it.contains(char::is_alphanumeric))
+        .collect();
+    words.dedup();
+    Some(words.join(" "))
 }

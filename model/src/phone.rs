@@ -22,6 +22,7 @@ use serde::{Deserialize, Serialize};
 pub use country::{Country, InvalidCountry};
 pub use invalid::InvalidPhone;
 pub use written::MAX_TEXT;
+pub(crate) use written::digit;
 
 /// Minimum length of a phone number.
 pub const MIN_DIGITS: usize = 7;

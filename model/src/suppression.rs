@@ -93,7 +93,11 @@ impl Suppressions {
     /// Returns true if the recipient opted out of messages with this purpose.
     pub fn suppresses(&self, recipient: &Address, purpose: Purpose) -> bool {
         let suppresses = |scope: OptOutScope| scope.suppresses(purpose);
-        !self.is_empty() && self.consent(recipient).scope().is_some_and(suppresses)
+        let scope = |consent: Consent| match purpose {
+            Purpose::OptOutConfirmation => consent.account.scope(),
+            Purpose::Marketing | Purpose::Service => consent.scope(),
+        };
+        !self.is_empty() && scope(self.consent(recipient)).is_some_and(suppresses)
     }
 
     /// Returns the addresses that are opted out: user ids, then phone numbers, both descending.

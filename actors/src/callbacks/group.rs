@@ -9,6 +9,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::id::{Epoch, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
+use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{AddressLink, OptOutRequest, Wish};
 use zajil_model::time::{Day, Mono};
 use zajil_storage::{Entry, RowWrite, StoreError, StoredFormat};
@@ -23,16 +24,16 @@ use crate::rows::{RowGroup, read_all};
 use crate::runtime::EngineError;
 
 /// How long an instance that gets replies without a pause keeps the stop words of its account.
-const STOP_WORDS_TTL: Duration = Duration::from_secs(1);
+const RULES_TTL: Duration = Duration::from_secs(1);
 
-/// Maximum number of rows in one log record. With the longest texts, these are 4 MiB.
-const RECORD_ROWS: usize = 256;
+/// Maximum number of rows in one log record. With the largest messages, these are 3 MiB.
+const RECORD_ROWS: usize = 64;
 
 /// What one group has read and the next can use.
 #[derive(Debug, Default)]
 pub(super) struct Remembered {
     count: Option<DayCount>,
-    stop_words: Option<(Mono, Vec<String>)>,
+    opt_out_rules: Option<(Mono, (StopWords, Option<String>))>,
 }
 
 /// Content of an append, besides the rows and events of its opt-outs.
@@ -59,7 +60,7 @@ impl Callbacks {
         let epoch = self.node.clocks.ensure_available(shard, 1).await?;
         let channel_ids = replies.iter().map(|reply| reply.channel_id(instance.id));
         let stored_ids = self.our_ids(channel_ids.collect()).await?;
-        let words = self.stop_words(instance, remembered).await?;
+        let (words, confirmation) = self.opt_out_rules(instance, remembered).await?;
         let links: BTreeSet<_> = replies.iter().flat_map(Reply::links).collect();
         let links: Vec<_> = links.into_iter().collect();
         let (mut new, mut content) = (Vec::new(), Content::default());
@@ -82,10 +83,15 @@ impl Callbacks {
             content.links = &links;
             let is_stop = |request: &&OptOutRequest| matches!(request.wish, Wish::Stop(_));
             let stops = content.requests.iter().filter(is_stop).count();
+            let confirmations = match &confirmation {
+                Some(text) => self.confirmations(instance, &new, &words, text).await?,
+                None => Vec::new(),
+            };
             let appended =
                 self.append_new((instance, epoch), new, content, remembered.count.take());
             remembered.count = appended.await?;
             self.instances.count_opt_outs(instance, stops);
+            self.confirm(instance, confirmations).await;
         }
         // Also for repeated replies, whose first attempt may have ended before this step.
         let requests = self.opt_outs.carried_by(instance.account, &links).await?;
@@ -197,20 +203,20 @@ impl Callbacks {
         Ok(MessageId::from_tick(tick, shard))
     }
 
-    async fn stop_words(
+    async fn opt_out_rules(
         &self,
         instance: &Instance,
         remembered: &mut Remembered,
-    ) -> Result<Vec<String>, EngineError> {
+    ) -> Result<(StopWords, Option<String>), EngineError> {
         let now = self.node.clock.mono();
-        if let Some((read_at, words)) = &remembered.stop_words
-            && now.since(*read_at) < STOP_WORDS_TTL
+        if let Some((read_at, rules)) = &remembered.opt_out_rules
+            && now.since(*read_at) < RULES_TTL
         {
-            return Ok(words.clone());
+            return Ok(rules.clone());
         }
-        let words = self.directory.stop_words(instance.account).await?;
-        remembered.stop_words = Some((now, words.clone()));
-        Ok(words)
+        let rules = self.directory.opt_out_rules(instance.account).await?;
+        remembered.opt_out_rules = Some((now, rules.clone()));
+        Ok(rules)
     }
 
     /// Returns our id of the message that a reply answers or reacts to.

@@ -2,7 +2,7 @@
 
 use zajil_model::id::InstanceId;
 use zajil_model::inbound::{InboundMessage, Sender};
-use zajil_model::opt_out;
+use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{AddressLink, CHANNEL, OptOutRequest, OptOutScope, REPLY, Wish};
 use zajil_model::time::Timestamp;
 
@@ -52,11 +52,10 @@ impl Reply {
         }
     }
 
-    /// `words` are the stop words that the account added.
-    pub(super) fn request(&self, words: &[String]) -> Option<OptOutRequest> {
+    pub(super) fn request(&self, words: &StopWords) -> Option<OptOutRequest> {
         match self {
             Self::Message(message) => {
-                let wish = opt_out::read_message(message, words)?;
+                let wish = words.read_message(message)?;
                 OptOutRequest::of_person(&message.sender, wish, REPLY, message.at)
             }
             Self::Preference {
@@ -75,7 +74,7 @@ impl Reply {
     /// Returns the requests that are known without a read: those of a built-in word, for the
     /// addresses that the reply names.
     pub(super) fn evident_requests(&self) -> Vec<OptOutRequest> {
-        let Some(request) = self.request(&[]) else {
+        let Some(request) = self.request(&StopWords::NARROWEST) else {
             return Vec::new();
         };
         let links = self.links();

@@ -6,6 +6,8 @@ use argon2::Argon2;
 use argon2::password_hash::phc::PasswordHash;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier};
 use zajil_model::id::{AccountId, UserId};
+use zajil_model::opt_out::StopWords;
+use zajil_model::suppression::OptOutScope;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
 use super::records::{Account, AccountDefaults, User};
@@ -107,6 +109,8 @@ impl Directory {
             created_at: self.now(),
             on_ambiguous: defaults.on_ambiguous,
             stop_words: Vec::new(),
+            ambiguous_words_stop: OptOutScope::All,
+            opt_out_confirmation: None,
             country: defaults.country,
         };
         match self.store().write(account_rows(&account).into()).await? {
@@ -157,13 +161,16 @@ impl Directory {
         Ok(read)
     }
 
-    /// Returns the opt-out words that an account has added to the built-in ones.
-    ///
-    /// # Errors
-    /// An error of the store.
-    pub async fn stop_words(&self, id: AccountId) -> Result<Vec<String>, StoreError> {
+    /// Returns how an account reads replies, and the text with which it confirms an opt-out.
+    pub(crate) async fn opt_out_rules(
+        &self,
+        id: AccountId,
+    ) -> Result<(StopWords, Option<String>), StoreError> {
         let account = ACCOUNTS.row((), id).get(self.store()).await?;
-        Ok(account.map_or_else(Vec::new, |account| account.stop_words))
+        Ok(account.map_or_else(Default::default, |account| {
+            let words = StopWords::new(&account.stop_words, account.ambiguous_words_stop);
+            (words, account.opt_out_confirmation)
+        }))
     }
 
     /// Returns all accounts, oldest first.

@@ -7,6 +7,7 @@ use zajil_model::id::AccountId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::pace::PaceSpec;
+use zajil_model::suppression::OptOutScope;
 use zajil_storage::{Table, WriteResult};
 use zajil_transport::DEFAULT_RATE;
 use zajil_transport::Secrets;
@@ -76,6 +77,8 @@ impl Directory {
             created_at: now,
             on_ambiguous: OnAmbiguous::default(),
             stop_words: Vec::new(),
+            ambiguous_words_stop: OptOutScope::All,
+            opt_out_confirmation: None,
             country: None,
         };
         let password = secret::random_text(PASSWORD_LENGTH)?;

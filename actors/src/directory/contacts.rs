@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use tokio::sync::{MutexGuard, Semaphore};
 use zajil_model::id::{AccountId, ContactId, Shard};
 use zajil_model::phone::Phone;
+use zajil_model::search::Search;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
 use super::records::{Contact, Page, PageRequest};
@@ -75,30 +76,9 @@ const fn part_of(id: ContactId) -> u64 {
     id.tick().0 % COUNT_PARTS
 }
 
-impl ContactFilter {
-    /// Converts the search text to lower case, as [`matches`](Self::matches) needs it.
-    fn prepared(&self) -> Self {
-        let search = self.search.as_deref().map(str::to_lowercase);
-        Self {
-            search,
-            group_id: self.group_id,
-        }
-    }
-
-    fn matches(&self, contact: &Contact) -> bool {
-        if self.group_id.is_some() && contact.group_id != self.group_id {
-            return false;
-        }
-        let Some(search) = &self.search else {
-            return true;
-        };
-        let texts = [contact.name.as_deref(), contact.label.as_deref()];
-        contact.phone.to_string().contains(search.as_str())
-            || texts
-                .into_iter()
-                .flatten()
-                .any(|text| text.to_lowercase().contains(search))
-    }
+fn is_found(contact: &Contact, search: &Search) -> bool {
+    let mut texts = [&contact.name, &contact.label].into_iter().flatten();
+    search.is_in_phone(contact.phone) || texts.any(|text| search.is_in_text(text))
 }
 
 fn check(contact: &Contact) -> Result<(), DirectoryError> {
@@ -133,6 +113,8 @@ impl Directory {
             created_at: self.now(),
         };
         check(&contact)?;
+        self.refuse_other_notation(account, contact.id, contact.phone)
+            .await?;
         let part = part_of(contact.id);
         let row = partitions::new_row(self.store(), account, contact.id).await?;
         let _counting = self.inner.contacts.counting(account, part).await;
@@ -163,7 +145,7 @@ impl Directory {
         mut new: Vec<NewContact>,
     ) -> Result<usize, DirectoryError> {
         let mut seen = BTreeSet::new();
-        new.retain(|contact| seen.insert(contact.phone));
+        new.retain(|contact| seen.insert(contact.phone.duplicate_key()));
         let create = |new| async move {
             match self.create_contact(account, new).await {
                 Err(error) if error == DirectoryError::taken("phone_number") => Ok(0),
@@ -241,10 +223,11 @@ impl Directory {
         }
         let permit = self.inner.contacts.searching.acquire().await;
         let _permit = permit.map_err(|_| DirectoryError::Busy)?;
-        let filter = filter.prepared();
+        let search = filter.search.as_deref().map(Search::new);
         let mut all = NewestFirst::open(self.store(), account, None, SEARCH_ROWS).await?;
         while let Some(contact) = all.next().await? {
-            if filter.matches(&contact) {
+            let is_in_group = filter.group_id.is_none() || contact.group_id == filter.group_id;
+            if is_in_group && search.as_ref().is_none_or(|it| is_found(&contact, it)) {
                 results.total += 1;
                 add(contact, &mut results.items);
             }
@@ -263,6 +246,12 @@ impl Directory {
         id: ContactId,
         change: ContactChange,
     ) -> Result<Contact, DirectoryError> {
+        // A contact keeps its number, even if an earlier version has stored both notations.
+        if let Some(phone) = change.phone
+            && phone_row(account, phone).get(self.store()).await? != Some(id)
+        {
+            self.refuse_other_notation(account, id, phone).await?;
+        }
         let put = |contact: &mut Contact| {
             let former = contact.phone;
             change.apply(contact);
@@ -304,6 +293,23 @@ impl Directory {
             }
         }
         Err(DirectoryError::Busy)
+    }
+
+    /// Fails if another contact than `id` has the other notation of a Mexican or Brazilian number.
+    async fn refuse_other_notation(
+        &self,
+        account: AccountId,
+        id: ContactId,
+        phone: Phone,
+    ) -> Result<(), DirectoryError> {
+        let is_other = |it: &Phone| *it != phone && it.duplicate_key() == phone.duplicate_key();
+        let Some(other) = phone.notations().find(is_other) else {
+            return Ok(());
+        };
+        match phone_row(account, other).get(self.store()).await? {
+            Some(owner) if owner != id => Err(DirectoryError::taken("phone_number")),
+            _ => Ok(()),
+        }
     }
 
     async fn contact_count(&self, account: AccountId) -> Result<u64, StoreError> {

@@ -10,6 +10,7 @@ use zajil_model::address_range::AddressRange;
 use zajil_model::id::{AccountId, ContactId, InstanceId, KeyId, TemplateId, UserId};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::{Country, Phone};
+use zajil_model::suppression::OptOutScope;
 use zajil_model::time::Timestamp;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +25,12 @@ pub struct Account {
     /// Replies that opt a recipient out, in addition to those of [`opt_out`](zajil_model::opt_out).
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub stop_words: Vec<String>,
+    /// What words such as "cancel" stop.
+    #[serde(default, skip_serializing_if = "OptOutScope::is_default")]
+    pub ambiguous_words_stop: OptOutScope,
+    /// Text that a person gets once, after a reply that opts them out.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub opt_out_confirmation: Option<String>,
     /// Default country of phone numbers without a country code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub country: Option<Country>,

@@ -106,7 +106,7 @@ pub struct ContactChange {
 
 #[derive(Clone, Debug, Default)]
 pub struct ContactFilter {
-    /// Text that the name, phone number or label must contain. Upper and lower case are equal.
+    /// Text that the name, phone number or label must contain, in any spelling or notation.
     pub search: Option<String>,
     pub group_id: Option<i64>,
 }

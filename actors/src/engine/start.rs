@@ -74,14 +74,6 @@ impl Features {
             channel_management.clone(),
             instances.clone(),
         );
-        let callbacks = Callbacks::new(
-            node.clone(),
-            directory.clone(),
-            instances.clone(),
-            opt_outs.clone(),
-            media.clone(),
-            channel_templates.clone(),
-        );
         let webhooks = Webhooks::new(
             node.clone(),
             directory.clone(),
@@ -103,6 +95,15 @@ impl Features {
             node.shard_router.clone(),
         );
         let acceptor = Acceptor::new(node.clone(), instances.clone(), idempotency.clone());
+        let callbacks = Callbacks::new(
+            node.clone(),
+            directory.clone(),
+            instances.clone(),
+            opt_outs.clone(),
+            media.clone(),
+            channel_templates.clone(),
+            acceptor.clone(),
+        );
         callbacks.store_reports(reported);
         media.start_downloads();
         instances.start();

@@ -87,6 +87,7 @@ mod tests {
             media: None,
             reply_to: None,
             moved_to: None,
+            channel_object: None,
         };
         let record = InboundRecord {
             id: id(1),

@@ -1,5 +1,7 @@
 //! Detects the type of a file from its first bytes. The types that clients state are ignored.
 
+use zajil_model::message::file_name::extension;
+
 /// First bytes of Word, Excel and PowerPoint files before 2007.
 const OLD_OFFICE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
 
@@ -16,6 +18,10 @@ const TEXTUAL: [&str; 5] = [
 pub(super) fn detect(first: &[u8], name: Option<&str>) -> &'static str {
     if first.starts_with(OLD_OFFICE) {
         return old_office_type(name);
+    }
+    // PHP scripts often print an empty line before the file, and readers of PDF skip it.
+    if trimmed(first).starts_with(b"%PDF-") {
+        return "application/pdf";
     }
     let mime_type = infer::get(first).map(|kind| kind.mime_type());
     if is_text(first) {
@@ -34,16 +40,34 @@ pub(super) fn detect(first: &[u8], name: Option<&str>) -> &'static str {
         Some("video/x-m4v") => "video/mp4",
         Some(mime_type) => mime_type,
         None if is_mp4 => "video/mp4",
+        // Frames of Layer III in MPEG 2.5, 2 and 1, without a tag before them.
+        None if matches!(first, [0xff, 0xe2 | 0xe3 | 0xf2 | 0xf3 | 0xfa, ..]) => "audio/mpeg",
         None => "application/octet-stream",
     }
+}
+
+/// Whether a text begins like a web page, or like a response in JSON or XML.
+pub(super) fn is_web_response(first: &[u8]) -> bool {
+    match trimmed(first) {
+        [b'<', next, ..] => next.is_ascii_alphabetic() || b"!?".contains(next),
+        [b'{' | b'[', rest @ ..] => {
+            matches!(rest.trim_ascii_start(), [b'"' | b'{' | b'}' | b']', ..])
+        }
+        _ => false,
+    }
+}
+
+fn trimmed(first: &[u8]) -> &[u8] {
+    first
+        .strip_prefix(b"\xef\xbb\xbf")
+        .unwrap_or(first)
+        .trim_ascii_start()
 }
 
 /// Returns the type of a Word, Excel or PowerPoint file from before 2007. All three begin with the
 /// same bytes, so the extension of the file name decides.
 fn old_office_type(name: Option<&str>) -> &'static str {
-    let extension = name.and_then(|name| name.rsplit_once('.'));
-    let extension = extension.map(|(_, extension)| extension.to_ascii_lowercase());
-    match extension.as_deref() {
+    match name.and_then(extension).as_deref() {
         Some("doc") => "application/msword",
         Some("xls") => "application/vnd.ms-excel",
         Some("ppt") => "application/vnd.ms-powerpoint",
@@ -54,7 +78,15 @@ fn old_office_type(name: Option<&str>) -> &'static str {
 /// Whether the bytes can be text in any common encoding. Browsers use the same rule.
 fn is_text(first: &[u8]) -> bool {
     let is_binary = |byte: &u8| matches!(byte, 0..=8 | 0x0b | 0x0e..=0x1a | 0x1c..=0x1f);
-    !first.iter().any(is_binary)
+    let is_utf16 = |rest: &[u8], low: usize| {
+        let is_control = |unit: &[u8]| unit[1 - low] == 0 && is_binary(&unit[low]);
+        !rest.chunks_exact(2).any(is_control)
+    };
+    match first {
+        [0xff, 0xfe, rest @ ..] => is_utf16(rest, 0),
+        [0xfe, 0xff, rest @ ..] => is_utf16(rest, 1),
+        _ => !first.iter().any(is_binary),
+    }
 }
 
 #[cfg(test)]
@@ -63,7 +95,10 @@ mod tests {
 
     #[test]
     fn types_have_the_names_of_whatsapp() {
-        let cases: [(&[u8], &str); 8] = [
+        let cases: [(&[u8], &str); 11] = [
+            (b"\xff\xe3\x18\xc4\0\0", "audio/mpeg"),
+            (b"\xff\xfeH\0i\0\x33\x06", "text/plain"),
+            (b"\r\n%PDF-1.7\n%\0", "application/pdf"),
             (b"\xff\xd8\xff\xe0\0\x10JFIF", "image/jpeg"),
             (b"%PDF-1.7\n%\0", "application/pdf"),
             (b"\0\0\0\x18ftypM4A \0\0\0\0", "audio/mp4"),

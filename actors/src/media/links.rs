@@ -5,23 +5,30 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::stream;
-use http::header::USER_AGENT;
+use http::header::{LOCATION, USER_AGENT};
 use http::{HeaderMap, HeaderValue, StatusCode};
+use tokio::time::Instant;
 use zajil_egress::{Download, EgressError, Limits, Target};
 use zajil_model::id::AccountId;
+use zajil_model::message::{file_name, link};
 
+use super::disposition::stated_file_name;
 use super::save::NewFile;
 use super::{FileCheck, MAX_FILE_BYTES, MediaError, MediaLibrary, MediaSource, StoredMedia};
 
 /// Time limit of a download. The request that contains the link waits for it.
 const LINK_TIMEOUT: Duration = Duration::from_secs(60);
 
+/// A short link to a shared file in a storage service needs three.
+const MAX_REDIRECTS: usize = 5;
+
 /// Some servers refuse requests without this header.
 const PROGRAM: &str = concat!("Zajil/", env!("CARGO_PKG_VERSION"));
 
 impl MediaLibrary {
     /// Downloads a file for an account. `check` is called repeatedly while the file arrives. If it
-    /// returns an error, the download ends.
+    /// returns an error, the download ends. Without a `name` that tells its type, the file gets the
+    /// one that its server states, or that of the link.
     ///
     /// # Errors
     /// The same as for [`upload`](Self::upload), `Unfit` by `check`, or `Link` if the server cannot
@@ -34,7 +41,21 @@ impl MediaLibrary {
         check: &FileCheck<'_>,
     ) -> Result<StoredMedia, MediaError> {
         let _slot = self.0.uploads.acquire(account).ok_or(MediaError::Busy)?;
-        let download = self.open_link(link).await?;
+        let (download, last) = self.follow(link).await?;
+        let [first, last] = [link, &last].map(|it| link::file_name(&it.to_string()));
+        // A redirect to `login.html` does not mean that the sender wanted a web page.
+        let last = last.filter(|name| {
+            file_name::extension(name).is_some_and(|it| file_name::type_of(&it).is_some())
+        });
+        let names = [
+            name.map(str::to_owned),
+            stated_file_name(&download.headers),
+            first,
+            last,
+        ];
+        let names = || names.iter().flatten().map(String::as_str);
+        let name = names().find(|name| file_name::extension(name).is_some());
+        let name = name.or_else(|| names().next());
         let pieces = stream::unfold(download, |mut download| async move {
             let piece = download.next().await?;
             Some((piece.map_err(io::Error::other), download))
@@ -50,24 +71,43 @@ impl MediaLibrary {
         self.save(new, pieces).await
     }
 
-    async fn open_link(&self, link: &Target) -> Result<Download, MediaError> {
+    /// Returns the response with the file, and its URL. Each redirect is a request of its own, so its
+    /// address is checked like the first.
+    async fn follow(&self, link: &Target) -> Result<(Download, Target), MediaError> {
         let failed = MediaError::Link;
-        let settings = self.0.settings.get();
-        let settings = settings.ok_or_else(|| failed("the node is starting".to_owned()))?;
+        let (mut link, deadline) = (link.clone(), Instant::now() + LINK_TIMEOUT);
+        for redirects in 0..=MAX_REDIRECTS {
+            let download =
+                self.open_link(&link, deadline)
+                    .await
+                    .map_err(|reason| match redirects {
+                        0 => failed(reason),
+                        _ => failed(format!("it redirects to {}: {reason}", link.host())),
+                    })?;
+            let location = match (download.status, download.headers.get(LOCATION)) {
+                (StatusCode::OK, _) => return Ok((download, link)),
+                (status, Some(location)) if status.is_redirection() => location.as_bytes(),
+                (status, _) => {
+                    return Err(failed(format!("the server answered with status {status}")));
+                }
+            };
+            let next = link.join(&String::from_utf8_lossy(location));
+            link = next.map_err(|error| failed(format!("the address of its redirect {error}")))?;
+        }
+        Err(failed(format!(
+            "it redirects more than {MAX_REDIRECTS} times; use the address of the file itself"
+        )))
+    }
+
+    async fn open_link(&self, link: &Target, deadline: Instant) -> Result<Download, String> {
+        let settings = self.0.settings.get().ok_or("the node is starting")?;
         let headers = HeaderMap::from_iter([(USER_AGENT, HeaderValue::from_static(PROGRAM))]);
         let limits = Limits {
-            timeout: LINK_TIMEOUT,
+            timeout: deadline.saturating_duration_since(Instant::now()),
             max_response_bytes: MAX_FILE_BYTES as usize,
         };
         let download = settings.egress.get(link, headers, limits).await;
-        let download = download.map_err(|error| failed(reason(&error)))?;
-        match download.status {
-            StatusCode::OK => Ok(download),
-            status if status.is_redirection() => Err(failed(
-                "the server redirects to another address; use that address instead".to_owned(),
-            )),
-            status => Err(failed(format!("the server answered with status {status}"))),
-        }
+        download.map_err(|error| reason(&error))
     }
 }
 

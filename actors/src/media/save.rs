@@ -8,9 +8,10 @@ use bytes::Bytes;
 use futures_util::stream::{Stream, StreamExt as _};
 use sha2::{Digest, Sha256};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::message::MediaFile;
+use zajil_model::message::{MediaFile, file_name};
 use zajil_transport::Unfit;
 
+use super::container::Container;
 use super::draft::Draft;
 use super::rows::{FileRecord, PART_BYTES};
 use super::{
@@ -54,6 +55,8 @@ struct Arriving<'a> {
     size: u64,
     /// `None` before the first part is complete.
     mime_type: Option<&'static str>,
+    /// Set if the end of the file may change its type.
+    container: Option<Container>,
     /// Beginning of the next part.
     part: Vec<u8>,
 }
@@ -65,6 +68,22 @@ impl MediaSource {
             Self::Link => LINK_LIFETIME,
             Self::Inbound => INBOUND_LIFETIME,
         }
+    }
+}
+
+impl NewFile<'_> {
+    /// Refuses what an account cannot have meant. What people send is kept as it is.
+    fn check_content(&self, mime_type: &str, first: &[u8]) -> Result<(), String> {
+        let name = self.name.unwrap_or_default();
+        let is_meant = match (self.source, file_name::extension(name).as_deref()) {
+            (MediaSource::Inbound, _) => return Ok(()),
+            (_, None) | (MediaSource::Link, Some("txt" | "csv" | "tsv" | "ics" | "vcf")) => false,
+            _ => true,
+        };
+        if !is_meant && mime_type.starts_with("text/") && file_type::is_web_response(first) {
+            return Err("it is a web page, JSON or XML, and its name does not say so".to_owned());
+        }
+        file_name::check(name, mime_type)
     }
 }
 
@@ -98,24 +117,40 @@ impl Arriving<'_> {
 
     async fn store_part(&mut self) -> Result<(), MediaError> {
         let part = std::mem::take(&mut self.part);
-        let name = self.new.name;
-        let detect = || file_type::detect(&part, name);
-        let mime_type = *self.mime_type.get_or_insert_with(detect);
-        if let Some(check) = self.new.check {
-            let so_far = MediaFile {
-                sha256: [0; 32],
-                mime_type: mime_type.into(),
-                size: self.size,
-            };
-            check(&so_far).map_err(MediaError::Unfit)?;
+        if self.mime_type.is_none() {
+            let mime_type = file_type::detect(&part, self.new.name);
+            let checked = self.new.check_content(mime_type, &part);
+            checked.map_err(MediaError::WrongContent)?;
+            self.mime_type = Some(mime_type);
+            self.container = Container::of(mime_type, &part);
+        }
+        match &mut self.container {
+            Some(container) => container.add(&part),
+            None => self.check_so_far()?,
         }
         Ok(self.draft.add_part(part).await?)
+    }
+
+    fn check_so_far(&self) -> Result<(), MediaError> {
+        let (Some(check), Some(mime_type)) = (self.new.check, self.mime_type) else {
+            return Ok(());
+        };
+        let so_far = MediaFile {
+            sha256: [0; 32],
+            mime_type: mime_type.into(),
+            size: self.size,
+        };
+        check(&so_far).map_err(MediaError::Unfit)
     }
 
     /// Stores the last part.
     async fn finish(mut self) -> Result<(Draft, MediaFile), MediaError> {
         if !self.part.is_empty() {
             self.store_part().await?;
+        }
+        if let Some(container) = self.container.take() {
+            self.mime_type = container.mime_type().or(self.mime_type);
+            self.check_so_far()?;
         }
         // A file without any part is empty.
         let mime_type = self.mime_type.ok_or(MediaError::Empty)?;
@@ -175,6 +210,7 @@ impl MediaLibrary {
             hash: Sha256::new(),
             size: 0,
             mime_type: None,
+            container: None,
             part: Vec::new(),
         };
         let mut bytes = pin!(bytes);

@@ -15,6 +15,7 @@ use super::*;
 use crate::channel::Channels;
 use crate::runtime::ids::{OpenMode, ShardClocks};
 
+mod containers;
 mod links;
 
 const DAY: Duration = Duration::from_secs(86_400);

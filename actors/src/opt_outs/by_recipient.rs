@@ -35,6 +35,20 @@ impl OptOuts {
         }
     }
 
+    /// Returns what the durable requests for an address say. The opt-outs in memory also have stops
+    /// that are not stored yet.
+    pub(crate) async fn stored_consent(
+        &self,
+        account: AccountId,
+        address: &Address,
+    ) -> Result<Consent, StoreError> {
+        let stored = requests::read(self.list.store(), account, address).await?;
+        Ok(stored
+            .iter()
+            .map(Consent::of)
+            .fold(Consent::default(), Consent::merged))
+    }
+
     /// Adds the rows and events of requests and links to those of an append. `id` is an id that the
     /// shard has issued for this append. Call [`Self::finish_plan`] with its result.
     pub(crate) async fn plan(

@@ -44,6 +44,7 @@ pub struct NewEndpoint {
     pub selection: Selection,
     /// From 1 to [`MAX_EVENTS_PER_POST`](zajil_model::webhook::MAX_EVENTS_PER_POST).
     pub events_per_post: usize,
+    pub accept_redirects: bool,
     /// Headers that each post gets, by name.
     pub headers: Secrets,
     /// Whether the new endpoint is enabled at once. If a user enables it later, it gets all events
@@ -61,6 +62,7 @@ pub struct EndpointChange {
     pub instances: Option<BTreeSet<InstanceId>>,
     pub statuses: Option<StatusEvents>,
     pub events_per_post: Option<usize>,
+    pub accept_redirects: Option<bool>,
     /// Replaces all headers.
     pub headers: Option<Secrets>,
     /// If an endpoint is enabled again, it gets all events since it was disabled, but none that are
@@ -135,9 +137,11 @@ impl Webhooks {
     pub(super) fn check_format(
         &self,
         events_per_post: usize,
+        accept_redirects: bool,
         events: &BTreeSet<EventKind>,
     ) -> Result<(), EndpointError> {
-        let is_new = events_per_post > 1 || events.contains(&EventKind::EndpointGap);
+        let is_new =
+            events_per_post > 1 || accept_redirects || events.contains(&EventKind::EndpointGap);
         if is_new && self.0.context.node.format() < StoredFormat::V3 {
             return Err(EndpointError::EarlierRelease);
         }

@@ -37,7 +37,11 @@ impl Webhooks {
         if !self.0.context.node.all_have_webhooks().await {
             return Err(EndpointError::EarlierRelease);
         }
-        self.check_format(new.events_per_post, &new.selection.events)?;
+        self.check_format(
+            new.events_per_post,
+            new.accept_redirects,
+            &new.selection.events,
+        )?;
         let headers = read_headers(&new.headers)?;
         let instances = &new.selection.instances;
         self.check_instances(account, instances).await?;
@@ -51,6 +55,7 @@ impl Webhooks {
             url: new.url,
             selection: new.selection,
             events_per_post: new.events_per_post,
+            accept_redirects: new.accept_redirects,
             header_names: headers.iter().map(|(name, _)| name.to_owned()).collect(),
             headers: channels.seal(id.get(), &headers)?,
             secret: channels.seal(id.get(), &secret.secrets())?,
@@ -100,7 +105,11 @@ impl Webhooks {
         change: EndpointChange,
     ) -> Result<EndpointRecord, EndpointError> {
         let events = change.events.clone().unwrap_or_default();
-        self.check_format(change.events_per_post.unwrap_or(1), &events)?;
+        self.check_format(
+            change.events_per_post.unwrap_or(1),
+            change.accept_redirects == Some(true),
+            &events,
+        )?;
         if let Some(url) = &change.url {
             self.check_url(url).await?;
         }
@@ -121,6 +130,7 @@ impl Webhooks {
         self.update(account, id, move |record| {
             change.apply_selection(record);
             record.events_per_post = change.events_per_post.unwrap_or(record.events_per_post);
+            record.accept_redirects = change.accept_redirects.unwrap_or(record.accept_redirects);
             if let Some(headers) = &headers {
                 (record.header_names, record.headers) = headers.clone();
             }

@@ -3,7 +3,7 @@
 use std::time::{Duration, SystemTime};
 
 use bytes::Bytes;
-use http::header::RETRY_AFTER;
+use http::header::{LOCATION, RETRY_AFTER};
 use http::{HeaderMap, StatusCode};
 use serde::{Deserialize, Serialize};
 use zajil_egress::{Limits, PostResponse};
@@ -31,6 +31,14 @@ pub struct ResponseSummary {
     #[serde(default, skip_serializing_if = "str::is_empty")]
     pub text: Box<str>,
     pub duration_ms: u32,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_accepted_redirect: bool,
+}
+
+impl ResponseSummary {
+    pub fn is_accepted(&self) -> bool {
+        self.is_accepted_redirect || self.status.is_some_and(|it| (200..300).contains(&it))
+    }
 }
 
 pub(super) struct PostResult {
@@ -46,9 +54,30 @@ impl PostResult {
             summary: ResponseSummary {
                 status: None,
                 text: reason.into(),
+                is_accepted_redirect: false,
                 duration_ms: millis(took),
             },
             response: ReceiverResponse::Unavailable { retry_after: None },
+            took,
+        }
+    }
+
+    fn of(posted: &PostResponse, accept_redirects: bool, took: Duration, now: Timestamp) -> Self {
+        let is_accepted_redirect = accept_redirects && leads_to_result(posted.status);
+        let (text, response) = if is_accepted_redirect {
+            (String::new(), ReceiverResponse::Delivered)
+        } else {
+            (explain(posted), classify(posted, now))
+        };
+        let summary = ResponseSummary {
+            status: Some(posted.status.as_u16()),
+            text: text.into(),
+            duration_ms: millis(took),
+            is_accepted_redirect,
+        };
+        Self {
+            summary,
+            response,
             took,
         }
     }
@@ -70,17 +99,32 @@ pub(super) async fn post(
     let posted = client.post(&receiver.url, headers, body, limits).await;
     let took = clock.mono().since(begun);
     match posted {
-        Ok(response) => PostResult {
-            summary: ResponseSummary {
-                status: Some(response.status.as_u16()),
-                text: String::from_utf8_lossy(&response.body).into(),
-                duration_ms: millis(took),
-            },
-            response: classify(&response, clock.now()),
-            took,
-        },
+        Ok(response) => PostResult::of(&response, receiver.accept_redirects, took, clock.now()),
         Err(error) => PostResult::none(&error.to_string(), took),
     }
+}
+
+/// Whether a status can mean that a post was processed. The other redirects say that it was not.
+fn leads_to_result(status: StatusCode) -> bool {
+    matches!(status, StatusCode::FOUND | StatusCode::SEE_OTHER)
+}
+
+/// Returns the body of a response, or for a redirect, where it leads and what to do.
+fn explain(response: &PostResponse) -> String {
+    let location = response.headers.get(LOCATION);
+    let Some(location) = location.filter(|_| response.status.is_redirection()) else {
+        return String::from_utf8_lossy(&response.body).into_owned();
+    };
+    let shown = &location.as_bytes()[..location.len().min(MAX_RESPONSE_BYTES)];
+    let remedy = if leads_to_result(response.status) {
+        "Set accept_redirects if the URL has stored the event, or else change the URL"
+    } else {
+        "Change the URL"
+    };
+    format!(
+        "{remedy}. It redirects to {}",
+        String::from_utf8_lossy(shown)
+    )
 }
 
 fn millis(duration: Duration) -> u32 {

@@ -45,6 +45,7 @@ pub struct EndpointSecret(String);
 /// Data for the posts to an endpoint, decrypted.
 pub(super) struct Receiver {
     pub(super) url: Target,
+    pub(super) accept_redirects: bool,
     headers: HeaderMap,
     key: Key,
     /// The key from before the last rotation, and the end of its validity.
@@ -116,6 +117,7 @@ impl Receiver {
         let former = former.and_then(|former| Some((key(&former.secret).ok()?, former.until)));
         Ok(Self {
             url: record.url.clone(),
+            accept_redirects: record.accept_redirects,
             headers,
             key: key(&record.secret)?,
             former,

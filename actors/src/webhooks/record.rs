@@ -28,6 +28,9 @@ pub struct EndpointRecord {
     /// Maximum number of events in a post. With more than one, every body is a list of events.
     #[serde(default = "one")]
     pub events_per_post: usize,
+    /// Whether 302 and 303 mean that an event is delivered.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub accept_redirects: bool,
     /// Names of the headers that the account added. Their values are secret.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub header_names: Vec<String>,
@@ -75,6 +78,7 @@ pub(super) fn example(selection: Selection) -> EndpointRecord {
         url: "https://example.com/hook".parse().unwrap(),
         selection,
         events_per_post: 1,
+        accept_redirects: false,
         header_names: Vec::new(),
         headers: SealedSecrets::default(),
         secret: SealedSecrets::default(),

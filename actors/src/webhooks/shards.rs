@@ -154,6 +154,7 @@ mod tests {
             url: url.parse().unwrap(),
             selection: Selection::default(),
             events_per_post: 1,
+            accept_redirects: false,
             headers: Secrets::default(),
             enabled: true,
         };

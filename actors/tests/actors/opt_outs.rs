@@ -14,6 +14,7 @@ use zajil_actors::opt_outs::Lifted;
 use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_transport::TransportEvent;
 
+mod account_rules;
 mod cluster;
 mod earlier;
 

@@ -27,7 +27,7 @@ pub(crate) fn read_form(
     Ok(Multipart::new(pieces.map_err(BodyError), boundary))
 }
 
-fn boundary(headers: &HeaderMap) -> Result<String, ApiError> {
+pub(super) fn boundary(headers: &HeaderMap) -> Result<String, ApiError> {
     let declared = headers.get(CONTENT_TYPE);
     let declared = declared.and_then(|value| value.to_str().ok());
     multer::parse_boundary(declared.unwrap_or_default())

@@ -239,6 +239,7 @@ fn inbound(now: Timestamp) -> InboundRecord {
             }),
             reply_to: None,
             moved_to: None,
+            channel_object: None,
         },
         reply_to: None,
     }

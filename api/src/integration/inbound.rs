@@ -5,6 +5,7 @@ use std::slice::from_ref;
 
 use axum::extract::{Request, State};
 use serde::Serialize;
+use serde_json::Value;
 use utoipa::ToSchema;
 use zajil_actors::inbound::{self, InboundQuery, InboundRecord};
 use zajil_model::id::MessageId;
@@ -55,6 +56,18 @@ pub(crate) struct Inbound {
     selected: Option<InboundChoice>,
     /// File that came with the message.
     media: Option<InboundFile>,
+    /// The catalogue and the items of an order, as in `channel_object`.
+    #[schema(value_type = Option<Object>)]
+    order: Option<Value>,
+    /// The advertisement or post that led the person to write, as in `channel_object`.
+    #[schema(value_type = Option<Object>)]
+    referral: Option<Value>,
+    /// The product that the person asks about, as in `channel_object`.
+    #[schema(value_type = Option<Object>)]
+    referred_product: Option<Value>,
+    /// The message as the channel reported it. `null` if it is larger than 32 KiB.
+    #[schema(value_type = Option<Object>)]
+    channel_object: Option<Value>,
     /// Id of your message that this one replies to.
     reply_to: Option<u64>,
     /// Key of the message, for `reply_to` and for reactions.
@@ -99,6 +112,15 @@ impl Inbound {
             id: choice.id,
             title: choice.title,
         };
+        let json = message.channel_object.as_deref();
+        let object: Option<Value> = json.and_then(|json| serde_json::from_str(json).ok());
+        let part = |path| {
+            object
+                .as_ref()?
+                .pointer(path)
+                .filter(|it| it.is_object())
+                .cloned()
+        };
         let chat = message.sender.addresses().next();
         Self {
             id: record.id.get(),
@@ -118,6 +140,10 @@ impl Inbound {
             content: message.text,
             selected: message.selected.map(choice),
             media: file,
+            order: part("/order"),
+            referral: part("/referral"),
+            referred_product: part("/context/referred_product"),
+            channel_object: object,
             written_at: ApiTime(message.at),
             received_at: ApiTime(record.received_at),
         }

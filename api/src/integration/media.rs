@@ -113,6 +113,10 @@ impl From<MediaError> for ApiError {
         match error {
             MediaError::NotFound => Self::NotFound,
             MediaError::Empty => Self::field("file", "must not be empty."),
+            MediaError::WrongContent(why) => {
+                let remedy = "Send the bytes of the file, not base64 or JSON, or correct its name.";
+                Self::field("file", format!("is refused: {why}. {remedy}"))
+            }
             MediaError::TooLarge => Self::TooLarge(MAX_FILE),
             MediaError::Unfit(_) => Self::field("file", "is not accepted by the channel."),
             MediaError::AccountFull(most) => Self::WrongState(

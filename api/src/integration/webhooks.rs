@@ -54,6 +54,9 @@ pub(crate) struct ShownEndpoint {
     statuses: &'static str,
     /// Maximum number of events in a post.
     events_per_post: u64,
+    /// Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.
+    #[schema(required = false)]
+    accept_redirects: bool,
     /// Whether events are sent now.
     enabled: bool,
     /// Why the webhook is disabled: `requested`, `gone` (the URL answered with status 410) or
@@ -107,6 +110,7 @@ impl ShownEndpoint {
             headers: headers.map(|name| (name.clone(), HIDDEN)).collect(),
             statuses: selection.statuses.label(),
             events_per_post: record.events_per_post as u64,
+            accept_redirects: record.accept_redirects,
             enabled: record.is_enabled(),
             disabled_reason: record.disabled_reason.map(|reason| reason.label()),
             secret: None,

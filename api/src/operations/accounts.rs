@@ -5,14 +5,16 @@ use http::StatusCode;
 use serde_json::{Value, json};
 use zajil_actors::directory::{Account, AccountDefaults, User, check_user};
 use zajil_model::message::OnAmbiguous;
-use zajil_model::opt_out;
+use zajil_model::opt_out::{self, confirmation};
 use zajil_model::phone::Country;
+use zajil_model::suppression::OptOutScope;
 
 use super::{MAX_WORDS, OperatorAuth, OpsState};
 use crate::account::find_account;
 use crate::api_time::ApiTime;
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
 use crate::integration::send_common::on_ambiguous_word;
 use crate::json::JsonValue;
 use crate::request::{RequestUrl, WriteRequest};
@@ -67,6 +69,9 @@ request_body! {
         account_id: Option<IdOrName>,
         on_ambiguous: Option<OnAmbiguous>,
         stop_words: Option<StopWords>,
+        ambiguous_words_stop: Option<OptOutScope>,
+        /// An empty text removes it.
+        opt_out_confirmation: Option<Text<0, { confirmation::MAX_TEXT }>>,
         country: Option<CountryChange>,
     }
 }
@@ -89,6 +94,8 @@ impl FromValue for StopWords {
 }
 
 impl FromValue for CountryChange {
+    const KEEPS_EMPTY: bool = true;
+
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
         match value {
             JsonValue::Text(text) if text.is_empty() => Ok(Self(None)),
@@ -99,13 +106,26 @@ impl FromValue for CountryChange {
 
 impl AccountChange {
     const fn is_empty(&self) -> bool {
-        self.on_ambiguous.is_none() && self.stop_words.is_none() && self.country.is_none()
+        self.on_ambiguous.is_none()
+            && self.stop_words.is_none()
+            && self.country.is_none()
+            && !self.has_opt_out_rules()
+    }
+
+    const fn has_opt_out_rules(&self) -> bool {
+        self.ambiguous_words_stop.is_some() || self.opt_out_confirmation.is_some()
     }
 
     fn apply(&self, account: &mut Account) {
         account.on_ambiguous = self.on_ambiguous.unwrap_or(account.on_ambiguous);
         if let Some(StopWords(words)) = &self.stop_words {
             account.stop_words.clone_from(words);
+        }
+        if let Some(scope) = self.ambiguous_words_stop {
+            account.ambiguous_words_stop = scope;
+        }
+        if let Some(Text(text)) = &self.opt_out_confirmation {
+            account.opt_out_confirmation = (!text.trim().is_empty()).then(|| text.clone());
         }
         if let Some(CountryChange(country)) = self.country {
             account.country = country;
@@ -121,12 +141,17 @@ pub(super) async fn change_account(
 ) -> HandlerResult {
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
     let (body, mut report) = request.parse::<AccountChange>()?;
-    let settings = ["on_ambiguous", "stop_words", "country"];
-    if body.is_empty() && !settings.iter().any(|name| report.has(name)) {
-        let error = "is required when neither stop words nor country is present.";
-        report.add_error("on_ambiguous", error);
+    if body.is_empty() && report.is_clean() {
+        report.add_error(
+            "on_ambiguous",
+            "is required when no other setting is present.",
+        );
     }
     let warnings = report.into_warnings()?;
+    if body.has_opt_out_rules() && !ops.api.engine.callbacks().follows_opt_out_rules() {
+        let remedy = "A node of version 0.2 would ignore this setting. Upgrade all nodes first.";
+        return Err(ApiError::WrongState(remedy.into()));
+    }
     let named = body.account_id.as_ref().map(|named| named.0.as_str());
     let named = find_account(&ops.api, named, "account_id").await?;
     let directory = ops.api.engine.directory();
@@ -149,6 +174,8 @@ fn account_data(account: &Account) -> Value {
         "created_at": ApiTime(account.created_at),
         "on_ambiguous": on_ambiguous_word(account.on_ambiguous),
         "stop_words": account.stop_words,
+        "ambiguous_words_stop": account.ambiguous_words_stop.label(),
+        "opt_out_confirmation": account.opt_out_confirmation,
         "country": account.country,
     })
 }

@@ -14,7 +14,7 @@ use zajil_model::time::{Day, Timestamp};
 
 use super::FieldError;
 use crate::api_time;
-use crate::json::JsonValue;
+use crate::json::{JsonValue, Member};
 
 /// Limit below which JSON numbers keep all digits: 2^53.
 const EXACT: f64 = 9_007_199_254_740_992.0;
@@ -80,20 +80,23 @@ pub(crate) fn scalar(value: JsonValue<'_>) -> Result<String, FieldError> {
     }
 }
 
+/// Reads an array. PHP writes one that was filtered or sorted as an object with numbers as names.
 pub(crate) fn list(value: JsonValue<'_>) -> Result<Vec<JsonValue<'_>>, FieldError> {
+    let is_item = |(name, _): &Member<'_>| name.parse::<u64>().is_ok();
     match value {
         JsonValue::List(items) => Ok(items),
+        JsonValue::Object(members) if !members.is_empty() && members.iter().all(is_item) => {
+            Ok(members.into_iter().map(|(_, item)| item).collect())
+        }
         _ => Err("must be an array.".into()),
     }
 }
 
-#[expect(
-    clippy::needless_pass_by_value,
-    reason = "every parser takes its value"
-)]
+/// Reads a boolean, also as forms and PHP write it.
 pub(crate) fn boolean(value: JsonValue<'_>) -> Result<bool, FieldError> {
-    match value {
-        JsonValue::Bool(flag) => Ok(flag),
+    match scalar(value).as_deref() {
+        Ok("true" | "1") => Ok(true),
+        Ok("false" | "0") => Ok(false),
         _ => Err("must be true or false.".into()),
     }
 }
@@ -122,6 +125,10 @@ pub(crate) fn number(
         let number = match value {
             JsonValue::Whole(number) => number as f64,
             JsonValue::Float(number) => number,
+            JsonValue::Text(text) => {
+                let number = text.parse().ok().filter(|it: &f64| it.is_finite());
+                number.ok_or("must be a number.")?
+            }
             _ => return Err("must be a number.".into()),
         };
         if range.contains(&number) {
@@ -235,10 +242,16 @@ pub(crate) fn instance(value: JsonValue<'_>) -> Result<String, FieldError> {
     }
 }
 
-/// Reads an object of texts, in the order of the document. Leaves out members that are null.
+/// Reads an object of texts, in the order of the document. Leaves out members that are null. The
+/// items of an array get the names `1`, `2` and so on.
 pub(crate) fn pairs(value: JsonValue<'_>) -> Result<Vec<(String, String)>, FieldError> {
-    let JsonValue::Object(members) = value else {
-        return Err("must be an object of strings.".into());
+    let members = match value {
+        JsonValue::Object(members) => members,
+        JsonValue::List(items) => (1_u32..)
+            .map(|it| it.to_string().into())
+            .zip(items)
+            .collect(),
+        _ => return Err("must be an object of strings.".into()),
     };
     let present = members
         .into_iter()

@@ -27,6 +27,9 @@ pub(crate) trait FromObject: Sized {
 }
 
 pub(crate) trait FromValue: Sized {
+    /// Whether an empty text is a value of its own. Otherwise, it leaves an optional field out.
+    const KEEPS_EMPTY: bool = false;
+
     /// An error ends a sentence that begins with the name of the field.
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError>;
 }
@@ -57,6 +60,7 @@ impl<T: FromValue + Default> FromMember for T {
 impl<T: FromValue> FromMember for Option<T> {
     fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
         let value = value.and_then(JsonValue::present);
+        let value = value.filter(|value| T::KEEPS_EMPTY || !value.is_blank());
         value.map(T::from_value).transpose()
     }
 }

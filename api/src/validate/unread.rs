@@ -6,7 +6,7 @@ use super::typed::FromMember;
 use super::{FieldPath, ObjectReader, ValidationReport};
 use crate::json::JsonValue;
 
-/// A field as the client wrote it, or `None` if it is absent or null. It borrows from the body, so
+/// A field as the client wrote it, or `None` if it is absent or blank. It borrows from the body, so
 /// keeping it for later copies nothing.
 #[derive(Debug)]
 pub(crate) struct Unread<'a>(pub(crate) Option<JsonValue<'a>>);

@@ -35,6 +35,8 @@ pub(crate) struct IdOrName(pub(crate) String);
 pub(crate) struct WrittenAddress(pub(crate) String);
 
 impl<const MIN: usize, const MAX: usize> FromValue for Text<MIN, MAX> {
+    const KEEPS_EMPTY: bool = MIN == 0;
+
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
         field::text(MIN, MAX)(value).map(Self)
     }

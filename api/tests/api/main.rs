@@ -12,6 +12,7 @@ mod media;
 mod numbers;
 mod operations;
 mod people;
+mod php;
 mod placeholders;
 mod resources;
 mod sends;

@@ -341,3 +341,18 @@ async fn preview_shows_captions_and_keeps_no_file() {
     assert_eq!(sample["text"], "Hello Sara", "{}", preview.text);
     assert_eq!(server.get(&format!("/media/{id}")).await.data(), before);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn text_is_never_sent_as_a_pdf() {
+    let server = TestServer::new().await;
+    let base64 = r#"{"file": "JVBERi0xLjQK"}"#;
+    for path in ["/media", "/media?filename=menu.pdf"] {
+        let refused = upload(&server, path, "application/json", base64).await;
+        assert_eq!(refused.invalid_fields(), ["file"], "{path}");
+    }
+    let renamed = json!({"media_id": uploaded(&server, base64).await, "filename": "menu.pdf"});
+
+    let refused = server.post("/messages/send-media", to_one(renamed)).await;
+
+    assert_eq!(refused.invalid_fields(), ["media_id"]);
+}

@@ -211,3 +211,21 @@ async fn batch_has_country_of_account_unless_it_names_one() {
     assert_eq!(of_account.data()["country"], "SA", "{}", of_account.text);
     assert_eq!(own.data()["country"], "AE");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn both_notations_of_a_number_are_one_contact() {
+    let server = TestServer::new().await;
+    let contact = |phone| json!({"phone_number": phone, "name": "José"});
+
+    let first = server.post("/contacts", contact("+5511987654321")).await;
+    let second = server.post("/contacts", contact("+551187654321")).await;
+    let path = format!("/contacts/{}", first.data()["id"]);
+    let changed = server.call("PATCH", &path, contact("+551187654321")).await;
+
+    assert_eq!(second.invalid_fields(), ["phone_number"]);
+    assert_eq!(changed.status, 200, "{}", changed.text);
+    for search in ["jose", "+55%2011%2098765-4321"] {
+        let found = server.get(&format!("/contacts?search={search}")).await;
+        assert_eq!(found.data()["total"], 1, "{search}");
+    }
+}

@@ -37,11 +37,15 @@ async fn receive(
     State(posts): State<Posts>,
     headers: HeaderMap,
     body: String,
-) -> (StatusCode, String) {
+) -> impl axum::response::IntoResponse {
     let body = serde_json::from_str(&body).unwrap();
     posts.all.lock().push((headers, body));
     let status = StatusCode::from_u16(posts.status.load(Ordering::Relaxed)).unwrap();
-    (status, format!("It is {}.", status.as_u16()))
+    (
+        status,
+        [("location", "/echo")],
+        format!("It is {}.", status.as_u16()),
+    )
 }
 
 impl Receiver {
@@ -445,4 +449,36 @@ async fn webhooks_need_their_permission() {
         (403, "missing_permission")
     );
     assert!(refused.text.contains("manage_webhooks"), "{}", refused.text);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn redirect_is_explained_and_accepted_on_request() {
+    let (server, receiver) = start().await;
+    receiver.posts.status.store(302, Ordering::Relaxed);
+    let fields = json!({"events": ["message.sent"]});
+    let path = format!(
+        "/webhooks/{}",
+        receiver.register(&server, fields).await["id"]
+    );
+    let test = async || {
+        server
+            .post(&format!("{path}/test"), Value::Null)
+            .await
+            .data()
+    };
+
+    let refused = test().await;
+    server
+        .call("PATCH", &path, json!({"accept_redirects": true}))
+        .await;
+    server.post("/messages/send", text("Hello")).await;
+
+    let advice = refused["response"].as_str().unwrap();
+    assert!(
+        advice.contains("accept_redirects") && advice.ends_with("to /echo"),
+        "{advice}"
+    );
+    assert_eq!(delivery(&server, &path).await["result"], "delivered");
+    receiver.posts.status.store(301, Ordering::Relaxed);
+    assert_eq!(test().await["accepted"], false);
 }

@@ -46,13 +46,17 @@ pub fn base_name(path: &str) -> Option<String> {
 
 /// Decodes percent-encoded characters such as `%20`. Returns `None` if the result is not UTF-8.
 pub fn decoded(text: &str) -> Option<String> {
+    String::from_utf8(decoded_bytes(text)).ok()
+}
+
+pub fn decoded_bytes(text: &str) -> Vec<u8> {
     let (mut bytes, mut rest) = (Vec::with_capacity(text.len()), text.as_bytes());
     while let Some(first) = rest.first() {
         let (byte, length) = escaped(rest).map_or((*first, 1), |byte| (byte, 3));
         bytes.push(byte);
         rest = &rest[length..];
     }
-    String::from_utf8(bytes).ok()
+    bytes
 }
 
 /// Returns the byte of the `%XX` with which a text begins.

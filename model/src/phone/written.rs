@@ -102,7 +102,8 @@ impl Written {
     }
 }
 
-fn digit(character: char) -> Option<char> {
+/// Returns the ASCII form of a digit.
+pub(crate) fn digit(character: char) -> Option<char> {
     if character.is_ascii_digit() {
         return Some(character);
     }

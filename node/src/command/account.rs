@@ -9,12 +9,21 @@ use super::{OperatorArgs, connect};
 use crate::cli::Settings;
 use crate::output::{self, Column};
 
-const COLUMNS: [Column; 5] = [
+const COLUMNS: [Column; 7] = [
     ("account", "/id"),
     ("name", "/name"),
     ("on ambiguous", "/on_ambiguous"),
     ("stop words", "/stop_words"),
     ("country", "/country"),
+    ("ambiguous words stop", "/ambiguous_words_stop"),
+    ("opt-out confirmation", "/opt_out_confirmation"),
+];
+
+const OTHER_SETTINGS: [&str; 4] = [
+    "stop_words",
+    "ambiguous_words_stop",
+    "opt_out_confirmation",
+    "country",
 ];
 
 /// Subcommands of `zajil account`.
@@ -39,12 +48,18 @@ pub enum AccountAction {
         /// Id or name of the account. Optional if there is only one.
         account: Option<String>,
         /// Default for messages whose send outcome is unknown. A message can override it.
-        #[arg(long, value_enum, required_unless_present_any = ["stop_words", "country"])]
+        #[arg(long, value_enum, required_unless_present_any = OTHER_SETTINGS)]
         on_ambiguous: Option<OnAmbiguous>,
         /// Replies that opt people out, in addition to the built-in ones, separated by commas. They
         /// replace the previous list; an empty text clears it.
         #[arg(long, value_name = "WORDS")]
         stop_words: Option<String>,
+        /// What replies such as "cancel" stop, which may be meant for an order.
+        #[arg(long, value_parser = ["all", "marketing"], value_name = "SCOPE")]
+        ambiguous_words_stop: Option<String>,
+        /// Text that a person gets once, after a reply that opts them out. An empty text clears it.
+        #[arg(long, value_name = "TEXT")]
+        opt_out_confirmation: Option<String>,
         /// Country of phone numbers without a country code, such as SA. An empty text clears it.
         #[arg(long)]
         country: Option<String>,
@@ -96,6 +111,8 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             account,
             on_ambiguous,
             stop_words,
+            ambiguous_words_stop,
+            opt_out_confirmation,
             country,
         } => {
             let words = stop_words.as_deref().map(words);
@@ -103,6 +120,8 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
                 "account_id": account,
                 "on_ambiguous": on_ambiguous.map(OnAmbiguous::as_str),
                 "stop_words": words,
+                "ambiguous_words_stop": ambiguous_words_stop,
+                "opt_out_confirmation": opt_out_confirmation,
                 "country": country,
             });
             (Method::PATCH, body)

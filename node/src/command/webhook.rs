@@ -31,7 +31,7 @@ const LIST_COLUMNS: [Column; 7] = [
 
 const SECRET: [Column; 2] = [("webhook", "/id"), ("secret", "/secret")];
 
-const DETAIL_COLUMNS: [Column; 20] = [
+const DETAIL_COLUMNS: [Column; 21] = [
     ("id", "/id"),
     ("URL", "/url"),
     ("enabled", "/enabled"),
@@ -40,6 +40,7 @@ const DETAIL_COLUMNS: [Column; 20] = [
     ("instances", "/instances"),
     ("statuses", "/statuses"),
     ("events per post", "/events_per_post"),
+    ("accepts redirects", "/accept_redirects"),
     ("headers", "/headers"),
     ("failing since", "/failing_since"),
     ("undelivered", "/undelivered"),

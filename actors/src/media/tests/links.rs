@@ -28,7 +28,8 @@ fn fixture_with(config: EgressConfig) -> Fixture {
 }
 
 /// Sends a response to one request, and returns the link to it.
-async fn serve(fixture: &Fixture, response: &'static str) -> Target {
+async fn serve(fixture: &Fixture, response: &str) -> Target {
+    let response = response.to_owned();
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let link = format!("http://{}/a.txt", listener.local_addr().unwrap());
     fixture.tasks.spawn(async move {
@@ -84,17 +85,61 @@ async fn file_that_the_channel_refuses_is_not_kept() {
     assert_eq!(stored, Err(MediaError::Unfit(Unfit::Kind(&["image"]))));
 }
 
+async fn redirect(fixture: &Fixture, to: &Target) -> Target {
+    let moved = format!("HTTP/1.1 302 Found\r\nlocation: {to}\r\ncontent-length: 0\r\n\r\n");
+    serve(fixture, &moved).await
+}
+
 #[tokio::test]
-async fn redirect_is_an_error_with_advice() {
+async fn five_redirects_are_followed() {
     let fixture = fixture();
-    let moved = "HTTP/1.1 302 Found\r\nlocation: /b\r\ncontent-length: 0\r\n\r\n";
-    let link = serve(&fixture, moved).await;
+    for (redirects, size) in [(5, Some(5)), (6, None)] {
+        let mut link = serve(&fixture, HELLO).await;
+        for _ in 0..redirects {
+            link = redirect(&fixture, &link).await;
+        }
 
-    let Err(MediaError::Link(reason)) = download(&fixture, &link).await else {
-        panic!("no error");
-    };
+        let stored = download(&fixture, &link).await;
 
-    assert!(reason.contains("use that address"), "{reason}");
+        assert_eq!(stored.ok().map(|it| it.file.size), size);
+    }
+}
+
+#[tokio::test]
+async fn redirect_is_checked_like_the_link() {
+    let fixture = fixture_with(EgressConfig {
+        allow_networks: vec!["127.0.0.1/32".parse().unwrap()],
+        own_listeners: Vec::new(),
+    });
+    let listener = TcpListener::bind("127.0.0.2:0").await.unwrap();
+    let private = format!("http://{}/a.txt", listener.local_addr().unwrap());
+    let link = redirect(&fixture, &private.parse().unwrap()).await;
+
+    let reason = download(&fixture, &link).await.unwrap_err().to_string();
+
+    assert!(
+        reason.contains("127.0.0.2: the host is not at a public"),
+        "{reason}"
+    );
+}
+
+#[tokio::test]
+async fn server_names_the_file_and_must_not_send_an_error() {
+    let fixture = fixture();
+    for (name, body, is_taken) in [
+        ("17.pdf", "%PDF-1", true),
+        ("17.pdf", "Log in", false),
+        ("17.csv", "{\"a\":1}", false),
+        ("17.csv", "<html>", false),
+    ] {
+        let head = format!("HTTP/1.0 200 OK\r\ncontent-disposition: inline; filename={name}");
+        let link = serve(&fixture, &format!("{head}\r\n\r\n{body}")).await;
+
+        match download(&fixture, &link).await {
+            Ok(stored) => assert_eq!((stored.name.as_deref(), is_taken), (Some(name), true)),
+            Err(error) => assert!(!is_taken && matches!(error, MediaError::WrongContent(_))),
+        }
+    }
 }
 
 #[tokio::test]

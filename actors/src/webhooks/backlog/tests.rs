@@ -44,6 +44,7 @@ async fn endpoint(
         url: url.parse().unwrap(),
         selection,
         events_per_post: 1,
+        accept_redirects: false,
         headers: Secrets::default(),
         enabled,
     };

@@ -28,6 +28,7 @@ async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
         url: format!("http://{receiver}/").parse().unwrap(),
         selection: Selection::default(),
         events_per_post: 1,
+        accept_redirects: false,
         headers: Secrets::default(),
         enabled: true,
     };

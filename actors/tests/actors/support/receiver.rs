@@ -123,6 +123,7 @@ impl Receiver {
                 ..Selection::default()
             },
             events_per_post: 1,
+            accept_redirects: false,
             headers: Secrets::default(),
             enabled: true,
         };

@@ -54,6 +54,7 @@ impl SimulatedReceiver {
                 ..Selection::default()
             },
             events_per_post,
+            accept_redirects: false,
             headers: Secrets::default(),
             enabled: false,
         };

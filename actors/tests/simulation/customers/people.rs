@@ -84,6 +84,7 @@ impl Customers {
             media: None,
             reply_to: None,
             moved_to: None,
+            channel_object: None,
         };
         self.replies.lock().push(Written {
             instance: Arc::clone(&self.managed[number].instance),

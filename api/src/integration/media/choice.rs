@@ -2,8 +2,8 @@
 
 use zajil_actors::media::Target;
 use zajil_model::id::MediaId;
+use zajil_model::message::MediaKind;
 use zajil_model::message::limits::{self, MAX_FILE_NAME};
-use zajil_model::message::{MediaKind, link};
 
 use super::chosen_file::{ChosenFile, FileSource, UNKNOWN};
 use crate::auth::Caller;
@@ -91,22 +91,16 @@ impl FileChoice {
         if let Err(sentence) = limits::check_at_most(&filename, &name, MAX_FILE_NAME) {
             report.add_sentence(filename, sentence);
         }
-        let (source, field, own_name) = match (choice.media_id, choice.link) {
+        let (source, field) = match (choice.media_id, choice.link) {
             (Some(id), None) => match super::find_by_id(api, caller, id).await {
-                Ok(stored) => {
-                    let name = stored.name.clone();
-                    (FileSource::Stored(stored), by_id, name)
-                }
+                Ok(stored) => (FileSource::Stored(stored), by_id),
                 Err(ApiError::NotFound) => {
                     report.add_error(by_id, UNKNOWN);
                     return Ok(None);
                 }
                 Err(error) => return Err(error),
             },
-            (None, Some(link)) => {
-                let name = link::file_name(&link.to_string()).map(String::into_boxed_str);
-                (FileSource::Link(link), by_link, name)
-            }
+            (None, Some(link)) => (FileSource::Link(link), by_link),
             (Some(_), Some(_)) => {
                 report.add_error(by_link, "must not be present beside media id.");
                 return Ok(None);
@@ -120,9 +114,7 @@ impl FileChoice {
         };
         Ok(Some(ChosenFile {
             kind: choice.r#type,
-            name: Some(name.into_boxed_str())
-                .filter(|name| !name.is_empty())
-                .or(own_name),
+            name: Some(name.into_boxed_str()).filter(|name| !name.is_empty()),
             source,
             field,
         }))

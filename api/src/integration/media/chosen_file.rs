@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use zajil_actors::media::{MediaError, StoredMedia, Target};
 use zajil_model::instance::Instance;
-use zajil_model::message::{MediaFile, MediaKind, MediaMessage, Payload, limits};
+use zajil_model::message::{MediaFile, MediaKind, MediaMessage, Payload, file_name, limits};
 use zajil_model::time::Timestamp;
 
 use super::file_rules::FileRules;
@@ -26,6 +26,7 @@ pub(super) const UNKNOWN: &str = "is not the id of one of your files.";
 pub(crate) struct ChosenFile {
     /// `None` means that the media type of the file decides.
     pub(super) kind: Option<MediaKind>,
+    /// `None` means the name of the file itself.
     pub(super) name: Option<Box<str>>,
     pub(super) source: FileSource,
     /// Path of the field that names the file.
@@ -52,14 +53,22 @@ impl ChosenFile {
         let rules = FileRules::of(api, senders)?;
         let (id, message) = match &self.source {
             FileSource::Stored(stored) => {
-                let message = self.message(&stored.file);
+                let message = self.message(&stored.file, stored.name.as_deref());
+                let name = message.file_name.as_deref().unwrap_or_default();
+                if let Err(why) = file_name::check(name, &stored.file.mime_type) {
+                    let error = format!("names a wrong file: {why}. Correct the file or filename.");
+                    return Err(ApiError::field(&self.field, error));
+                }
                 let fits = rules.check(&message);
                 fits.map_err(|unfit| rules.refusal(&self.field, unfit))?;
                 (stored.id, message)
             }
             FileSource::Link(link) => {
                 let stored = self.download(api, caller, link, &rules).await?;
-                (stored.id, self.message(&stored.file))
+                (
+                    stored.id,
+                    self.message(&stored.file, stored.name.as_deref()),
+                )
             }
         };
         let kept = match last_attempt {
@@ -91,13 +100,16 @@ impl ChosenFile {
         link: &Target,
         rules: &FileRules<'_>,
     ) -> Result<StoredMedia, ApiError> {
-        let check = |file: &MediaFile| rules.check(&self.message(file));
+        let check = |file: &MediaFile| rules.check(&self.message(file, None));
         let library = api.engine.media();
         let download = library.download_link(caller.account, link, self.name.as_deref(), &check);
         let limit = api.config.request_timeout.saturating_sub(ACCEPT_TIME);
         let error = match tokio::time::timeout(limit, download).await {
             Ok(Ok(stored)) => return Ok(stored),
             Ok(Err(MediaError::Unfit(unfit))) => return Err(rules.refusal(&self.field, unfit)),
+            Ok(Err(MediaError::WrongContent(why))) => {
+                format!("{why}; check that the link leads to the file without a login")
+            }
             Ok(Err(MediaError::Link(reason))) => reason,
             Ok(Err(
                 error @ (MediaError::Empty | MediaError::TooLarge | MediaError::Interrupted(_)),
@@ -112,13 +124,14 @@ impl ChosenFile {
         Err(ApiError::field(&self.field, error))
     }
 
-    fn message(&self, file: &MediaFile) -> MediaMessage {
+    fn message(&self, file: &MediaFile, own_name: Option<&str>) -> MediaMessage {
+        let own_name = || Some(file_name::completed(own_name?, &file.mime_type).into());
         let by_type = || MediaKind::of_type(&file.mime_type);
         MediaMessage {
             kind: self.kind.unwrap_or_else(by_type),
             file: Arc::new(file.clone()),
             caption: None,
-            file_name: self.name.clone(),
+            file_name: self.name.clone().or_else(own_name),
         }
     }
 }

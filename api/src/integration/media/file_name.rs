@@ -4,43 +4,12 @@ use std::fmt::Write as _;
 
 use http::HeaderValue;
 use zajil_model::id::MediaId;
-
-/// Media types that WhatsApp accepts, with their file extensions.
-const EXTENSIONS: [(&str, &str); 18] = [
-    ("image/jpeg", "jpg"),
-    ("image/png", "png"),
-    ("image/webp", "webp"),
-    ("video/mp4", "mp4"),
-    ("video/3gpp", "3gp"),
-    ("audio/aac", "aac"),
-    ("audio/amr", "amr"),
-    ("audio/mpeg", "mp3"),
-    ("audio/mp4", "m4a"),
-    ("audio/ogg", "ogg"),
-    ("application/pdf", "pdf"),
-    ("text/plain", "txt"),
-    ("application/msword", "doc"),
-    (
-        "application/vnd.openxmlformats-officedocument.wordprocessingml.document",
-        "docx",
-    ),
-    ("application/vnd.ms-excel", "xls"),
-    (
-        "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-        "xlsx",
-    ),
-    ("application/vnd.ms-powerpoint", "ppt"),
-    (
-        "application/vnd.openxmlformats-officedocument.presentationml.presentation",
-        "pptx",
-    ),
-];
+use zajil_model::message::file_name;
 
 /// Returns a name for a file that has none, such as a picture that a person sent. `None` if
 /// WhatsApp does not accept its type.
 pub(super) fn default_name(id: MediaId, mime_type: &str) -> Option<String> {
-    let known = EXTENSIONS.iter().find(|(known, _)| *known == mime_type);
-    known.map(|(_, extension)| format!("{id}.{extension}"))
+    file_name::extension_of(mime_type).map(|extension| format!("{id}.{extension}"))
 }
 
 /// Returns the value of `Content-Disposition` with which browsers save a file, and never show it.

@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::{Stream, StreamExt as _, TryStreamExt as _};
 use http::StatusCode;
 use utoipa::ToSchema;
-use zajil_actors::media::{MediaError, StoredMedia};
+use zajil_actors::media::{MediaError, StoredMedia, stated_file_name};
 use zajil_model::message::limits::MAX_FILE_NAME;
 use zajil_model::message::link::base_name;
 
@@ -83,7 +83,7 @@ async fn read(
     let mut fields = read_form(headers, body, MAX_FILE + MAX_FORM, UPLOAD_RATE)?;
     while let Some(field) = fields.next_field().await.map_err(malformed)? {
         if field.name() == Some("file") {
-            let name = name.or_else(|| base_name(field.file_name()?));
+            let name = name.or_else(|| stated_file_name(field.headers()));
             return store(api, caller, name.as_deref(), field.map_err(malformed)).await;
         }
     }

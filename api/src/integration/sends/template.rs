@@ -126,12 +126,23 @@ pub(crate) async fn find(
         .channel_templates()
         .find(instance, name, language)
         .await?;
-    let languages: Vec<String> = templates.iter().map(|it| it.language.to_string()).collect();
+    let languages = |templates: &[ChannelTemplate]| {
+        let all: Vec<&str> = templates.iter().map(|it| &*it.language).collect();
+        all.join(", ")
+    };
     match templates.len() {
-        0 => report.add_error(
-            format_args!("{path_prefix}name"),
-            "is not a template of this instance in that language. GET /channel-templates lists them.",
-        ),
+        0 => {
+            let others = api.engine.channel_templates().find(instance, name, None);
+            let others = Box::pin(others).await?;
+            if others.is_empty() {
+                let error =
+                    "is not a template of this instance. GET /channel-templates lists them.";
+                report.add_error(format_args!("{path_prefix}name"), error);
+            } else {
+                let error = format!("must be one that the template has: {}.", languages(&others));
+                report.add_error(format_args!("{path_prefix}language"), error);
+            }
+        }
         1 if !templates[0].status.takes_messages() => {
             let status = templates[0].status.label();
             let error = format!("names a template that is {status}.");
@@ -147,7 +158,7 @@ pub(crate) async fn find(
             report.add_error(format_args!("{path_prefix}name"), error);
         }
         _ => {
-            let all = languages.join(", ");
+            let all = languages(&templates);
             let error = format!("is required: the template has {all}.");
             report.add_error(format_args!("{path_prefix}language"), error);
         }

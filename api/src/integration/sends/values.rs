@@ -86,7 +86,13 @@ impl FromValue for ReplyTo {
 }
 
 impl FromValue for ClientRef {
+    const KEEPS_EMPTY: bool = true;
+
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let value = match value {
+            JsonValue::Whole(number) => JsonValue::Text(number.to_string().into()),
+            other => other,
+        };
         let text = field::text(0, limits::MAX_CLIENT_REF)(value)?;
         Ok(Self(text.into_boxed_str()))
     }

@@ -50,6 +50,9 @@ request_body! {
         /// body has the type `events`, and `data.events` is a list of events.
         #[schema(value_type = Option<u64>, minimum = 1, maximum = 100)]
         events_per_post: Option<EventsPerPost>,
+        /// Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
+        /// followed.
+        accept_redirects: Option<bool>,
         /// Whether events are sent now. Default: `true`. A webhook that is enabled later also gets
         /// what has happened since its creation, up to 7 days.
         enabled: Option<bool>,
@@ -88,6 +91,7 @@ pub(crate) async fn create_webhook(
             statuses: body.statuses.unwrap_or_default(),
         },
         events_per_post: body.events_per_post.map_or(1, |count| count.0),
+        accept_redirects: body.accept_redirects.unwrap_or(false),
         headers,
         enabled: body.enabled.unwrap_or(true),
     };

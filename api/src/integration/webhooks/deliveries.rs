@@ -189,6 +189,7 @@ mod tests {
                 status: is_delivered.then_some(200),
                 text: if is_delivered { "" } else { "no connection" }.into(),
                 duration_ms: 7,
+                is_accepted_redirect: false,
             },
             outcome,
         };

@@ -74,7 +74,7 @@ impl FromValue for EventsPerPost {
 
 impl FromValue for Headers {
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
-        let JsonValue::Object(members) = value else {
+        let JsonValue::Object(members) = value.or_empty_object() else {
             return Err("must be an object of strings.".into());
         };
         let mut headers = Secrets::default();

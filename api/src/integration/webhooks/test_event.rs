@@ -53,7 +53,7 @@ pub(crate) async fn test_webhook(
             let endpoints = api.engine.webhooks();
             let answer = endpoints.test(caller.account, id, kind).await?;
             let answer = ReceiverAnswer::from(answer);
-            let message = if answer.is_accepted() {
+            let message = if answer.accepted {
                 "The URL accepted the event"
             } else {
                 "The URL did not accept the event"

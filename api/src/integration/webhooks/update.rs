@@ -41,6 +41,9 @@ request_body! {
         /// body has the type `events`, and `data.events` is a list of events.
         #[schema(value_type = Option<u64>, minimum = 1, maximum = 100)]
         events_per_post: Option<EventsPerPost>,
+        /// Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
+        /// followed.
+        accept_redirects: Option<bool>,
         /// `false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all
         /// later events.
         enabled: Option<bool>,
@@ -80,6 +83,7 @@ pub(crate) async fn update_webhook(
         instances,
         statuses: body.statuses,
         events_per_post: body.events_per_post.map(|count| count.0),
+        accept_redirects: body.accept_redirects,
         headers,
         enabled: body.enabled,
     };

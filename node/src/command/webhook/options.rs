@@ -22,6 +22,10 @@ pub struct EventOptions {
     /// Post up to this many events at once, from 1 to 100. With more than 1, each body is a list.
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..=100))]
     pub events_per_post: Option<u8>,
+    /// Count the responses 302 and 303 as delivered, as Google Apps Script needs it.
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    pub accept_redirects: Option<bool>,
     /// Header for every post, from a file (NAME=@FILE) or from a prompt (NAME=-). Can be repeated.
     #[arg(long = "header", value_name = "NAME=@FILE", value_parser = secrets::pair)]
     pub headers: Vec<(String, String)>,
@@ -35,6 +39,7 @@ impl EventOptions {
             "instances": self.instances.map(without_empty),
             "statuses": self.statuses,
             "events_per_post": self.events_per_post,
+            "accept_redirects": self.accept_redirects,
             "headers": secrets::read("--header", self.headers)?,
         }))
     }
@@ -61,6 +66,7 @@ mod tests {
             instances: None,
             statuses: None,
             events_per_post: Some(50),
+            accept_redirects: None,
             headers: Vec::new(),
         };
 

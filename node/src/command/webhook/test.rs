@@ -36,7 +36,7 @@ pub(super) async fn run(client: &Client, args: TestArgs, json: bool) -> Result<(
     output::print_record(answer, &ANSWER, json)?;
     let status = answer["status"].as_u64().unwrap_or_default();
     ensure!(
-        (200..300).contains(&status),
+        (200..300).contains(&status) || answer["accepted"] == true,
         "the URL did not accept the event"
     );
     Ok(())

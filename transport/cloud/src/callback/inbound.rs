@@ -31,7 +31,7 @@ struct Profile<'a> {
 /// A message. The field with its content is named after its type.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct InboundItem<'a> {
+struct InboundItem<'a> {
     #[serde(borrow)]
     id: Scalar<'a>,
     #[serde(borrow)]
@@ -80,10 +80,20 @@ struct Context<'a> {
     id: Scalar<'a>,
 }
 
+/// Converts a message. `None` if it has no id or sender, or was sent to a group.
+pub(super) fn read(
+    json: &str,
+    contacts: &Items<Contact<'_>>,
+    now: Timestamp,
+) -> Option<InboundMessage> {
+    let item: InboundItem<'_> = serde_json::from_str(json).ok()?;
+    item.read(json, contacts, now)
+}
+
 impl InboundItem<'_> {
-    /// Converts the message. `None` if it has no id or sender, or was sent to a group.
-    pub(super) fn read(
+    fn read(
         &self,
+        json: &str,
         contacts: &Items<Contact<'_>>,
         now: Timestamp,
     ) -> Option<InboundMessage> {
@@ -107,6 +117,7 @@ impl InboundItem<'_> {
             media: self.media.and_then(Media::file),
             reply_to: reacts_to.or_else(quotes),
             moved_to: self.moved_to(),
+            channel_object: (json.len() <= InboundMessage::MAX_OBJECT).then(|| json.into()),
         })
     }
 

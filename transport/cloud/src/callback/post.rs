@@ -11,7 +11,7 @@ use zajil_model::time::Timestamp;
 use zajil_transport::{Notice, SessionEvent, TransportEvent};
 
 use super::account::AccountChange;
-use super::inbound::{Contact, InboundItem};
+use super::inbound::{self, Contact};
 use super::preference::PreferenceItem;
 use super::status::Status;
 use crate::json::{Items, Lenient, Scalar};
@@ -50,7 +50,7 @@ struct NumberChange<'a> {
     #[serde(borrow)]
     contacts: Items<Contact<'a>>,
     #[serde(borrow)]
-    messages: Items<InboundItem<'a>>,
+    messages: Lenient<Vec<&'a RawValue>>,
     #[serde(borrow)]
     statuses: Items<Status<'a>>,
     #[serde(borrow)]
@@ -123,8 +123,8 @@ impl Read {
                 self.hold(account, number, hold);
             }
         }
-        for message in change.messages.items() {
-            let inbound = message.read(&change.contacts, self.now);
+        for message in change.messages.0.iter().flatten() {
+            let inbound = inbound::read(message.get(), &change.contacts, self.now);
             events.extend(inbound.map(|message| TransportEvent::Inbound(Box::new(message))));
         }
         let preferences = change.user_preferences.items();

@@ -4,7 +4,7 @@ use zajil_model::message::MediaMessage;
 use zajil_model::message::limits::FieldErrors;
 
 use super::at_most;
-use crate::media_types::accepted;
+use crate::media_types::{accepted, accepted_type};
 
 /// Field of a request that selects the file.
 const FILE: &str = "media_id";
@@ -16,8 +16,10 @@ pub(super) fn check(faults: &mut FieldErrors, message: &MediaMessage) {
     let accepted = accepted(message.kind);
     if !accepted.takes(&file.mime_type) {
         let sentence = format!(
-            "The file must be {} for the type {kind}, but it is {}.",
-            accepted.about, file.mime_type
+            "The file must be {} for the type {kind}, but it is {}.{}",
+            accepted.about,
+            file.mime_type,
+            remedy(&file.mime_type)
         );
         faults.add(FILE, sentence);
     } else if file.size > accepted.max_bytes {
@@ -29,6 +31,17 @@ pub(super) fn check(faults: &mut FieldErrors, message: &MediaMessage) {
     }
     let caption = message.caption.as_deref().unwrap_or_default();
     at_most(faults, "caption", caption, MAX_CAPTION);
+}
+
+/// Returns a further sentence for a file that no kind of message can have.
+fn remedy(mime_type: &str) -> &'static str {
+    match mime_type.split_once('/') {
+        _ if accepted_type(mime_type).is_some() => "",
+        Some(("image", _)) => " Convert it to JPEG or PNG.",
+        Some(("video", _)) => " Convert it to MP4.",
+        Some(("audio", _) | (_, "ogg")) => " Convert it to MP3.",
+        _ => "",
+    }
 }
 
 #[cfg(test)]

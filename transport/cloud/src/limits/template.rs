@@ -35,6 +35,8 @@ struct Component<'a> {
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct Parameter<'a> {
+    #[serde(borrow, rename = "type")]
+    kind: Scalar<'a>,
     #[serde(borrow)]
     parameter_name: Scalar<'a>,
     #[serde(borrow)]
@@ -95,6 +97,9 @@ impl Parameter<'_> {
     fn fault(&self) -> Option<(&'static str, String)> {
         if let Err(error) = check_value(self.text.text()) {
             return Some(("", error.to_owned()));
+        }
+        if self.kind.text().eq_ignore_ascii_case("text") && self.text.text().trim().is_empty() {
+            return Some(("", "must not be empty.".to_owned()));
         }
         if self.coupon_code.text().chars().count() > MAX_CODE {
             let error = format!("must not be greater than {MAX_CODE} characters.");
@@ -163,6 +168,13 @@ mod tests {
         assert_eq!(fields, names.map(|name| format!("parameters.{name}")));
         let sentence = &faults[1].1;
         assert!(sentence.starts_with("The parameters.2 field must not have line breaks"));
+    }
+
+    #[test]
+    fn empty_text_is_refused() {
+        let components = r#"[{"type": "body", "parameters": [{"type": "text", "text": ""}]}]"#;
+
+        assert_eq!(fields(components), ["parameters.1"]);
     }
 
     #[test]

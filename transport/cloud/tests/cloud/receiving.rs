@@ -445,6 +445,15 @@ fn sample() -> Vec<u8> {
 
 proptest! {
     #[test]
+    fn any_text_and_unknown_fields_are_kept(text in "(?s).{1,200}", field in "x_[a-z]{1,8}") {
+        let message = inbound(json!({"type": "text", "text": {"body": text}, &field: [text]}));
+
+        let object: Value = serde_json::from_str(&message.channel_object.unwrap()).unwrap();
+        prop_assert_eq!(&object[field], &json!([text]));
+        prop_assert_eq!(message.text.as_deref(), Some(text.as_str()));
+    }
+
+    #[test]
     fn no_post_panics(
         start in any::<prop::sample::Index>(),
         length in 0_usize..40,

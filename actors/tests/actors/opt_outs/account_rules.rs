@@ -1,0 +1,68 @@
+//! Tests of what an account chooses for opt-outs: ambiguous words, and a confirmation.
+
+use zajil_actors::directory::Account;
+use zajil_model::suppression::OptOutScope;
+
+use super::*;
+
+async fn world_with(change: impl Fn(&mut Account) + Send) -> World {
+    let world = World::new(per_second(100.0)).await;
+    let changed = world
+        .engine
+        .directory()
+        .change_account(world.account, change);
+    changed.await.unwrap();
+    world
+}
+
+async fn confirming() -> World {
+    world_with(|account| account.opt_out_confirmation = Some("Done.".into())).await
+}
+
+async fn sent(world: &World) -> Vec<String> {
+    tokio::time::sleep(Duration::from_secs(10)).await;
+    world.whatsapp.texts()
+}
+
+#[tokio::test(start_paused = true)]
+async fn cancel_stops_what_the_account_has_chosen() {
+    for (scope, stops_service) in [(OptOutScope::All, true), (OptOutScope::Marketing, false)] {
+        let world = world_with(|account| account.ambiguous_words_stop = scope).await;
+
+        world.receive(&person(Some(ANNA), None), "Cancel", 0).await;
+
+        assert_eq!(world.suppresses(ANNA).await, stops_service);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_opt_out_is_confirmed_once() {
+    let (mut world, anna) = (confirming().await, person(Some(ANNA), Some("SA.1")));
+    let stop = world.written(&anna, "STOP", 0);
+    for _ in 0..2 {
+        report(&world.engine, &world.instance, [stop.clone()])
+            .await
+            .unwrap();
+        assert_eq!(sent(&world).await, ["Done."]);
+        world.crash_and_restart().await;
+        world.receive(&anna, "stop please", 0).await;
+    }
+    assert_eq!(sent(&world).await, ["Done."]);
+    assert!(world.suppresses(ANNA).await);
+
+    world.receive(&anna, "START", 2).await;
+    world.receive(&anna, "STOP", 0).await;
+
+    assert_eq!(sent(&world).await, ["Done."; 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_reply_and_blocked_person_get_no_confirmation() {
+    let world = confirming().await;
+    world.block(ANNA).await;
+
+    world.receive(&person(Some(ANNA), None), "STOP", 0).await;
+    world.receive(&nth_person(1), "STOP", 301).await;
+
+    assert_eq!(sent(&world).await, [""; 0]);
+}

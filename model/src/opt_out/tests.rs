@@ -1,0 +1,154 @@
+//! Tests of stop and start words, as people type them.
+
+use super::*;
+
+const ALL: Option<Wish> = Some(Wish::Stop(OptOutScope::All));
+
+const MARKETING: Option<Wish> = Some(Wish::Stop(OptOutScope::Marketing));
+
+fn read_text(text: &str, added: &[String]) -> Option<Wish> {
+    StopWords::new(added, OptOutScope::All).read_text(text)
+}
+
+#[test]
+fn stop_words_of_every_language_stop_all_messages() {
+    for reply in [
+        "STOP",
+        " stop. ",
+        "Stop!",
+        "إيقاف",
+        "\u{200f}ايقاف",
+        "\u{61c}ايقاف",
+        "أَوقِف",
+        "Baja",
+        "SAIR",
+        "Arrêt",
+        "arret",
+        "रोकें",
+        "बंद करो",
+        "unsubscribe",
+        "«stop»",
+        "إلغاء الإشتراك",
+        "الغاء اشتراك",
+        "أيقاف",
+        "إيقاف الرسائل",
+        "ＳＴＯＰ",
+        "opt\u{2011}out",
+        "REVOKE",
+        "Stop. Thank you",
+        "stop please 🙏",
+        "STOP STOP",
+        "Hi, please unsubscribe me, thanks!",
+        "الرجاء إلغاء الاشتراك، وشكراً",
+        "Arrêtez s’il vous plaît",
+        "Stop\u{a0}all",
+    ] {
+        assert_eq!(read_text(reply, &[]), ALL, "{reply}");
+    }
+}
+
+#[test]
+fn sentences_that_contain_a_stop_word_stop_nothing() {
+    for reply in [
+        "please don't stop",
+        "stop by at 5",
+        "bus stop",
+        "don’t stop",
+        "non-stop",
+        "no stop",
+        "thank you",
+        "cancel my order",
+        "لا توقف",
+        "أبداً",
+        "Résumé",
+        "",
+        "👍",
+        "لا توقف الطلب",
+    ] {
+        assert_eq!(read_text(reply, &[]), None, "{reply}");
+    }
+    assert_eq!(read_text(&"stop ".repeat(40), &[]), None);
+}
+
+#[test]
+fn start_words_end_an_opt_out() {
+    for reply in ["START", "ابدأ", "إبدأ", "start please", "começar", "शुरू करें"]
+    {
+        assert_eq!(
+            read_text(reply, &[]),
+            Some(Wish::Start(OptOutScope::All)),
+            "{reply}"
+        );
+    }
+}
+
+#[test]
+fn accounts_add_words_and_remove_none() {
+    let words = ["Basta".to_owned()];
+    assert_eq!(read_text("basta!", &words), ALL);
+    assert_eq!(read_text("stop", &words), ALL);
+    assert_eq!(read_text("basta", &[]), None);
+    assert_eq!(check_words(&words), Ok(()));
+    for wrong in ["", "?", "Start", &"a".repeat(MAX_REPLY + 1)] {
+        assert!(check_words(&[wrong.to_owned()]).is_err(), "{wrong}");
+    }
+}
+
+#[test]
+fn added_phrase_may_contain_a_polite_word() {
+    let words = ["Basta gracias".to_owned()];
+    assert_eq!(read_text("Hola, basta, gracias", &words), ALL);
+    assert_eq!(read_text("basta", &words), None);
+}
+
+#[test]
+fn stop_button_stops_marketing_only() {
+    let words = StopWords::default();
+    for label in [
+        "Stop promotions",
+        "STOP",
+        "إلغاء الإشتراك",
+        "Parar promocoes",
+        "إيقاف العروض الترويجية",
+    ] {
+        assert_eq!(words.read_button(label), MARKETING, "{label}");
+    }
+    for other in ["Yes, please", "Cancel", "End"] {
+        assert_eq!(words.read_button(other), None, "{other}");
+    }
+}
+
+#[test]
+fn typed_label_of_a_stop_button_stops_marketing() {
+    for reply in ["Stop promotions", "إيقاف العروض"] {
+        assert_eq!(read_text(reply, &[]), MARKETING, "{reply}");
+    }
+}
+
+#[test]
+fn account_chooses_what_ambiguous_words_stop() {
+    let narrow = StopWords::new(&["quit".to_owned()], OptOutScope::Marketing);
+    for reply in ["Cancel", "إلغاء"] {
+        assert_eq!(read_text(reply, &[]), ALL);
+        assert_eq!(narrow.read_text(reply), MARKETING);
+    }
+    assert_eq!(["stop", "quit"].map(|it| narrow.read_text(it)), [ALL; 2]);
+}
+
+#[test]
+fn no_phrase_is_listed_twice() {
+    use phrases::{AMBIGUOUS, POLITE, START, STOP, STOP_MARKETING, STOP_OR_BUTTON};
+    let mut seen = std::collections::BTreeSet::new();
+    for phrase in [
+        STOP,
+        STOP_OR_BUTTON,
+        AMBIGUOUS,
+        STOP_MARKETING,
+        START,
+        POLITE,
+    ]
+    .concat()
+    {
+        assert!(seen.insert(normalized(phrase)), "{phrase}");
+    }
+}

@@ -11,7 +11,7 @@ use std::time::Duration;
 use zajil_model::channel_template::{ChannelTemplate, ReadCause};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
-use zajil_model::time::Mono;
+use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoredFormat;
 use zajil_transport::ManagementError;
 
@@ -45,6 +45,8 @@ pub struct ChannelTemplates {
     instances: Instances,
     /// On the owner.
     turns: Arc<Cache<InstanceId, Turn>>,
+    /// On the owner: the start of the last read that has succeeded.
+    read_at: Arc<Cache<InstanceId, Timestamp>>,
     /// When this node last asked for a read in the background, and whether because of the age.
     asked_at: Arc<Cache<(InstanceId, bool), Mono>>,
 }
@@ -62,6 +64,7 @@ impl ChannelTemplates {
             management,
             instances,
             turns: Arc::new(Cache::new(CACHE_CAPACITY)),
+read_at: Arc::new(Cache::new(CACHE_CAPACITY)),
             asked_at: Arc::new(Cache::new(CACHE_CAPACITY)),
         }
     }

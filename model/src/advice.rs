@@ -8,9 +8,11 @@ use crate::refusal::Reason;
 pub struct Advice {
     /// The most exact reason.
     pub reason: Reason,
-    /// What to do, in one or two sentences.
+    /// What to do, in a few sentences. `NAME` in a command stands for the instance.
     pub remedy: &'static str,
     pub resend: Resend,
+    /// Whether the failure concerns one person, and says nothing about messages to others.
+    pub is_about_person: bool,
 }
 
 /// Whether the retry of a batch takes a message that failed in this way.
@@ -28,7 +30,7 @@ impl Advice {
     pub const fn of(reason: Reason) -> Self {
         use Resend::{Never, OnRequest, Yes};
         let (resend, remedy) = match reason {
-            Reason::Throttled => (Yes, "Lower the rate with `zajil instance pace`."),
+            Reason::Throttled => (Yes, "Lower the rate with `zajil instance pace NAME`."),
             Reason::Temporary | Reason::AttemptsExhausted => (Yes, "Try again later."),
             Reason::NoSuchRecipient => (Never, "Remove the number from your list."),
             Reason::InvalidContent => (OnRequest, "Correct the content, its file or its template."),
@@ -44,27 +46,27 @@ impl Advice {
             ),
             Reason::TemplateUnavailable => (
                 Yes,
-                "Read the status of the template in WhatsApp Manager. Sending continues when it \
-                 is approved again. To use another template, cancel the waiting messages.",
+                "Read the status of the template in WhatsApp Manager, and unpause or repair it there. \
+                 Zajil notices its approval, at the latest with `zajil template channel --instance \
+                 NAME --sync`. To use another template, cancel the waiting messages.",
             ),
             Reason::Restricted => (
                 Yes,
-                "Run `zajil instance check`, and read the notices in WhatsApp Manager.",
+                "Run `zajil instance check NAME`, and read the notices in WhatsApp Manager.",
             ),
             Reason::InvalidToken => (
                 Yes,
-                "Replace it with `zajil instance secrets NAME --secret access_token=-`. Waiting \
-                 messages then go out.",
+                "Replace it with `zajil instance secrets NAME --secret access_token=-`.",
             ),
             Reason::MissingPermission => (
                 Yes,
-                "`zajil instance check` names what is missing. Grant it, and then save the token \
-                 again with `zajil instance secrets`.",
+                "`zajil instance check NAME` names what is missing. Grant it, and then save the token \
+                 again with `zajil instance secrets NAME`.",
             ),
             Reason::PaymentRequired => (
                 Yes,
-                "Add or correct the payment method in WhatsApp Manager. Sending continues within \
-                 ten minutes.",
+                "Add or correct the payment method in WhatsApp Manager. The number can then send \
+                 within ten minutes.",
             ),
             Reason::Dropped => (
                 Yes,
@@ -76,6 +78,7 @@ impl Advice {
             reason,
             remedy,
             resend,
+is_about_person: matches!(reason, Reason::NoSuchRecipient | Reason::NotAllowed),
         }
     }
 }

@@ -125,9 +125,9 @@ impl Reason {
         }
     }
 
-    /// Whether the reason concerns one person, and says nothing about messages to others.
-    pub const fn is_about_person(self) -> bool {
-        matches!(self, Self::NoSuchRecipient | Self::NotAllowed)
+    /// Whether a message that is refused for this reason waits for a hold, which may end early.
+    pub fn is_of_hold(self) -> bool {
+        matches!(self, Self::Restricted | Self::TemplateUnavailable) || Self::NEED_REPAIR.contains(&self)
     }
 }
 

@@ -70,6 +70,8 @@ pub enum WaitDetail {
     Slowed,
     /// Attempts end without an outcome, so the instance probes the channel.
     Outage,
+    /// Attempts are in flight, and none has got an answer for seconds.
+    Unanswered,
     /// The message was submitted, and the channel may still report what became of it.
     AnswerLost,
     Hold(Hold),

@@ -87,6 +87,9 @@ pub struct Totals {
     /// Only for a batch. Lacks the failures that version 0.2 has stored.
     #[serde(default)]
     pub failures: FailureCounts,
+    /// The same for each instance that has any.
+    #[serde(default)]
+    pub failures_by_instance: Vec<(InstanceId, FailureCounts)>,
     /// Only for a batch: `sent` messages that the channel holds back.
     #[serde(default)]
     pub held_back: u64,
@@ -100,6 +103,7 @@ impl Totals {
         }
         self.by_instance.extend(part.by_instance);
         self.failures.add_all(&part.failures);
+        self.failures_by_instance.extend(part.failures_by_instance);
         self.held_back += part.held_back;
     }
 

@@ -67,6 +67,7 @@ impl Batches {
         let eta = outlooks.eta(&record, &totals, self.0.ports.clock.now());
         let waiting = outlooks.waiting(&record, &totals);
         let failures = self.failures(&totals.failures).await?;
+        let retries = self.retries_of(&record).await?;
         let progress = *shared.progress.lock();
         let (counts, by_instance) = (totals.all, totals.by_instance);
         Ok(BatchView {
@@ -79,6 +80,7 @@ impl Batches {
             waiting,
             failures,
             held_back: totals.held_back,
+retries,
         })
     }
 

@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf, Selection};
 use zajil_model::batch::{Batch, BatchCommand, BatchState};
+use zajil_model::channel_template::TemplateSlots;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::time::Timestamp;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, Table, WriteResult};
@@ -141,6 +142,13 @@ impl Batches {
                 "The batch is {state}. Let it finish, or cancel it, before you retry its rows."
             )));
         }
+        // The rows of a retry that never started have gone back to the first batch.
+        if let Some(retry) = source.retry_of.filter(|_| source.life.started_at.is_none()) {
+            return Err(BatchError::NoRetry(format!(
+                "This retry was cancelled before its start. Retry batch {} instead.",
+                retry.batch
+            )));
+        }
         if now > not_after(&source) {
             return Err(too_old());
         }
@@ -152,7 +160,34 @@ impl Batches {
             let instance = ports.directory.instance_of(account, sender.instance);
             source.senders.extend(instance.await?.map(|_| sender));
         }
+        self.check_template(&source).await?;
         Ok(source)
+    }
+
+    /// Refuses rows whose stored parameters no longer fit their template.
+    async fn check_template(&self, source: &BatchRecord) -> Result<(), BatchError> {
+        let Some(sent) = source.text.channel_template.as_ref().map(|it| &it.template) else {
+            return Ok(());
+        };
+        let (directory, slots) = (&self.0.ports.directory, TemplateSlots::of(sent));
+        for sender in &source.senders {
+            let stored = directory.channel_templates(sender.instance, Some(&sent.name)).await?;
+            let current = stored.iter().find(|it| it.language == sent.language);
+            if current.is_some_and(|it| !slots.has_same_variables(&TemplateSlots::of(it))) {
+                let why = "The template has other variables now. Send the rows as a new batch: the \
+                           report of this one lists them.";
+                return Err(BatchError::NoRetry(why.to_owned()));
+            }
+        }
+        Ok(())
+    }
+
+    pub(super) async fn retries_of(&self, record: &BatchRecord) -> Result<Vec<BatchId>, BatchError> {
+        if !record.life.state.is_ended() {
+            return Ok(Vec::new());
+        }
+        let retries = RETRIES.row(record.id, ()).get(self.store()).await?;
+        Ok(retries.iter().flatten().map(|retry| retry.batch).collect())
     }
 
     async fn find_rows(&self, plan: &mut RetryPlan) -> Result<(), BatchError> {
@@ -249,7 +284,7 @@ fn check(plan: &RetryPlan, start_at: Option<Timestamp>) -> Result<RetryOf, Batch
         let taken = taken.map(|id| format!(" Batch {id} is an earlier retry."));
         return Err(BatchError::NoRetry(format!(
             "No row is left to send again.{} Failures that stay until you remove their cause are \
-             taken only if `reasons` (`--reason`) names them.",
+             taken only if `reasons` (`--reason`) names them, and `unknown` rows never.",
             taken.unwrap_or_default()
         )));
     }

@@ -155,6 +155,9 @@ pub struct BatchView {
     /// `sent` rows that the channel holds back.
     #[serde(default)]
     pub held_back: u64,
+    /// Oldest first.
+    #[serde(default)]
+    pub retries: Vec<zajil_model::id::BatchId>,
 }
 
 /// What the unsettled rows of one instance wait for.

@@ -1,12 +1,12 @@
 //! Watches the counts and the instances of a running batch for a reason to pause it.
 
 use rustc_hash::FxHashMap;
-use zajil_model::advice::Resend;
+use zajil_model::failure_counts::FailureCounts;
 use zajil_model::batch::BatchState;
-use zajil_model::batch::auto_pause::{OutcomeWatch, PauseCause, PauseRule, Sample};
+use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, PauseRule, Sample};
 use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
-use zajil_storage::Totals;
+use zajil_storage::{StatusCounts, Totals};
 
 use super::outlook::Outlooks;
 use super::record::BatchRecord;
@@ -15,6 +15,8 @@ use crate::channel::Channels;
 #[derive(Debug, Default)]
 pub(super) struct BatchWatch {
     outcomes: OutcomeWatch,
+    /// For the default rule: the other numbers must not hide one whose rows all fail.
+    parts: FxHashMap<InstanceId, OutcomeWatch>,
     /// What each instance said last.
     instances: FxHashMap<InstanceId, Seen>,
 }
@@ -23,6 +25,7 @@ pub(super) struct BatchWatch {
 struct Seen {
     opt_outs: u64,
     is_restricted: bool,
+    is_rated_low: bool,
 }
 
 impl BatchWatch {
@@ -47,21 +50,22 @@ impl BatchWatch {
         totals: &Totals,
         outlooks: &Outlooks,
     ) -> Option<PauseCause> {
-        let delivered = totals.of(Status::Delivered) + totals.of(Status::Read);
-        let sample = Sample {
-            sent: delivered + totals.of(Status::Sent).saturating_sub(totals.held_back),
-            delivered,
-            failures: totals.failures.clone(),
-        };
+        let whole = sample(&totals.all, totals.held_back, totals.failures.clone());
         let restriction = self.note(outlooks);
         if record.life.state != BatchState::Running {
-            self.outcomes.restart(sample);
+            self.outcomes.restart(whole);
+            self.parts.clear();
             return None;
         }
-        let is_limit = |it| matches!(record.advice(channels, it).resend, Resend::After(_));
-        let by_outcomes = self.outcomes.judge(sample, &record.auto_pause, is_limit);
-        let by_restriction = restriction.filter(|_| record.auto_pause.on_restriction);
-        by_restriction.or(by_outcomes)
+        let advice = |failure| record.advice(channels, failure);
+        let mut cause = self.outcomes.judge(whole, &record.auto_pause, advice);
+        for (instance, counts) in totals.by_instance.iter().filter(|_| record.senders.len() > 1) {
+            let failures = totals.failures_by_instance.iter().find(|it| it.0 == *instance);
+            let part = sample(counts, 0, failures.map(|it| it.1.clone()).unwrap_or_default());
+            let watch = self.parts.entry(*instance).or_default();
+            cause = cause.or(watch.judge(part, &AutoPause::default(), advice));
+        }
+        restriction.filter(|_| record.auto_pause.on_restriction).or(cause)
     }
 
     /// Counts new opt-outs, and returns a restriction that is new.
@@ -70,12 +74,14 @@ impl BatchWatch {
         for (instance, outlook) in &outlooks.0 {
             let now = Seen {
                 opt_outs: outlook.opt_outs,
-                is_restricted: outlook.restriction.is_some() || outlook.is_rated_low,
+                is_restricted: outlook.restriction.is_some(),
+is_rated_low: outlook.is_rated_low,
             };
             let before = self.instances.insert(instance.id, now);
             let added = before.map(|before| now.opt_outs.saturating_sub(before.opt_outs));
             self.outcomes.add_opt_outs(added.unwrap_or(0));
-            if now.is_restricted && !before.is_some_and(|before| before.is_restricted) {
+            let is_new = |has: fn(Seen) -> bool| has(now) && !before.is_some_and(has);
+            if is_new(|it| it.is_restricted) || is_new(|it| it.is_rated_low) {
                 cause = Some(PauseCause {
                     rule: PauseRule::Restriction,
                     failure: outlook.restriction,
@@ -85,5 +91,14 @@ impl BatchWatch {
             }
         }
         cause
+    }
+}
+
+fn sample(counts: &StatusCounts, held_back: u64, failures: FailureCounts) -> Sample {
+    let delivered = counts[Status::Delivered as usize] + counts[Status::Read as usize];
+    Sample {
+        sent: delivered + counts[Status::Sent as usize].saturating_sub(held_back),
+        delivered,
+        failures,
     }
 }

@@ -45,7 +45,7 @@ impl Callbacks {
             wa_id,
             refusal,
             code,
-            ..
+            at,
         } = event
         else {
             return Ok(None);
@@ -62,6 +62,9 @@ impl Callbacks {
         let Refusal::Hold { scope, seconds } = refusal else {
             return Ok(Some(event));
         };
+        if self.templates.has_read_since(instance, at) {
+            return Ok(None);
+        }
         let reason = Reason::TemplateUnavailable;
         let until = self.node.clock.now() + Duration::from_secs(seconds.into());
         let hold = Hold::from_refusal(scope, record.message(), Failure { reason, code }, until);

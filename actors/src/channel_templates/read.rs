@@ -8,6 +8,7 @@ use tokio::sync::Mutex;
 use zajil_cluster::link::Method;
 use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateChanges, TemplateReads};
 use zajil_model::instance::Instance;
+use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoredFormat;
 use zajil_transport::ManagementError;
 
@@ -37,6 +38,22 @@ pub(super) struct LastRead {
     reads: TemplateReads,
     /// Until the next read, messages that name an unknown template get this error, too.
     error: Option<ReadError>,
+    /// The instance as it was then. Its error says nothing about other credentials.
+    instance: Option<Arc<Instance>>,
+    /// Cause and start of the read, if it has succeeded.
+    success: Option<(ReadCause, Mono)>,
+}
+
+impl LastRead {
+    fn has_other_credentials(&self, now: &Instance) -> bool {
+        let differs = |it: &Instance| (&it.secrets, &it.settings) != (&now.secrets, &now.settings);
+        self.instance.as_deref().is_some_and(differs)
+    }
+
+    /// Whether the read also serves a request that has waited for its turn since `asked_at`.
+    fn serves(&self, cause: &ReadCause, asked_at: Mono) -> bool {
+        matches!(&self.success, Some((served, begun)) if served == cause && *begun > asked_at)
+    }
 }
 
 impl OwnerRequest for ReadTemplates {
@@ -51,10 +68,13 @@ impl OwnerRequest for ReadTemplates {
 
     async fn execute(self, templates: &ChannelTemplates) -> Self::Response {
         let (Self { instance, cause }, clock) = (self, &templates.node.clock);
-        let turn = templates.turn_of(&instance);
+        let (turn, asked_at) = (templates.turn_of(&instance), clock.mono());
         let mut last = turn.lock().await;
+        if last.has_other_credentials(&instance) {
+            *last = LastRead::default();
+        }
         let before = last.reads;
-        if !before.is_due(&cause, clock.mono()) {
+        if !before.is_due(&cause, clock.mono()) || last.serves(&cause, asked_at) {
             let error = last.error.clone().filter(|_| cause == ReadCause::Missing);
             return error.map_or(Ok(()), Err);
         }
@@ -64,9 +84,15 @@ impl OwnerRequest for ReadTemplates {
         };
         // If the caller stops waiting, the read ends here.
         last.reads = before.interrupted();
+        let (begun, begun_at) = (clock.mono(), clock.now());
         let read = templates.read_and_apply(&instance, name).await;
         last.reads = before.after(&cause, read.is_err(), clock.mono());
         last.error = read.clone().err();
+        last.success = read.is_ok().then_some((cause, begun));
+        if read.is_ok() {
+            templates.read_at.insert_written(instance.id, begun_at);
+        }
+        last.instance = Some(instance);
         read
     }
 }
@@ -91,6 +117,11 @@ impl ChannelTemplates {
             ReadError::Channel(error) => error.into(),
             ReadError::Engine(error) => error.into(),
         })
+    }
+
+    /// Whether this owner has read templates since `at`, and so knows better than a failure from then.
+    pub(crate) fn has_read_since(&self, instance: &Instance, at: Timestamp) -> bool {
+        self.read_at.get(&instance.id).is_some_and(|read_at| read_at > at)
     }
 
     fn turn_of(&self, instance: &Instance) -> Turn {

@@ -67,6 +67,8 @@ struct ChannelFile {
 pub(super) struct ChannelFiles {
     uploaded: Cache<FileKey, ChannelFile>,
     failed: Cache<FileKey, (Mono, MediaIdError)>,
+    /// When the failures of an instance were last forgotten.
+    forgotten_at: Cache<InstanceId, Mono>,
     /// Time of the first repeated upload of a file, and the number of repeated uploads.
     repeated: Cache<FileKey, (Mono, u32)>,
     running: Mutex<FxHashMap<FileKey, watch::Receiver<Option<UploadResult>>>>,
@@ -83,6 +85,7 @@ impl Default for ChannelFiles {
         Self {
             uploaded: Cache::new(CACHE_CAPACITY),
             failed: Cache::new(CACHE_CAPACITY),
+forgotten_at: Cache::new(CACHE_CAPACITY),
             repeated: Cache::new(CACHE_CAPACITY),
             running: Mutex::default(),
             slots: Semaphore::new(UPLOAD_SLOTS),
@@ -150,6 +153,12 @@ impl MediaIds for MediaLibrary {
 }
 
 impl MediaLibrary {
+    /// Lets an instance try its uploads again at once, because the cause of a refusal may be gone.
+    pub(crate) fn forget_failed_uploads(&self, instance: InstanceId) {
+        let now = self.0.ports.clock.mono();
+        self.0.channel_files.forgotten_at.insert_written(instance, now);
+    }
+
     async fn channel_file(&self, key: FileKey) -> Result<Option<ChannelFile>, StoreError> {
         let cache = &self.0.channel_files.uploaded;
         if let Some(file) = cache.get(&key) {
@@ -187,6 +196,7 @@ impl MediaLibrary {
         }
         if let Some((at, error)) = files.failed.get(&key)
             && ports.clock.mono().since(at) < FAILURE_PAUSE
+ && files.forgotten_at.get(&instance).is_none_or(|forgotten| forgotten < at)
         {
             return Upload::Ended(Err(error));
         }

@@ -10,7 +10,7 @@ use zajil_model::lifecycle::Status;
 use zajil_model::message::Purpose;
 use zajil_model::refusal::Refusal;
 use zajil_model::wait::WaitReason;
-use zajil_transport::TransportEvent;
+use zajil_transport::{SessionEvent, TransportEvent};
 
 const ANNA: &str = "+966501234567";
 
@@ -96,4 +96,23 @@ async fn refused_message_waits_although_its_hold_affects_only_others() {
     assert_eq!(world.whatsapp.frames().len(), 1);
     world.wait_for_status(accepted.first, Status::Sent).await;
     assert_eq!(world.whatsapp.frames().len(), 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn refused_message_follows_its_hold_after_a_restart() {
+    let mut world = World::new(per_second(10.0)).await;
+    let scope = HoldScope::Account;
+    world.whatsapp.set_script(silent_once());
+    let id = world.send(vec![text(ANNA, "hello")]).await.first;
+    refuse(&world, Refusal::Hold { scope, seconds: 3_600 }).await;
+    seconds(10).await;
+
+    world.crash_and_restart().await;
+    seconds(10).await;
+    assert_eq!(world.state(id).await.status, Status::Pending);
+    let lifted = SessionEvent::Lifted { scope, template: None };
+    world.whatsapp.report(TransportEvent::Session(lifted)).await;
+    seconds(2).await;
+
+    assert_eq!(world.state(id).await.status, Status::Sent);
 }

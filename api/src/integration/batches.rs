@@ -158,6 +158,9 @@ pub(crate) struct BatchDetail {
     /// Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.
     #[schema(required = false)]
     held_back: u64,
+    /// Ids of the batches that send its rows again, oldest first.
+    #[schema(required = false)]
+    retries: Vec<u64>,
     /// With status 202: the instances that have not confirmed the change yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     missing: Vec<String>,
@@ -198,6 +201,7 @@ impl BatchDetail {
             waiting: view.waiting.iter().map(wait).collect(),
             failures: view.failures.iter().map(failed).collect(),
             held_back: view.held_back,
+retries: view.retries.iter().map(|id| id.get()).collect(),
             missing,
         }
     }

@@ -56,6 +56,7 @@ pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
             "WhatsApp's responses have no outcome. Sending continues when a probe and one message \
              have succeeded."
         }
+        (Some(WaitDetail::Unanswered), _) => "WhatsApp has not responded for several seconds.",
         (Some(WaitDetail::AnswerLost), _) => {
             "The response was lost. WhatsApp may still report whether it has sent the message."
         }
@@ -89,7 +90,8 @@ pub(crate) fn remedy(
         (Some(WaitDetail::Stalled), _) => {
             Some("Read the log of the node, and restart it if the log names no cause.")
         }
-        (None, WaitReason::Offline) => Some("`zajil instance show` names the reason."),
+        (None, WaitReason::Offline) => Some("`zajil instance show NAME` names the reason."),
+        (None, WaitReason::Paused) => Some("Start or resume the batch. If it runs already: `zajil instance resume NAME`."),
         _ => None,
     }
 }

@@ -9,13 +9,14 @@ use std::collections::VecDeque;
 use serde::{Deserialize, Serialize};
 
 use crate::failure_counts::{FailureCount, FailureCounts};
-use crate::refusal::{Failure, Reason};
+use crate::advice::{Advice, Resend};
+use crate::refusal::Failure;
 
 /// Number of recent outcomes that the default rule judges. It is less than a number loses at 80 a
 /// second before the first late failure makes it wait.
 pub const SAME_FAILURE_OUTCOMES: u64 = 50;
 
-/// Share of these outcomes that must have failed for one reason.
+/// Share of these outcomes that must have failed. One fault often has several codes.
 const SAME_FAILURE_PERCENT: f64 = 90.0;
 
 /// Number of recent outcomes that the sender's thresholds judge. With fewer, chance would decide.
@@ -165,13 +166,12 @@ impl OutcomeWatch {
         self.opt_outs += people;
     }
 
-    /// Adds a sample, and returns why the batch must pause now. `is_limit` tells failures by the
-    /// channel's limit for each person.
+    /// Adds a sample, and returns why the batch must pause now.
     pub fn judge(
         &mut self,
         sample: Sample,
         rules: &AutoPause,
-        is_limit: impl Fn(Failure) -> bool,
+        advice: impl Fn(Failure) -> Advice,
     ) -> Option<PauseCause> {
         match self.samples.back() {
             None => self.restart(sample),
@@ -181,7 +181,8 @@ impl OutcomeWatch {
         if self.samples.len() > MAX_SAMPLES {
             self.samples.pop_front();
         }
-        self.same_failure()
+        let is_limit = |it| matches!(advice(it).resend, Resend::After(_));
+        self.same_failure(|it| !advice(it).is_about_person)
             .or_else(|| self.above_threshold(rules, is_limit))
             .or_else(|| self.too_many_opt_outs(rules.opt_out_percent?))
     }
@@ -197,14 +198,9 @@ impl OutcomeWatch {
     }
 
     /// The default rule. Ordinary losses count neither for nor against the batch.
-    fn same_failure(&self) -> Option<PauseCause> {
-        let counts = |failure: Failure| !failure.reason.is_about_person();
-        let (window, of) = self.latest(SAME_FAILURE_OUTCOMES, counts)?;
-        let mut reasons = Reason::ALL.into_iter().filter(|it| !it.is_about_person());
-        reasons.find_map(|reason| {
-            let share = (SAME_FAILURE_PERCENT, of);
-            window.reaches(PauseRule::SameFailure, share, |it| it.reason == reason)
-        })
+    fn same_failure(&self, counts: impl Fn(Failure) -> bool) -> Option<PauseCause> {
+        let (window, of) = self.latest(SAME_FAILURE_OUTCOMES, &counts)?;
+        window.reaches(PauseRule::SameFailure, (SAME_FAILURE_PERCENT, of), counts)
     }
 
     fn above_threshold(

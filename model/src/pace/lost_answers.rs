@@ -3,6 +3,9 @@
 //! On a channel that cannot detect repeated ids, each such attempt is a message that ends as
 //! `unknown`. So after a run of them the instance stops, and probes the channel with a request that
 //! sends no message. After a good probe it risks one message. If that is lost too, it waits longer.
+//!
+//! In a partial outage, losses and answers alternate. It stops the instance too, and a single answer
+//! does not end it.
 
 use std::time::Duration;
 
@@ -11,6 +14,13 @@ use crate::time::Mono;
 /// Lost answers in a row that count as an outage. A false alarm costs little: the next answer of a
 /// message in flight ends it.
 pub const OUTAGE_AFTER_LOST_ANSWERS: u32 = 5;
+
+/// Number of the last 32 answers that must have followed a loss for a partial outage. A channel that
+/// loses one answer in twenty gets there about once in ten thousand.
+const PARTIAL_AFTER_GAPS: u32 = 8;
+
+/// Answers in a row that end a partial outage. If half are lost, one try in a thousand gets them.
+const PARTIAL_ENDS_AFTER: u32 = 10;
 
 /// Time between probes that fail, and so about the time from the end of an outage to the next send.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
@@ -29,6 +39,8 @@ const MAX_WAIT: Duration = Duration::from_secs(600);
 #[derive(Clone, Copy, Debug, Default)]
 pub struct LostAnswers {
     in_a_row: u32,
+    /// A bit for each of the last answers, the latest lowest: whether a loss came right before it.
+    gaps: u32,
     outage: Option<Outage>,
 }
 
@@ -37,6 +49,7 @@ struct Outage {
     since: Mono,
     wait: Duration,
     phase: Phase,
+    is_partial: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,7 +65,10 @@ impl LostAnswers {
     pub fn on_lost(&mut self, now: Mono) -> bool {
         self.in_a_row = self.in_a_row.saturating_add(1);
         let Some(outage) = &mut self.outage else {
-            self.outage = (self.in_a_row >= OUTAGE_AFTER_LOST_ANSWERS).then_some(Outage {
+            let is_partial = self.gaps.count_ones() >= PARTIAL_AFTER_GAPS;
+            let begins = is_partial || self.in_a_row >= OUTAGE_AFTER_LOST_ANSWERS;
+            self.outage = begins.then_some(Outage {
+                is_partial,
                 since: now,
                 wait: FIRST_WAIT,
                 phase: Phase::ProbeAt(now + FIRST_WAIT),
@@ -70,7 +86,9 @@ impl LostAnswers {
 
     /// Ends the run, because an attempt has an outcome. Returns `true` if that ends an outage.
     pub fn on_answer(&mut self) -> bool {
-        std::mem::take(self).outage.is_some()
+        self.gaps = (self.gaps << 1) | u32::from(std::mem::take(&mut self.in_a_row) > 0);
+        let is_steady = self.gaps.trailing_zeros() >= PARTIAL_ENDS_AFTER - 1;
+        self.outage.take_if(|it| is_steady || !it.is_partial).is_some()
     }
 
     /// Returns `true` if a probe is due. The caller reports its result to [`Self::on_probed`].
@@ -150,6 +168,19 @@ mod tests {
 
         assert!(!answers.on_lost(START));
         assert!(!answers.is_outage());
+    }
+
+    #[test]
+    fn only_many_answers_in_a_row_end_a_partial_outage() {
+        let mut answers = LostAnswers::default();
+        for _ in 0..PARTIAL_AFTER_GAPS {
+            assert!(!answers.on_lost(START));
+            answers.on_answer();
+        }
+
+        assert!(answers.on_lost(START));
+
+        assert_eq!((1..99).find(|_| answers.on_answer()), Some(PARTIAL_ENDS_AFTER));
     }
 
     #[test]

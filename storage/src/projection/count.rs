@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
@@ -95,7 +96,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                 }
             };
             let cells = self.cells(&range, (first, Day(i32::MIN))..=(last, Day(i32::MAX)))?;
-            let mut sum = [0; Status::COUNT];
+            let (mut sum, mut failures) = ([0; Status::COUNT], FailureCounts::default());
             for ((_, day), cell) in cells {
                 let inside = filter.from.is_none_or(|from| day >= from)
                     && filter.to.is_none_or(|to| day < to);
@@ -105,9 +106,13 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                         .for_each(|(sum, count)| *sum += count);
                     if filter.batch.is_some() {
                         totals.held_back += cell.held_back;
-                        totals.failures.add_all(&cell.failures);
+                        failures.add_all(&cell.failures);
                     }
                 }
+            }
+            if failures.iter().len() > 0 {
+                totals.failures.add_all(&failures);
+                totals.failures_by_instance.push((instance, failures));
             }
             if sum.iter().any(|count| *count > 0) {
                 totals

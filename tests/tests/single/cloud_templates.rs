@@ -121,7 +121,7 @@ async fn refusal_reveals_a_change_that_was_not_announced() -> Result<()> {
 async fn hold_follows_the_status_at_meta_not_its_events() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     let offer = json!({ "name": "autumn_offer", "parameters": { "1": "Sara", "2": "20%" } });
-    send(&scenario, &offer, Status::Read).await;
+    let (_, first) = send(&scenario, &offer, Status::Read).await;
     let holds = async || scenario.holds().await.len();
 
     change(
@@ -150,9 +150,17 @@ async fn hold_follows_the_status_at_meta_not_its_events() -> Result<()> {
         .cloud_api
         .command(Method::POST, "event", &late)
         .await;
-    // Three statuses and four events.
+    let failed = json!({ "field": "messages", "value": {
+        "metadata": { "phone_number_id": zajil_tests::cloud_api::phone_number_id(0) },
+        "statuses": [{
+            "status": "failed", "timestamp": jiff::Timestamp::now().as_second() - 60,
+            "biz_opaque_callback_data": first["message_key"]["id"], "errors": [{ "code": 132_015 }],
+        }],
+    } });
+    scenario.cloud_api.command(Method::POST, "event", &failed).await;
+    // Three statuses and five events.
     let confirmed = async || scenario.cloud_api.counter("updates_delivered").await;
-    eventually(seconds(20), 7, confirmed).await;
+    eventually(seconds(20), 8, confirmed).await;
     assert_eq!(holds().await, 0);
     send(&scenario, &offer, Status::Read).await;
     Ok(())
@@ -294,5 +302,33 @@ async fn unusable_headers_and_long_values_are_refused() -> Result<()> {
         let errors = refused.expect_status(422).json()["errors"].take();
         assert!(errors[field].is_array(), "{errors}");
     }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refusal_of_an_earlier_token_is_not_remembered() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let (path, customer) = (format!("/instances/{}", scenario.instance), &scenario.customer);
+    let set_token = async |token: &str| {
+        let secrets = Some(json!({ "secrets": { "access_token": token } }));
+        let changed = scenario.operator.dashboard(scenario.account.id, Method::PATCH, &path, secrets);
+        changed.await.expect_status(200);
+    };
+    let file = upload(&scenario, "cover.png", b"\x89PNG\r\n\x1a\n\0\0").await?;
+    let message = json!({ "name": "new_catalogue", "parameters": { "header": file, "1": "Sara" } });
+    let send = async || scenario.send_template(&phone_number(1), &message).await;
+
+    set_token("wrong").await;
+    assert!(!send().await.status.is_success(), "the templates cannot be read");
+    set_token(ACCESS_TOKEN).await;
+    customer.must_post(&format!("{path}/pause")).await;
+    let id = ids(&send().await.expect_status(201))[0];
+
+    set_token("wrong").await;
+    customer.must_post(&format!("{path}/resume")).await;
+    eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
+    set_token(ACCESS_TOKEN).await;
+
+    customer.await_read(id, seconds(20)).await;
     Ok(())
 }

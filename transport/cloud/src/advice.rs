@@ -10,12 +10,17 @@ use crate::errors::{DROPPED, INVALID_TOKEN, MARKETING_STOPPED};
 /// The wait that Meta asks for after 131049. An earlier attempt can block the person for longer.
 const PERSON_LIMIT_WAIT: Duration = Duration::from_secs(24 * 3_600);
 
+/// Meta names a recipient in these refusals, but they apply to a whole list.
+const CLOSED_COUNTRY: u32 = 130_497;
+const TEST_NUMBER: u32 = 131_030;
+
 pub(crate) const fn of(failure: Failure) -> Advice {
     let reason = match (failure.reason, failure.code) {
         (Reason::Restricted, INVALID_TOKEN) => Reason::InvalidToken,
         (Reason::Restricted, 3 | 10 | 33 | 100 | 200..=299 | 131_005) => Reason::MissingPermission,
         (Reason::Restricted, 131_042) => Reason::PaymentRequired,
         (Reason::Restricted, DROPPED) => Reason::Dropped,
+        (Reason::Restricted, 1 | 2 | 131_000 | 131_016 | 133_004) => Reason::Temporary,
         (reason, _) => reason,
     };
     let usual = Advice::of(reason);
@@ -30,17 +35,30 @@ pub(crate) const fn of(failure: Failure) -> Advice {
         ),
         131_053 => (
             Resend::Yes,
-            "Meta cannot fetch or read the file. Check its type, its size and its link, or send \
-             an uploaded file.",
+            "Meta cannot fetch or read the file. Check its type and its size. If it is a link, \
+             send an uploaded file instead.",
         ),
         131_048 => (
             usual.resend,
             "Too many people have blocked or reported the number. Read its quality in WhatsApp \
              Manager before you send more.",
         ),
+        132_000 | 132_012 => (
+            usual.resend,
+            "The parameters do not fit the template. If it was edited, cancel the batch, and send \
+             the failed and cancelled rows of `zajil batch report` as a new one.",
+        ),
+        CLOSED_COUNTRY => (
+            usual.resend,
+            "The business account may not write to this country. Ask Meta's support why.",
+        ),
+        TEST_NUMBER => (
+            usual.resend,
+            "A test number writes only to the people listed in the Meta app. Use your own number.",
+        ),
         133_010 => (
             usual.resend,
-            "Register the number with `zajil instance register`.",
+            "Register the number with `zajil instance register NAME`.",
         ),
         // Version 0.2 stored dropped messages with another reason.
         DROPPED => (Resend::Yes, usual.remedy),
@@ -50,6 +68,7 @@ pub(crate) const fn of(failure: Failure) -> Advice {
         reason,
         remedy,
         resend,
+is_about_person: usual.is_about_person && !matches!(failure.code, CLOSED_COUNTRY | TEST_NUMBER),
     }
 }
 

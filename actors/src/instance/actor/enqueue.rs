@@ -43,7 +43,9 @@ impl InstanceState {
             // A message without `send_at` is due now. Do not use its acceptance time, which is in
             // the future if the clock of the accepting node is ahead of this one.
             let due = message.message().send_at.unwrap_or(now);
-            let not_before = state.next_at.unwrap_or(now).max(due);
+            // A hold delays its messages itself, and may have ended since it refused this one.
+            let is_held = state.failure.is_some_and(|it| it.reason.is_of_hold());
+            let not_before = state.next_at.filter(|_| !is_held).unwrap_or(now).max(due);
             self.enqueue_at(message, state, not_before, now);
         }
     }
@@ -79,6 +81,9 @@ impl InstanceState {
             let after = if is_abandoned {
                 AmbiguousDecision::Unknown
             } else if item.undecided {
+                if reported_by > now {
+                    self.awaited_reports.push_back((reported_by, id));
+                }
                 AmbiguousDecision::ResendAt(reported_by)
             } else {
                 self.session

@@ -30,6 +30,7 @@ pub(super) struct InFlightMessages {
     order: VecDeque<Submission>,
     /// Moving average of the time until the channel answers.
     latency: Duration,
+    answered_at: Mono,
 }
 
 impl InFlightMessages {
@@ -89,7 +90,14 @@ impl InFlightMessages {
         let (_, submitted_at) = self.by_id.get(&id)?;
         let took = mono.since(*submitted_at);
         self.latency = self.latency - self.latency / LATENCY_DIVISOR + took / LATENCY_DIVISOR;
+        self.answered_at = mono;
         Some(took)
+    }
+
+    /// Returns since when messages have been in flight without any ack.
+    pub(super) fn unanswered_since(&self) -> Option<Mono> {
+        let (_, submitted_at) = self.by_id.get(&self.order.front()?.id)?;
+        Some(self.answered_at.max(*submitted_at))
     }
 
     pub(super) fn remove(&mut self, id: MessageId) -> Option<PreparedMessage> {

@@ -202,6 +202,10 @@ impl Outbox {
         })
     }
 
+    pub(super) fn unanswered_since(&self) -> Option<Mono> {
+        self.flights.unanswered_since()
+    }
+
     pub(super) fn times_out_at(&self) -> Option<Mono> {
         self.flights.times_out_at()
     }

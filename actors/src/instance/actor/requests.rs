@@ -34,6 +34,7 @@ impl InstanceState {
             // Lift the holds (temporary restrictions by the channel). New settings may have removed
             // their causes, and so may the person who reconnects the instance. If a cause remains,
             // the next refusal adds its hold again.
+            self.me.context.media.forget_failed_uploads(self.me.id());
             for scope in [HoldScope::Instance, HoldScope::Account] {
                 self.lift_hold(scope, None, now);
             }

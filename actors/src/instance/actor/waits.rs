@@ -20,6 +20,9 @@ const CONNECTS_WITHIN: Duration = Duration::from_secs(10);
 /// is no verdict on the sender.
 const BRIEF_HOLD: Duration = Duration::from_secs(60);
 
+/// Time without any answer after which a channel counts as hanging. Meta answers within two seconds.
+const HANGS_AFTER: Duration = Duration::from_secs(5);
+
 /// Rating of a number that the channel is about to restrict.
 const LOW_RATING: &str = "low";
 
@@ -128,10 +131,12 @@ impl InstanceState {
             return Some(WaitStatus::held(hold));
         }
         let lost = self.outbox.lost_answers();
-        lost.is_outage().then(|| {
+        if lost.is_outage() {
             let at = lost.probes_at().map(|at| self.wall(at));
-            WaitStatus::new(WaitReason::Offline, at).with(WaitDetail::Outage)
-        })
+            return Some(WaitStatus::new(WaitReason::Offline, at).with(WaitDetail::Outage));
+        }
+        let hangs = self.me.mono().since(self.outbox.unanswered_since()?) >= HANGS_AFTER;
+        hangs.then(|| WaitStatus::new(WaitReason::Offline, None).with(WaitDetail::Unanswered))
     }
 
     fn stall(&self) -> Option<WaitStatus> {

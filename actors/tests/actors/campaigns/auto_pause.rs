@@ -6,6 +6,7 @@ use zajil_model::hold::HoldScope;
 use zajil_model::refusal::{Reason, Refusal};
 
 use super::{like_meta, seconds};
+use crate::support::batches::new_batch;
 use crate::support::people::{nth_person, report, written};
 use crate::support::whatsapp::PERSON_LIMITED;
 
@@ -143,4 +144,19 @@ async fn restriction_pauses_a_batch_once() {
     world.command(id, BatchCommand::Resume).await;
     seconds(5).await;
     assert_eq!(world.batch(id).await.record.life.state, BatchState::Running);
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_number_that_fails_for_mixed_reasons_pauses_the_batch() {
+    let world = like_meta().await;
+    let senders = [world.instance.clone(), world.add_instance("other").await];
+    let id = world.start_batch(new_batch(&senders), 2_000).await;
+
+    world.fail_late(6, |n| {
+        let shard = world.whatsapp.frames()[n].id.issuing_shard();
+        let reason = [Reason::InvalidContent, Reason::Temporary][n % 3 % 2];
+        (shard == world.instance.id.shard()).then_some((reason, 53))
+    }).await;
+
+    assert_eq!(world.batch(id).await.record.life.state, BatchState::Paused);
 }

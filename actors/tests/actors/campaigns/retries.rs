@@ -89,7 +89,10 @@ async fn no_two_retries_take_the_same_row() {
     let refused = world.retry(id, &[]).await.unwrap_err().to_string();
     assert!(refused.contains(&cancelled.to_string()), "{refused}");
     world.command(cancelled, BatchCommand::Cancel).await;
+    let refused = world.retry(cancelled, &[Ending::Cancelled]).await;
+    assert!(matches!(refused, Err(BatchError::NoRetry(_))));
     let first = world.retry(id, &[]).await.unwrap();
+    assert_eq!(world.batch(id).await.retries, [first.record.id]);
     assert_eq!(world.recipients_of(&first).await, [1]);
 
     world.fail(3, Reason::Dropped, 35).await;

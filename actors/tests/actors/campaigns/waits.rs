@@ -140,3 +140,16 @@ async fn instance_that_sends_nothing_without_a_reason_is_stalled() {
     world.wait_for_status(first.plus(8), Status::Sent).await;
     assert_eq!(detail().await, None);
 }
+
+#[tokio::test(start_paused = true)]
+async fn batch_has_no_eta_while_requests_hang() {
+    let world = like_meta().await;
+    world.whatsapp.set_script(silent());
+    let id = world.start_batch(world.offer_batch(), 400).await;
+    seconds(6).await;
+
+    let view = world.batch(id).await;
+
+    let detail = view.waiting[0].wait.detail.clone();
+    assert_eq!((view.eta, detail), (None, Some(WaitDetail::Unanswered)));
+}

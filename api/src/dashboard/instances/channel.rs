@@ -147,7 +147,12 @@ pub(crate) async fn register_instance(
 
 /// Checks an instance whose secrets were just replaced. Returns a warning for each problem.
 pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<String> {
-    let checks = api.engine.channel_management().check_instance(instance);
+    let management = api.engine.channel_management();
+    let checks = async {
+        // The first secrets may have been refused. If these are too, the check says why.
+        management.subscribe(instance).await.ok();
+        management.check_instance(instance).await
+    };
     let Ok(checks) = timeout(SECRETS_CHECK_TIMEOUT, checks).await else {
         let warning = "The secrets are stored, but the channel did not respond to their check. \
                        Run `zajil instance check`.";

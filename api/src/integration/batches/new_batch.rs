@@ -148,6 +148,11 @@ fn read_with_errors(form: &mut ObjectReader<'_, '_>) -> NewBatch {
     let body = NewBatch::read(form);
     form.reject_unsupported();
     form.refuse_other_times("start_at");
+    for name in ["autoPause", "AutoPause", "autopause", "auto-pause"] {
+        if form.take(name).is_some() {
+            form.error(name, "is not known: the rules for pausing are auto_pause.");
+        }
+    }
     body
 }
 

@@ -115,7 +115,9 @@ impl Slot {
         if is_file && !link::is_url(value) {
             return Err(invalid(NOT_A_FILE));
         }
-        Ok(Some(link::encoded(value)))
+        let url = link::encoded(value);
+        // In a value such as an order number, `#` would hide the rest from the server.
+        Ok(Some(if is_file { url } else { url.replace('#', "%23") }))
     }
 }
 

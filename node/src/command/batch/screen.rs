@@ -8,10 +8,11 @@ use zajil_model::time::{Clock, Timestamp};
 use crate::clock::SystemClock;
 use crate::output::{self, Column, format_value};
 
-const COLUMNS: [Column; 15] = [
+const COLUMNS: [Column; 16] = [
     ("id", "/id"),
     ("name", "/name"),
     ("retry of", "/retry_of"),
+("retries", "/retries"),
     ("state", "/state"),
     ("sealed", "/sealed"),
     ("rows", "/rows_received"),
@@ -49,7 +50,13 @@ fn text(batch: &Value, now: Timestamp) -> String {
     shown["rate_now"] = json!(format!("{rate:.1} a second"));
     shown["eta"] = json!(output::relative_time(&batch["eta"], now));
     let mut paragraphs = vec![output::record(&shown, &COLUMNS)];
-    paragraphs.extend(pause(&batch["pause"]));
+    if let [only] = items(&batch["instances"]).collect::<Vec<_>>()[..] {
+        shown["pause"]["instance"] = only.clone();
+        for rows in shown["failures"].as_array_mut().into_iter().flatten() {
+            rows["instance"] = only.clone();
+        }
+    }
+    paragraphs.extend(pause(&shown["pause"]));
     paragraphs.extend(obstacles(batch).map(|wait| waiting(wait, now)));
     if let Some(rows @ 1..) = batch["held_back"].as_u64() {
         paragraphs.push(format!(
@@ -57,7 +64,14 @@ fn text(batch: &Value, now: Timestamp) -> String {
              delivers or drops them.\n"
         ));
     }
-    paragraphs.extend(items(&batch["failures"]).map(failure));
+    if let Some(rows @ 1..) = batch["by_status"]["unknown"].as_u64() {
+        paragraphs.push(format!(
+            "{rows} rows are unknown: WhatsApp's response was lost. They may have arrived, so no \
+             retry takes them.\n  To list them: zajil batch report {}\n",
+            batch["id"]
+        ));
+    }
+    paragraphs.extend(items(&shown["failures"]).map(failure));
     paragraphs.extend(next_steps(batch, now));
     paragraphs.join("\n")
 }
@@ -114,6 +128,9 @@ fn next_steps(batch: &Value, now: Timestamp) -> Option<String> {
     }
     match (rows, state) {
         (0, _) => {}
+        _ if items(&batch["retries"]).next().is_some() => {
+            step("It was retried. To see whether rows are left", "retry --dry-run");
+        }
         (_, "finished" | "cancelled") => step(&format!("To send {rows} rows again"), "retry"),
         _ => step(
             &format!("After its end, to send {rows} rows again"),
@@ -131,9 +148,11 @@ fn code(thing: &Value) -> String {
 }
 
 fn lines(thing: &Value, columns: &[Column]) -> String {
-    let values = columns
-        .iter()
-        .map(|(title, at)| (title, format_value(thing, at)));
+    let name = format_value(thing, "/instance/name");
+    let values = columns.iter().map(|(title, at)| match format_value(thing, at) {
+        remedy if *at == "/remedy" && !name.is_empty() => (title, remedy.replace("NAME", &name)),
+        value => (title, value),
+    });
     let present = values.filter(|(_, value)| !value.is_empty());
     present
         .map(|(title, value)| format!("  {title}: {value}\n"))
@@ -177,10 +196,11 @@ mod tests {
         let wait = json!({
             "reason": "restricted", "rows": 3, "instance": {"name": "shop"}, "message": "Refused.",
             "until": "2027-01-15T08:10:00.000000Z", "hold": {"channel_code": 190},
+            "remedy": "Check NAME.",
         });
 
         let expected = "3 rows of shop wait: Refused. (code 190)\n  \
-                        Next try: 2027-01-15 08:10:00 UTC (in 10 min)\n";
+                        Next try: 2027-01-15 08:10:00 UTC (in 10 min)\n  To do: Check shop.\n";
         assert_eq!(waiting(&wait, NOW), expected);
     }
 }

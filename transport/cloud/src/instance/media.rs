@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::poll_immediate;
 use zajil_model::hold::HoldScope;
 use zajil_model::message::MediaFile;
-use zajil_model::refusal::{Reason, Refusal};
+use zajil_model::refusal::{ChannelError, Reason, Refusal};
 use zajil_transport::{MediaIdError, Outbound};
 
 use super::Instance;
@@ -33,7 +33,7 @@ impl Instance {
         file: &MediaFile,
         particulars: &mut Particulars,
     ) -> Outcome {
-        let id = match self.file_id(file, None).await {
+        let id = match self.file_id(file, None, particulars).await {
             Ok(id) => id,
             Err(outcome) => return outcome,
         };
@@ -42,7 +42,7 @@ impl Instance {
             return outcome;
         }
         // Meta certainly did not send the message, so a second request cannot duplicate it.
-        match self.file_id(file, Some(&id)).await {
+        match self.file_id(file, Some(&id), particulars).await {
             Ok(id) => self.post(frame, Some(&id), particulars).await,
             Err(outcome) => outcome,
         }
@@ -50,7 +50,7 @@ impl Instance {
 
     /// Returns Meta's id of a file, or the outcome of the attempt if the file has no id yet.
     /// `rejected` is an earlier id that Meta no longer knows.
-    async fn file_id(&self, file: &MediaFile, rejected: Option<&str>) -> Result<Box<str>, Outcome> {
+    async fn file_id(&self, file: &MediaFile, rejected: Option<&str>, particulars: &mut Particulars) -> Result<Box<str>, Outcome> {
         let mut upload = self.media.id_of(self.id, file, rejected);
         let known = poll_immediate(&mut upload).await;
         let id = match known {
@@ -66,7 +66,10 @@ impl Instance {
             MediaIdError::Missing | MediaIdError::Unusable => {
                 Err(refused(Refusal::Permanent(Reason::InvalidContent), 0))
             }
-            MediaIdError::Refused { code, .. } => Err(refused(errors::refusal(code, 0), code)),
+            MediaIdError::Refused { code, message } => {
+                particulars.error = Some(Box::new(ChannelError::new(code, &message, None)));
+                Err(refused(errors::refusal(code, 0), code))
+            }
             MediaIdError::Temporary(_) => {
                 // During an outage, retries would soon use up all attempts of the message. So the
                 // instance goes offline, as after a message that could not be sent.

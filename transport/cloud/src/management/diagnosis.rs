@@ -44,13 +44,14 @@ pub(super) async fn run(
     };
     let (graph, app) = (&shared.graph, settings.get(APP_ID));
     let number = format!("{}?fields={}", access.number, number::FIELDS);
-    let paths = [number, token::path(access.token())];
-    let [number, token] = paths
+    let numbers = format!("{}/phone_numbers?fields=id&limit=100", access.account);
+    let paths = [number, numbers, token::path(access.token())];
+    let [number, numbers, token] = paths
         .each_ref()
         .map(|path| get(graph, &access, path, MAX_ANSWER));
     let subscribed = subscription::subscribed_apps(graph, &access);
     let of_app = async { Some(subscription::of_app(graph, app?, secrets.get(APP_SECRET)?).await) };
-    let (number, token, subscribed, of_app) = tokio::join!(number, token, subscribed, of_app);
+    let (number, numbers, token, subscribed, of_app) = tokio::join!(number, numbers, token, subscribed, of_app);
     let number = match number {
         Ok(body) => body,
         Err(error) => return vec![no_access(shared, &access, &error).await],
@@ -60,6 +61,7 @@ pub(super) async fn run(
     let mut checks = vec![access_token(&token, now)];
     checks.extend(permissions(&token));
     checks.extend(number::checks(&number));
+    checks.extend(number::check_account(&access.number, &numbers.unwrap_or_default()));
     let app = app.filter(|_| of_app.is_some() && secrets.get(VERIFY_TOKEN).is_some());
     checks.push(match (app, subscribed) {
         (None, _) => no_callbacks(),

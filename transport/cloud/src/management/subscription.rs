@@ -145,10 +145,10 @@ impl Setup<'_> {
     /// Checks whether receipts and replies can arrive.
     pub(super) fn check(&self) -> Check {
         if !has_app(self.subscribed_apps, Some(self.app)) {
-            let remedy = format!("{WHERE}, save the webhook and subscribe to `messages`.");
+            let remedy = "Save a token of this app with `zajil instance secrets`, which subscribes the app.";
             return broken(
                 "the business account does not send its events to the app",
-                &remedy,
+                remedy,
             );
         }
         let number: Number<'_> = serde_json::from_slice(self.number).unwrap_or_default();

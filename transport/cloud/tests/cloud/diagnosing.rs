@@ -13,6 +13,7 @@ const OWN_URL: &str = "https://zajil.example/webhooks/cloud/900000000000001";
 /// Meta's responses, and the hours since the last callback.
 struct Meta {
     number: Value,
+    numbers: Value,
     token: Value,
     subscribed_apps: Value,
     subscriptions: Value,
@@ -25,6 +26,7 @@ async fn diagnosed(change: impl FnOnce(&mut Meta)) -> Vec<Check> {
     let health = json!({"entities": [{"can_send_message": "AVAILABLE", "errors": [sip]}]});
     let mut meta = Meta {
         number: json!({"status": "CONNECTED", "platform_type": "CLOUD_API", "health_status": health}),
+        numbers: json!({"data": [{"id": NUMBER}]}),
         token: json!({"data": {"scopes": ["whatsapp_business_messaging", "whatsapp_business_management"]}}),
         subscribed_apps: json!({"data": [{"whatsapp_business_api_data": {"id": "900000000000001"}}]}),
         subscriptions: json!({"data": [{"object": "page"}, {
@@ -44,11 +46,13 @@ async fn diagnosed(change: impl FnOnce(&mut Meta)) -> Vec<Check> {
     });
     let (settings, secrets) = (settings(NUMBER), secrets());
     let answers = async {
-        for _ in 0..3 {
+        for _ in 0..4 {
             let request = server.read().await;
             let body = if request.path.contains("subscribed_apps") {
                 &meta.subscribed_apps
-            } else if request.path.contains(NUMBER) {
+            } else if request.path.contains("phone_numbers") {
+&meta.numbers
+} else if request.path.contains(NUMBER) {
                 &meta.number
             } else {
                 let token = format!("Bearer 900000000000001|{SECRET}");
@@ -215,4 +219,13 @@ async fn invalid_token_is_the_only_reported_problem() {
 
     assert_eq!((failed(&checks).len(), checks.len()), (1, 1));
     assert_eq!(&*checks[0].name, "access_token");
+}
+
+#[tokio::test]
+async fn number_of_another_business_account_fails() {
+    let other = json!({"data": [{"id": "7"}]});
+    assert_fails("waba_id", "another business account", |meta| meta.numbers = other).await;
+
+    let first_page = json!({"data": [{"id": "7"}], "paging": {"next": "/more"}});
+    assert_eq!(failed(&diagnosed(|meta| meta.numbers = first_page).await), [""; 0]);
 }

@@ -64,7 +64,7 @@ impl ChannelTemplates {
             management,
             instances,
             turns: Arc::new(Cache::new(CACHE_CAPACITY)),
-read_at: Arc::new(Cache::new(CACHE_CAPACITY)),
+            read_at: Arc::new(Cache::new(CACHE_CAPACITY)),
             asked_at: Arc::new(Cache::new(CACHE_CAPACITY)),
         }
     }

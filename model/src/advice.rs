@@ -78,7 +78,7 @@ impl Advice {
             reason,
             remedy,
             resend,
-is_about_person: matches!(reason, Reason::NoSuchRecipient | Reason::NotAllowed),
+            is_about_person: matches!(reason, Reason::NoSuchRecipient | Reason::NotAllowed),
         }
     }
 }

@@ -19,7 +19,7 @@ pub use prepare::{
 };
 pub use token_bucket::{
     MIN_FACTOR, MIN_THROTTLE_WAIT, Pacer, PacerHandover, RECOVERY, RECOVERY_PER_ACK, RECOVERY_STEP,
-    THROTTLE_FACTOR,
+    SUBMIT_TICK, THROTTLE_FACTOR,
 };
 
 /// Maximum rate per second. It is far above the capacity of a node, and so means "unlimited".

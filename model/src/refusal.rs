@@ -127,7 +127,8 @@ impl Reason {
 
     /// Whether a message that is refused for this reason waits for a hold, which may end early.
     pub fn is_of_hold(self) -> bool {
-        matches!(self, Self::Restricted | Self::TemplateUnavailable) || Self::NEED_REPAIR.contains(&self)
+        matches!(self, Self::Restricted | Self::TemplateUnavailable)
+            || Self::NEED_REPAIR.contains(&self)
     }
 }
 

@@ -80,7 +80,7 @@ impl Batches {
             waiting,
             failures,
             held_back: totals.held_back,
-retries,
+            retries,
         })
     }
 

@@ -171,7 +171,9 @@ impl Batches {
         };
         let (directory, slots) = (&self.0.ports.directory, TemplateSlots::of(sent));
         for sender in &source.senders {
-            let stored = directory.channel_templates(sender.instance, Some(&sent.name)).await?;
+            let stored = directory
+                .channel_templates(sender.instance, Some(&sent.name))
+                .await?;
             let current = stored.iter().find(|it| it.language == sent.language);
             if current.is_some_and(|it| !slots.has_same_variables(&TemplateSlots::of(it))) {
                 let why = "The template has other variables now. Send the rows as a new batch: the \
@@ -182,7 +184,10 @@ impl Batches {
         Ok(())
     }
 
-    pub(super) async fn retries_of(&self, record: &BatchRecord) -> Result<Vec<BatchId>, BatchError> {
+    pub(super) async fn retries_of(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<Vec<BatchId>, BatchError> {
         if !record.life.state.is_ended() {
             return Ok(Vec::new());
         }

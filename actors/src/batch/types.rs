@@ -9,7 +9,7 @@ use zajil_model::wait::WaitStatus;
 use tokio_util::task::TaskTracker;
 use zajil_cluster::ShardLocation;
 use zajil_model::batch::{CommandError, WrongState};
-use zajil_model::id::{Epoch, InstanceId, Shard};
+use zajil_model::id::{BatchId, Epoch, InstanceId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::Country;
@@ -157,7 +157,7 @@ pub struct BatchView {
     pub held_back: u64,
     /// Oldest first.
     #[serde(default)]
-    pub retries: Vec<zajil_model::id::BatchId>,
+    pub retries: Vec<BatchId>,
 }
 
 /// What the unsettled rows of one instance wait for.

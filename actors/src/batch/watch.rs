@@ -1,9 +1,9 @@
 //! Watches the counts and the instances of a running batch for a reason to pause it.
 
 use rustc_hash::FxHashMap;
-use zajil_model::failure_counts::FailureCounts;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, PauseRule, Sample};
+use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
 use zajil_storage::{StatusCounts, Totals};
@@ -59,13 +59,26 @@ impl BatchWatch {
         }
         let advice = |failure| record.advice(channels, failure);
         let mut cause = self.outcomes.judge(whole, &record.auto_pause, advice);
-        for (instance, counts) in totals.by_instance.iter().filter(|_| record.senders.len() > 1) {
-            let failures = totals.failures_by_instance.iter().find(|it| it.0 == *instance);
-            let part = sample(counts, 0, failures.map(|it| it.1.clone()).unwrap_or_default());
+        for (instance, counts) in totals
+            .by_instance
+            .iter()
+            .filter(|_| record.senders.len() > 1)
+        {
+            let failures = totals
+                .failures_by_instance
+                .iter()
+                .find(|it| it.0 == *instance);
+            let part = sample(
+                counts,
+                0,
+                failures.map(|it| it.1.clone()).unwrap_or_default(),
+            );
             let watch = self.parts.entry(*instance).or_default();
             cause = cause.or(watch.judge(part, &AutoPause::default(), advice));
         }
-        restriction.filter(|_| record.auto_pause.on_restriction).or(cause)
+        restriction
+            .filter(|_| record.auto_pause.on_restriction)
+            .or(cause)
     }
 
     /// Counts new opt-outs, and returns a restriction that is new.
@@ -75,7 +88,7 @@ impl BatchWatch {
             let now = Seen {
                 opt_outs: outlook.opt_outs,
                 is_restricted: outlook.restriction.is_some(),
-is_rated_low: outlook.is_rated_low,
+                is_rated_low: outlook.is_rated_low,
             };
             let before = self.instances.insert(instance.id, now);
             let added = before.map(|before| now.opt_outs.saturating_sub(before.opt_outs));

@@ -121,7 +121,9 @@ impl ChannelTemplates {
 
     /// Whether this owner has read templates since `at`, and so knows better than a failure from then.
     pub(crate) fn has_read_since(&self, instance: &Instance, at: Timestamp) -> bool {
-        self.read_at.get(&instance.id).is_some_and(|read_at| read_at > at)
+        self.read_at
+            .get(&instance.id)
+            .is_some_and(|read_at| read_at > at)
     }
 
     fn turn_of(&self, instance: &Instance) -> Turn {

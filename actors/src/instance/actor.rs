@@ -149,6 +149,8 @@ pub struct InstanceState {
     /// Messages without an answer, each with the time until which the channel may still report its
     /// outcome. Earliest first. An entry stays until that time, which is minutes away at most.
     awaited_reports: VecDeque<(Timestamp, MessageId)>,
+    /// Whether transport events wait for the next turn, instead of causing one.
+    defers_events: bool,
     housekeeping: Housekeeping,
 }
 
@@ -225,6 +227,7 @@ impl Actor for InstanceActor {
             late_errors: LateErrors::default(),
             claims: OpenClaims::new(me.context.node.metrics.claims.clone()),
             awaited_reports: VecDeque::new(),
+            defers_events: false,
             outcomes: OutcomeBuffer::new(&me, epoch),
             reads: ReadTracker::default(),
             session: SessionManager::new(&me, saved.closed),
@@ -253,6 +256,9 @@ impl Actor for InstanceActor {
         state.me.begin_turn();
         state.outcomes.begin_turn();
         state.queue_checks.on_message(&msg);
+        if state.defers_events {
+            state.process_events();
+        }
         state.process_reports();
         state.handle_message(msg);
         state.make_progress();
@@ -407,6 +413,10 @@ impl InstanceState {
         // Check again, because a hold may have begun in this turn.
         let can_send = self.can_send(now, may_send);
         self.wake_when_needed(now, mono, may_send, can_send);
+        self.defers_events = can_send && !is_braked && self.outbox.submits_at_next_tick(mono);
+        if self.defers_events {
+            self.me.events.suspend_notifications();
+        }
         self.finish_appends(mono, can_send);
         let is_stuck = !has_sent && !is_braked && self.is_stuck(may_send);
         self.me.handle.set_stuck(is_stuck, mono);

@@ -85,7 +85,7 @@ impl Default for ChannelFiles {
         Self {
             uploaded: Cache::new(CACHE_CAPACITY),
             failed: Cache::new(CACHE_CAPACITY),
-forgotten_at: Cache::new(CACHE_CAPACITY),
+            forgotten_at: Cache::new(CACHE_CAPACITY),
             repeated: Cache::new(CACHE_CAPACITY),
             running: Mutex::default(),
             slots: Semaphore::new(UPLOAD_SLOTS),
@@ -156,7 +156,10 @@ impl MediaLibrary {
     /// Lets an instance try its uploads again at once, because the cause of a refusal may be gone.
     pub(crate) fn forget_failed_uploads(&self, instance: InstanceId) {
         let now = self.0.ports.clock.mono();
-        self.0.channel_files.forgotten_at.insert_written(instance, now);
+        self.0
+            .channel_files
+            .forgotten_at
+            .insert_written(instance, now);
     }
 
     async fn channel_file(&self, key: FileKey) -> Result<Option<ChannelFile>, StoreError> {
@@ -196,7 +199,10 @@ impl MediaLibrary {
         }
         if let Some((at, error)) = files.failed.get(&key)
             && ports.clock.mono().since(at) < FAILURE_PAUSE
- && files.forgotten_at.get(&instance).is_none_or(|forgotten| forgotten < at)
+            && files
+                .forgotten_at
+                .get(&instance)
+                .is_none_or(|forgotten| forgotten < at)
         {
             return Upload::Ended(Err(error));
         }

@@ -104,13 +104,23 @@ async fn refused_message_follows_its_hold_after_a_restart() {
     let scope = HoldScope::Account;
     world.whatsapp.set_script(silent_once());
     let id = world.send(vec![text(ANNA, "hello")]).await.first;
-    refuse(&world, Refusal::Hold { scope, seconds: 3_600 }).await;
+    refuse(
+        &world,
+        Refusal::Hold {
+            scope,
+            seconds: 3_600,
+        },
+    )
+    .await;
     seconds(10).await;
 
     world.crash_and_restart().await;
     seconds(10).await;
     assert_eq!(world.state(id).await.status, Status::Pending);
-    let lifted = SessionEvent::Lifted { scope, template: None };
+    let lifted = SessionEvent::Lifted {
+        scope,
+        template: None,
+    };
     world.whatsapp.report(TransportEvent::Session(lifted)).await;
     seconds(2).await;
 

@@ -201,7 +201,7 @@ impl BatchDetail {
             waiting: view.waiting.iter().map(wait).collect(),
             failures: view.failures.iter().map(failed).collect(),
             held_back: view.held_back,
-retries: view.retries.iter().map(|id| id.get()).collect(),
+            retries: view.retries.iter().map(|id| id.get()).collect(),
             missing,
         }
     }

@@ -91,7 +91,9 @@ pub(crate) fn remedy(
             Some("Read the log of the node, and restart it if the log names no cause.")
         }
         (None, WaitReason::Offline) => Some("`zajil instance show NAME` names the reason."),
-        (None, WaitReason::Paused) => Some("Start or resume the batch. If it runs already: `zajil instance resume NAME`."),
+        (None, WaitReason::Paused) => {
+            Some("Start or resume the batch. If it runs already: `zajil instance resume NAME`.")
+        }
         _ => None,
     }
 }

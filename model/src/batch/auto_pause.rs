@@ -8,8 +8,8 @@ use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
-use crate::failure_counts::{FailureCount, FailureCounts};
 use crate::advice::{Advice, Resend};
+use crate::failure_counts::{FailureCount, FailureCounts};
 use crate::refusal::Failure;
 
 /// Number of recent outcomes that the default rule judges. It is less than a number loses at 80 a

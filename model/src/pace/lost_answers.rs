@@ -88,7 +88,9 @@ impl LostAnswers {
     pub fn on_answer(&mut self) -> bool {
         self.gaps = (self.gaps << 1) | u32::from(std::mem::take(&mut self.in_a_row) > 0);
         let is_steady = self.gaps.trailing_zeros() >= PARTIAL_ENDS_AFTER - 1;
-        self.outage.take_if(|it| is_steady || !it.is_partial).is_some()
+        self.outage
+            .take_if(|it| is_steady || !it.is_partial)
+            .is_some()
     }
 
     /// Returns `true` if a probe is due. The caller reports its result to [`Self::on_probed`].
@@ -180,7 +182,10 @@ mod tests {
 
         assert!(answers.on_lost(START));
 
-        assert_eq!((1..99).find(|_| answers.on_answer()), Some(PARTIAL_ENDS_AFTER));
+        assert_eq!(
+            (1..99).find(|_| answers.on_answer()),
+            Some(PARTIAL_ENDS_AFTER)
+        );
     }
 
     #[test]

@@ -7,13 +7,14 @@
 //! submissions, however late or often the caller asks.
 //!
 //! Jitter delays single submissions by a random part of an interval and never moves `next`. So the
-//! gaps vary, but their mean and the limit above do not change.
+//! gaps vary, but their mean and the limit above do not change. The same holds for grouping, which
+//! delays submissions until the next tick of a clock that all instances share.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::{PaceSpec, SavedPace};
+use super::{APPEND_ALIGNMENT, PaceSpec, SavedPace};
 use crate::time::Mono;
 
 /// Part of the rate that remains after throttling: half, as in the congestion control of TCP.
@@ -42,6 +43,12 @@ pub const RECOVERY_STEP: Duration = Duration::from_millis(100);
 /// restore the full rate.
 pub const RECOVERY_PER_ACK: Duration = Duration::from_secs(10);
 
+/// Time between two groups of submissions. It is that of appends, so that one wake-up serves both.
+pub const SUBMIT_TICK: Duration = APPEND_ALIGNMENT;
+
+/// Number of ticks that the burst must cover for grouping. With fewer, a late tick would cost rate.
+const TICKS_PER_BURST: u64 = 4;
+
 /// Maximum interval, about 100 years. Slower rates are rounded to it.
 const MAX_INTERVAL: u64 = 3_155_760_000 * 1_000_000_000;
 
@@ -54,6 +61,7 @@ pub struct Pacer {
     factor: f64,
     raised_at: Mono,
     held_until: Mono,
+    is_grouped: bool,
     bucket: Bucket,
 }
 
@@ -114,6 +122,7 @@ impl Pacer {
             factor,
             raised_at: now,
             held_until: now,
+            is_grouped: false,
             bucket,
         }
     }
@@ -154,9 +163,20 @@ impl Pacer {
         now.since(self.deadline())
     }
 
+    /// Groups submissions, for a channel on which each would wake other threads.
+    pub const fn set_grouped(&mut self, is_grouped: bool) {
+        self.is_grouped = is_grouped;
+    }
+
+    pub const fn is_grouped(&self) -> bool {
+        self.is_grouped && self.bucket.span >= SUBMIT_TICK.as_nanos() as u64 * TICKS_PER_BURST
+    }
+
     fn deadline(&self) -> Mono {
         let jittered = self.bucket.next.saturating_add(self.bucket.delay);
-        Mono::from_nanos(jittered).max(self.held_until)
+        let tick = self.is_grouped().then_some(SUBMIT_TICK.as_nanos() as u64);
+        let grouped = tick.and_then(|tick| jittered.checked_next_multiple_of(tick));
+        Mono::from_nanos(grouped.unwrap_or(jittered)).max(self.held_until)
     }
 
     /// Records a submission if one is allowed now. `random`, in 0..1, determines the jitter of the

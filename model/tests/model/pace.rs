@@ -420,3 +420,21 @@ fn default_burst_is_a_tenth_of_the_rate_per_second() {
     assert_eq!(bursts, [1, 1, 10, 10_000]);
     assert_eq!(spec(100.0, Some(3), 0.0).effective_burst(), 3);
 }
+
+#[test]
+fn groups_need_fewer_turns_for_the_same_rate() {
+    for (burst, expected_turns) in [(None, 100), (Some(1), 1_000)] {
+        let (mut now, mut turns, mut sent) = (Mono::from_nanos(0), 0, 0);
+        let mut pacer = Pacer::new(&spec(1_000.0, burst, 0.0), now);
+        pacer.set_grouped(true);
+
+        while now.as_nanos() < 1_000_000_000 {
+            (now, turns) = (pacer.ready_at(now), turns + 1);
+            while pacer.try_acquire(now, 0.0) {
+                sent += 1;
+            }
+        }
+
+        assert_eq!((sent, turns), (1_000, expected_turns));
+    }
+}

@@ -3,6 +3,7 @@
 use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::{ACCESS_TOKEN, phone_number_id};
 use zajil_model::lifecycle::Status;
 use zajil_tests::cloud_api::{CloudScenario, appointment_template};
 use zajil_tests::customer::ids;
@@ -151,13 +152,16 @@ async fn hold_follows_the_status_at_meta_not_its_events() -> Result<()> {
         .command(Method::POST, "event", &late)
         .await;
     let failed = json!({ "field": "messages", "value": {
-        "metadata": { "phone_number_id": zajil_tests::cloud_api::phone_number_id(0) },
+        "metadata": { "phone_number_id": phone_number_id(0) },
         "statuses": [{
             "status": "failed", "timestamp": jiff::Timestamp::now().as_second() - 60,
             "biz_opaque_callback_data": first["message_key"]["id"], "errors": [{ "code": 132_015 }],
         }],
     } });
-    scenario.cloud_api.command(Method::POST, "event", &failed).await;
+    scenario
+        .cloud_api
+        .command(Method::POST, "event", &failed)
+        .await;
     // Three statuses and five events.
     let confirmed = async || scenario.cloud_api.counter("updates_delivered").await;
     eventually(seconds(20), 8, confirmed).await;
@@ -308,18 +312,27 @@ async fn unusable_headers_and_long_values_are_refused() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn refusal_of_an_earlier_token_is_not_remembered() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
-    let (path, customer) = (format!("/instances/{}", scenario.instance), &scenario.customer);
+    let (path, customer) = (
+        format!("/instances/{}", scenario.instance),
+        &scenario.customer,
+    );
     let set_token = async |token: &str| {
         let secrets = Some(json!({ "secrets": { "access_token": token } }));
-        let changed = scenario.operator.dashboard(scenario.account.id, Method::PATCH, &path, secrets);
+        let changed =
+            scenario
+                .operator
+                .dashboard(scenario.account.id, Method::PATCH, &path, secrets);
         changed.await.expect_status(200);
     };
-    let file = upload(&scenario, "cover.png", b"\x89PNG\r\n\x1a\n\0\0").await?;
+    let file = upload(&scenario, "cover.png", PNG).await?;
     let message = json!({ "name": "new_catalogue", "parameters": { "header": file, "1": "Sara" } });
     let send = async || scenario.send_template(&phone_number(1), &message).await;
 
     set_token("wrong").await;
-    assert!(!send().await.status.is_success(), "the templates cannot be read");
+    assert!(
+        !send().await.status.is_success(),
+        "the templates cannot be read"
+    );
     set_token(ACCESS_TOKEN).await;
     customer.must_post(&format!("{path}/pause")).await;
     let id = ids(&send().await.expect_status(201))[0];

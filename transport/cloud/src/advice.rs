@@ -68,7 +68,8 @@ pub(crate) const fn of(failure: Failure) -> Advice {
         reason,
         remedy,
         resend,
-is_about_person: usual.is_about_person && !matches!(failure.code, CLOSED_COUNTRY | TEST_NUMBER),
+        is_about_person: usual.is_about_person
+            && !matches!(failure.code, CLOSED_COUNTRY | TEST_NUMBER),
     }
 }
 

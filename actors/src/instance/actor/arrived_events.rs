@@ -52,7 +52,8 @@ impl ArrivedEvents {
         }
     }
 
-    /// Sends no notification until [`Self::take`], which the actor calls right after a submission.
+    /// Sends no notification until [`Self::take`], which the actor calls right after a submission,
+    /// or in its next turn.
     pub(super) fn suspend_notifications(&self) {
         self.queue.lock().expected = true;
     }

@@ -126,6 +126,8 @@ impl InstanceState {
                 let claim_delay = self.me.context.node.store.claim_delay();
                 self.claims
                     .configure(self.session.is_idempotent(), claim_delay);
+                // On such a channel, each message is a request of its own.
+                self.outbox.set_grouped(self.claims.are_taken());
             }
             SessionEvent::Offline { reason } => {
                 tracing::info!(instance = %self.me.id(), reason, "the session is offline");

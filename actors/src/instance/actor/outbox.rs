@@ -11,7 +11,7 @@ use rustc_hash::FxHashSet;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::pace::{
-    LostAnswers, PaceSpec, Pacer, PacerHandover, SavedPace, messages_to_prepare,
+    LostAnswers, PaceSpec, Pacer, PacerHandover, SUBMIT_TICK, SavedPace, messages_to_prepare,
     next_unprepared_in, prepare_at,
 };
 use zajil_model::send_window::{KEPT_CAPACITY, WindowEntry, max_in_flight};
@@ -122,6 +122,18 @@ impl Outbox {
         if self.channel_rate.replace(channel_rate) != Some(channel_rate) {
             self.set_pace(instance, mono);
         }
+    }
+
+    pub(super) const fn set_grouped(&mut self, is_grouped: bool) {
+        self.pace.set_grouped(is_grouped);
+    }
+
+    /// Whether a group of messages is due at the next tick.
+    pub(super) fn submits_at_next_tick(&self, mono: Mono) -> bool {
+        self.pace.is_grouped()
+            && self
+                .submits_at(mono)
+                .is_some_and(|at| at <= mono + SUBMIT_TICK)
     }
 
     fn max_in_flight(&self) -> usize {

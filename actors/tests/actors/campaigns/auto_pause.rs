@@ -152,11 +152,13 @@ async fn one_number_that_fails_for_mixed_reasons_pauses_the_batch() {
     let senders = [world.instance.clone(), world.add_instance("other").await];
     let id = world.start_batch(new_batch(&senders), 2_000).await;
 
-    world.fail_late(6, |n| {
-        let shard = world.whatsapp.frames()[n].id.issuing_shard();
-        let reason = [Reason::InvalidContent, Reason::Temporary][n % 3 % 2];
-        (shard == world.instance.id.shard()).then_some((reason, 53))
-    }).await;
+    world
+        .fail_late(6, |n| {
+            let shard = world.whatsapp.frames()[n].id.issuing_shard();
+            let reason = [Reason::InvalidContent, Reason::Temporary][n % 3 % 2];
+            (shard == world.instance.id.shard()).then_some((reason, 53))
+        })
+        .await;
 
     assert_eq!(world.batch(id).await.record.life.state, BatchState::Paused);
 }

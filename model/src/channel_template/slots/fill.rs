@@ -117,7 +117,11 @@ impl Slot {
         }
         let url = link::encoded(value);
         // In a value such as an order number, `#` would hide the rest from the server.
-        Ok(Some(if is_file { url } else { url.replace('#', "%23") }))
+        Ok(Some(if is_file {
+            url
+        } else {
+            url.replace('#', "%23")
+        }))
     }
 }
 

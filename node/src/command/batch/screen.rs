@@ -12,7 +12,7 @@ const COLUMNS: [Column; 16] = [
     ("id", "/id"),
     ("name", "/name"),
     ("retry of", "/retry_of"),
-("retries", "/retries"),
+    ("retries", "/retries"),
     ("state", "/state"),
     ("sealed", "/sealed"),
     ("rows", "/rows_received"),
@@ -129,7 +129,10 @@ fn next_steps(batch: &Value, now: Timestamp) -> Option<String> {
     match (rows, state) {
         (0, _) => {}
         _ if items(&batch["retries"]).next().is_some() => {
-            step("It was retried. To see whether rows are left", "retry --dry-run");
+            step(
+                "It was retried. To see whether rows are left",
+                "retry --dry-run",
+            );
         }
         (_, "finished" | "cancelled") => step(&format!("To send {rows} rows again"), "retry"),
         _ => step(
@@ -149,10 +152,14 @@ fn code(thing: &Value) -> String {
 
 fn lines(thing: &Value, columns: &[Column]) -> String {
     let name = format_value(thing, "/instance/name");
-    let values = columns.iter().map(|(title, at)| match format_value(thing, at) {
-        remedy if *at == "/remedy" && !name.is_empty() => (title, remedy.replace("NAME", &name)),
-        value => (title, value),
-    });
+    let values = columns
+        .iter()
+        .map(|(title, at)| match format_value(thing, at) {
+            remedy if *at == "/remedy" && !name.is_empty() => {
+                (title, remedy.replace("NAME", &name))
+            }
+            value => (title, value),
+        });
     let present = values.filter(|(_, value)| !value.is_empty());
     present
         .map(|(title, value)| format!("  {title}: {value}\n"))

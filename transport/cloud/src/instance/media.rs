@@ -50,7 +50,12 @@ impl Instance {
 
     /// Returns Meta's id of a file, or the outcome of the attempt if the file has no id yet.
     /// `rejected` is an earlier id that Meta no longer knows.
-    async fn file_id(&self, file: &MediaFile, rejected: Option<&str>, particulars: &mut Particulars) -> Result<Box<str>, Outcome> {
+    async fn file_id(
+        &self,
+        file: &MediaFile,
+        rejected: Option<&str>,
+        particulars: &mut Particulars,
+    ) -> Result<Box<str>, Outcome> {
         let mut upload = self.media.id_of(self.id, file, rejected);
         let known = poll_immediate(&mut upload).await;
         let id = match known {

@@ -51,7 +51,8 @@ pub(super) async fn run(
         .map(|path| get(graph, &access, path, MAX_ANSWER));
     let subscribed = subscription::subscribed_apps(graph, &access);
     let of_app = async { Some(subscription::of_app(graph, app?, secrets.get(APP_SECRET)?).await) };
-    let (number, numbers, token, subscribed, of_app) = tokio::join!(number, numbers, token, subscribed, of_app);
+    let (number, numbers, token, subscribed, of_app) =
+        tokio::join!(number, numbers, token, subscribed, of_app);
     let number = match number {
         Ok(body) => body,
         Err(error) => return vec![no_access(shared, &access, &error).await],
@@ -61,7 +62,10 @@ pub(super) async fn run(
     let mut checks = vec![access_token(&token, now)];
     checks.extend(permissions(&token));
     checks.extend(number::checks(&number));
-    checks.extend(number::check_account(&access.number, &numbers.unwrap_or_default()));
+    checks.extend(number::check_account(
+        &access.number,
+        &numbers.unwrap_or_default(),
+    ));
     let app = app.filter(|_| of_app.is_some() && secrets.get(VERIFY_TOKEN).is_some());
     checks.push(match (app, subscribed) {
         (None, _) => no_callbacks(),

@@ -145,7 +145,8 @@ impl Setup<'_> {
     /// Checks whether receipts and replies can arrive.
     pub(super) fn check(&self) -> Check {
         if !has_app(self.subscribed_apps, Some(self.app)) {
-            let remedy = "Save a token of this app with `zajil instance secrets`, which subscribes the app.";
+            let remedy =
+                "Save a token of this app with `zajil instance secrets`, which subscribes the app.";
             return broken(
                 "the business account does not send its events to the app",
                 remedy,

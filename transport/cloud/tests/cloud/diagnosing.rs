@@ -51,8 +51,8 @@ async fn diagnosed(change: impl FnOnce(&mut Meta)) -> Vec<Check> {
             let body = if request.path.contains("subscribed_apps") {
                 &meta.subscribed_apps
             } else if request.path.contains("phone_numbers") {
-&meta.numbers
-} else if request.path.contains(NUMBER) {
+                &meta.numbers
+            } else if request.path.contains(NUMBER) {
                 &meta.number
             } else {
                 let token = format!("Bearer 900000000000001|{SECRET}");
@@ -224,8 +224,14 @@ async fn invalid_token_is_the_only_reported_problem() {
 #[tokio::test]
 async fn number_of_another_business_account_fails() {
     let other = json!({"data": [{"id": "7"}]});
-    assert_fails("waba_id", "another business account", |meta| meta.numbers = other).await;
+    assert_fails("waba_id", "another business account", |meta| {
+        meta.numbers = other
+    })
+    .await;
 
     let first_page = json!({"data": [{"id": "7"}], "paging": {"next": "/more"}});
-    assert_eq!(failed(&diagnosed(|meta| meta.numbers = first_page).await), [""; 0]);
+    assert_eq!(
+        failed(&diagnosed(|meta| meta.numbers = first_page).await),
+        [""; 0]
+    );
 }

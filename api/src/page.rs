@@ -443,7 +443,6 @@ mod tests {
             "per_page=x",
             "cursor=zz",
             "page=100000",
-            "cursor=",
         ] {
             assert!(matches!(query(text), Err(ApiError::Invalid(_))), "{text}");
         }

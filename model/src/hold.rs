@@ -156,17 +156,28 @@ impl Holds {
         self.0.push(hold);
     }
 
-    /// Lifts the hold of a scope, or of a single template. Returns whether there was one.
-    pub fn lift(&mut self, scope: HoldScope, template: Option<(&str, &str)>) -> bool {
-        let before = self.0.len();
-        self.0.retain(|hold| {
+    /// Lifts the hold of a scope, or of a single template, and returns it.
+    pub fn lift(&mut self, scope: HoldScope, template: Option<(&str, &str)>) -> Option<Hold> {
+        let lifted = self.0.extract_if(.., |hold| {
             let named = hold
                 .template
                 .as_ref()
                 .map(|(name, language)| (&**name, &**language));
-            hold.scope != scope || named != template
+            hold.scope == scope && named == template
         });
-        self.0.len() < before
+        lifted.last()
+    }
+
+    /// Whether a hold follows from the same failures as one of these: it has their code, and their
+    /// end. Failures of the same moment arrive in any order, so the end may differ a little.
+    pub fn is_repeated_by(&self, hold: &Hold) -> bool {
+        const SAME_MOMENT: std::time::Duration = std::time::Duration::from_secs(2);
+        let code = hold.failure.code;
+        let is_cause = |it: &&Hold| it.is_same(hold) && code != 0 && it.failure.code == code;
+        self.0
+            .iter()
+            .filter(is_cause)
+            .any(|it| hold.until <= it.until + SAME_MOMENT)
     }
 
     /// Lifts the hold that Zajil itself set when the limit for first contacts was reached. Returns
@@ -284,8 +295,16 @@ mod tests {
         let later = NOW + Duration::from_secs(60);
         assert!(holds.of(&offer, Purpose::Service, later).is_none());
 
-        assert!(!holds.lift(HoldScope::Template, Some(("offer", "en"))));
-        assert!(holds.lift(HoldScope::Template, Some(("offer", "ar"))));
+        assert!(
+            holds
+                .lift(HoldScope::Template, Some(("offer", "en")))
+                .is_none()
+        );
+        assert!(
+            holds
+                .lift(HoldScope::Template, Some(("offer", "ar")))
+                .is_some()
+        );
         assert!(holds.is_empty());
     }
 

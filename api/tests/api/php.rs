@@ -34,7 +34,7 @@ async fn form_has_nested_fields_and_lists() {
     let one = post(&server, "/messages/send", FORM, &one).await;
     let bulk = post(&server, "/messages/send-bulk", FORM, bulk).await;
 
-    assert_eq!(stored(&server, one).await["content"], "Hi س&");
+    assert_eq!(stored(&server, one).await["payload"]["content"], "Hi س&");
     let all = server.get("/messages").await.data();
     assert_eq!(all["total"], 3, "{}", bulk.text);
     assert_eq!(all["data"][0]["content"], "b");
@@ -52,7 +52,7 @@ async fn multipart_form_is_taken() {
     let kind = "multipart/form-data; boundary=x";
     let sent = post(&server, "/messages/send", kind, &(parts + "--x--\r\n")).await;
 
-    assert_eq!(stored(&server, sent).await["content"], "1+1");
+    assert_eq!(stored(&server, sent).await["payload"]["content"], "1+1");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -41,6 +41,9 @@ const READ_AT: i64 = WRITTEN_AT + 600;
 
 const LASTING: &str = "read_lasting.txt";
 
+/// A corrected result: the button of an authentication template needs no value of its own.
+const CORRECTED: &str = r#"/parameters: ["1","button.0"] → ["1"]"#;
+
 /// Time limit for a node to stop, and for a node with a database to acquire the next shard.
 const NODE_TIMEOUT: Duration = seconds(60);
 
@@ -209,6 +212,7 @@ fn compare(released: &str, responses: &[Value]) -> Result<()> {
         let released = serde_json::from_str(released)?;
         changes.extend(differences(&request, &released, today));
     }
+    changes.retain(|change| !change.ends_with(CORRECTED));
     ensure!(changes.is_empty(), "\n{}", changes.join("\n"));
     Ok(())
 }

@@ -209,3 +209,25 @@ async fn ban_that_arrives_after_its_end_is_ignored() -> Result<()> {
     assert_eq!(holds_after("REINSTATE", 1_700_000_100).await, 1);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn order_keeps_its_items_and_its_advertisement() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let message = json!({
+        "id": "wamid.order", "from": &phone_number(1)[1..], "type": "order",
+        "order": { "product_items": [{ "product_retailer_id": "SOUP", "quantity": 3 }] },
+        "referral": { "ctwa_clid": "A1" }, "context": { "referred_product": { "catalog_id": "7" } },
+    });
+    let body = post(&json!({ "messages": [message] })).to_string();
+
+    post_signed_webhook(&scenario.node, APP_SECRET, &body)
+        .await
+        .expect_status(200);
+
+    let stored = scenario.customer.must_get("/messages/inbound").await["data"][0].take();
+    assert_eq!(stored["order"]["product_items"][0]["quantity"], 3);
+    assert_eq!(stored["referral"]["ctwa_clid"], "A1");
+    assert_eq!(stored["referred_product"]["catalog_id"], "7");
+    assert_eq!(stored["channel_object"], message);
+    Ok(())
+}

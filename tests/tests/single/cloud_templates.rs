@@ -329,10 +329,7 @@ async fn refusal_of_an_earlier_token_is_not_remembered() -> Result<()> {
     let send = async || scenario.send_template(&phone_number(1), &message).await;
 
     set_token("wrong").await;
-    assert!(
-        !send().await.status.is_success(),
-        "the templates cannot be read"
-    );
+    assert!(send().await.status >= 400, "the templates cannot be read");
     set_token(ACCESS_TOKEN).await;
     customer.must_post(&format!("{path}/pause")).await;
     let id = ids(&send().await.expect_status(201))[0];

@@ -136,6 +136,7 @@ impl InstanceState {
             SessionEvent::Replaced => self.session.end(&self.me, CloseReason::Replaced),
             SessionEvent::LoggedOut => self.session.end(&self.me, CloseReason::LoggedOut),
             SessionEvent::Banned => self.session.end(&self.me, CloseReason::Banned),
+            SessionEvent::Restricted(hold) if self.holds.was_lifted(&hold) => {}
             SessionEvent::Restricted(hold) => self.add_hold(hold, now),
             SessionEvent::Lifted { scope, template } => {
                 let template = template
@@ -193,7 +194,7 @@ impl InstanceState {
         template: Option<(&str, &str)>,
         now: Timestamp,
     ) {
-        if self.holds.lift(scope, template) {
+        if self.holds.lift(scope, template, now) {
             self.on_lifted(now);
         }
     }

@@ -23,6 +23,8 @@ pub(super) const MESSAGE_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 #[derive(Debug)]
 pub(super) struct ActiveHolds {
     holds: Holds,
+    /// Holds that have ended early. The channel may repeat the callbacks that caused them.
+    lifted: Holds,
     /// End of a pause after the channel reported that the instance cannot send.
     blocked_until: Option<Timestamp>,
 }
@@ -41,6 +43,7 @@ impl ActiveHolds {
     pub(super) fn new(saved: Holds) -> Self {
         Self {
             holds: saved,
+            lifted: Holds::default(),
             blocked_until: None,
         }
     }
@@ -59,8 +62,18 @@ impl ActiveHolds {
     }
 
     /// Ends a hold early. Returns whether it existed.
-    pub(super) fn lift(&mut self, scope: HoldScope, template: Option<(&str, &str)>) -> bool {
-        self.holds.lift(scope, template)
+    pub(super) fn lift(
+        &mut self,
+        scope: HoldScope,
+        template: Option<(&str, &str)>,
+        now: Timestamp,
+    ) -> bool {
+        let lifted = self.holds.lift(scope, template);
+        lifted.map(|hold| self.lifted.add(hold, now)).is_some()
+    }
+
+    pub(super) fn was_lifted(&self, hold: &Hold) -> bool {
+        self.lifted.is_repeated_by(hold)
     }
 
     /// Blocks all messages for a while.

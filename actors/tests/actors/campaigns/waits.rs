@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use zajil_model::batch::BatchState;
-use zajil_model::hold::HoldScope;
+use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::lifecycle::Status;
-use zajil_model::refusal::{ChannelError, Reason, Refusal};
+use zajil_model::refusal::{ChannelError, Failure, Reason, Refusal};
 use zajil_model::wait::{STALLED_AFTER, WaitDetail};
 use zajil_transport::{SessionEvent, TransportEvent};
 
@@ -152,4 +152,39 @@ async fn batch_has_no_eta_while_requests_hang() {
 
     let detail = view.waiting[0].wait.detail.clone();
     assert_eq!((view.eta, detail), (None, Some(WaitDetail::Unanswered)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn repeated_callback_brings_no_lifted_hold_back() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 2_000).await;
+    let scope = HoldScope::Account;
+    let unpaid = || {
+        SessionEvent::Restricted(Hold {
+            scope,
+            template: None,
+            failure: Failure {
+                reason: Reason::Restricted,
+                code: 42,
+            },
+            until: world.clock.now() + std::time::Duration::from_secs(600),
+        })
+    };
+    let is_held_after = async |event| {
+        world.callback(vec![TransportEvent::Session(event)]).await;
+        seconds(1).await;
+        world.batch(id).await.waiting[0].wait.hold().is_some()
+    };
+    let first = unpaid();
+
+    assert!(is_held_after(first.clone()).await);
+    assert!(
+        !is_held_after(SessionEvent::Lifted {
+            scope,
+            template: None
+        })
+        .await
+    );
+    assert!(!is_held_after(first).await);
+    assert!(is_held_after(unpaid()).await);
 }

@@ -148,7 +148,10 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
             return;
         }
         for name in UNSUPPORTED_FIELDS {
-            if self.take(name).is_some() {
+            if self
+                .take(name)
+                .is_some_and(|it| it != JsonValue::List(Vec::new()))
+            {
                 self.error(name, "is not supported yet.");
             }
         }
@@ -190,7 +193,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
 
     /// Refuses the remaining parameters of a query.
     fn finish_strict(self) {
-        for (name, _) in &self.members {
+        for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
             self.report.borrow_mut().add_error(
                 FieldPath::Member(&self.path, name),
                 "is not a known filter.",

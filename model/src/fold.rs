@@ -12,7 +12,8 @@ pub fn folded(text: &str) -> String {
         return text.to_ascii_lowercase();
     }
     let letters = text.nfkd().flat_map(char::to_lowercase);
-    letters.filter_map(usual_form).collect()
+    let usual: String = letters.filter_map(usual_form).collect();
+    usual.replace('ß', "ss")
 }
 
 /// Returns `None` for marks that people leave out. The vowel signs of Indian scripts are not among
@@ -28,6 +29,9 @@ fn usual_form(letter: char) -> Option<char> {
         'ک' => Some('ك'),
         'ة' => Some('ه'),
         'ı' => Some('i'),
+        'ø' => Some('o'),
+        'ł' => Some('l'),
+        'đ' => Some('d'),
         'ς' => Some('σ'),
         '\u{2010}'..='\u{2015}' | '\u{2212}' => Some('-'),
         '\u{2018}' | '\u{2019}' | '\u{2bc}' => Some('\''),
@@ -43,7 +47,7 @@ mod tests {
     #[test]
     fn spellings_of_a_word_have_one_form() {
         for (typed, usual) in [
-            ("JOSÉ", "jose"),
+            ("JOSÉ Søren Strauß", "jose soren strauss"),
             ("ＳＴＯＰ", "stop"),
             ("أَحْمـد", "احمد"),
             ("فاطمة", "فاطمه"),

@@ -56,17 +56,24 @@ impl StopWords {
     fn read_text(&self, text: &str) -> Option<Wish> {
         let (reply, known) = (normalized(text)?, &*BUILT_IN);
         let stops = [&self.added, &known.stop, &known.stop_or_button];
-        without_polite_words(&reply).find_map(|phrase| {
-            if stops.iter().any(|list| list.has(phrase)) {
-                Some(Wish::Stop(OptOutScope::All))
+        let is_stop = |phrase: &str| stops.iter().any(|list| list.has(phrase));
+        let scope = without_polite_words(&reply).find_map(|phrase| {
+            // People who are unsure of the language write two stop words.
+            let mut halves = phrase.match_indices(' ').map(|(at, _)| phrase.split_at(at));
+            if is_stop(phrase) || halves.any(|(one, other)| is_stop(one) && is_stop(other)) {
+                Some(OptOutScope::All)
             } else if known.ambiguous.has(phrase) {
-                Some(Wish::Stop(self.ambiguous))
-            } else if known.stop_marketing.has(phrase) {
-                Some(Wish::Stop(OptOutScope::Marketing))
+                Some(self.ambiguous)
             } else {
-                is_start(phrase, text).then_some(Wish::Start(OptOutScope::All))
+                known
+                    .stop_marketing
+                    .has(phrase)
+                    .then_some(OptOutScope::Marketing)
             }
-        })
+        });
+        // A consent must be beyond doubt, so nothing may stand beside a start word.
+        let start = || is_start(&reply, text).then_some(Wish::Start(OptOutScope::All));
+        scope.map(Wish::Stop).or_else(start)
     }
 
     /// Interprets the label of a template button. Such a button stops only marketing messages.
@@ -110,8 +117,12 @@ impl Phrases {
         Self(all.filter(|phrase| !phrase.is_empty()).collect())
     }
 
+    /// Ignores spaces, as in "un-subscribe" or "S.T.O.P".
     fn has(&self, phrase: &str) -> bool {
-        self.0.iter().any(|known| known == phrase)
+        fn joined(text: &str) -> impl Iterator<Item = u8> {
+            text.bytes().filter(|byte| *byte != b' ')
+        }
+        self.0.iter().any(|known| joined(known).eq(joined(phrase)))
     }
 }
 

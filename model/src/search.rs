@@ -3,36 +3,34 @@
 use crate::fold::folded;
 use crate::phone::Phone;
 
-/// Characters with which people group the digits of a phone number.
+/// Characters with which people group the digits of a phone number, or the parts of a name.
 const SEPARATORS: [char; 6] = [' ', '-', '.', '/', '(', ')'];
 
 #[derive(Clone, Debug)]
 pub struct Search {
+    /// Folded, and without separators.
     text: String,
-    /// The text without separators, if it can be a part of a phone number.
-    number: Option<String>,
+    /// Whether the text can be a part of a phone number.
+    is_number: bool,
 }
 
 impl Search {
     pub fn new(typed: &str) -> Self {
-        let text = folded(typed).trim().to_owned();
-        let number = text.replace(SEPARATORS, "");
-        let digits = number.strip_prefix('+').unwrap_or(&number);
-        let is_number = !number.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
-        Self {
-            text,
-            number: is_number.then_some(number),
-        }
+        let text = folded(typed).replace(SEPARATORS, "");
+        let digits = text.strip_prefix('+').unwrap_or(&text);
+        let is_number = !text.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit());
+        Self { text, is_number }
     }
 
     pub fn is_in_text(&self, text: &str) -> bool {
-        folded(text).contains(&self.text)
+        folded(text).replace(SEPARATORS, "").contains(&self.text)
     }
 
     pub fn is_in_phone(&self, phone: Phone) -> bool {
-        let Some(number) = &self.number else {
+        if !self.is_number {
             return false;
-        };
+        }
+        let number = &self.text;
         let is_in = |notation: Phone| {
             let written = notation.to_string();
             let international = number.strip_prefix("00").filter(|rest| !rest.is_empty());
@@ -77,6 +75,7 @@ mod tests {
     #[test]
     fn name_is_found_with_or_without_accents() {
         assert!(Search::new("احمد").is_in_text("أحمد علي"));
+        assert!(Search::new("عبدالله").is_in_text("عبد الله"));
         assert!(Search::new("JOSÉ ").is_in_text("Maria Jose"));
         assert!(!Search::new("josef").is_in_text("José"));
     }

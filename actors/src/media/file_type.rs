@@ -5,9 +5,8 @@ use zajil_model::message::file_name::extension;
 /// First bytes of Word, Excel and PowerPoint files before 2007.
 const OLD_OFFICE: &[u8] = b"\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1";
 
-/// Types of files that can consist of text alone.
-const TEXTUAL: [&str; 5] = [
-    "application/pdf",
+/// Types of files that can consist of text alone. A PDF can too, but only if the text begins like one.
+const TEXTUAL: [&str; 4] = [
     "application/postscript",
     "application/rtf",
     "text/html",
@@ -33,6 +32,7 @@ pub(super) fn detect(first: &[u8], name: Option<&str>) -> &'static str {
     let is_mp4 = first.get(4..8).is_some_and(|kind| kind == b"ftyp");
     match mime_type {
         _ if is_mp4 && first[8..].starts_with(b"3g") => "video/3gpp",
+        Some("audio/mpeg") if matches!(after_tag(first), [0xff, 0xf1 | 0xf9, ..]) => "audio/aac",
         Some("audio/m4a") => "audio/mp4",
         Some("audio/opus") => "audio/ogg",
         // WhatsApp plays OGG files only with the codec Opus.
@@ -55,6 +55,17 @@ pub(super) fn is_web_response(first: &[u8]) -> bool {
         }
         _ => false,
     }
+}
+
+/// Skips an ID3 tag, whose header of 10 bytes ends with its size in four times seven bits.
+fn after_tag(first: &[u8]) -> &[u8] {
+    let Some(size) = first.get(6..10).filter(|_| first.starts_with(b"ID3")) else {
+        return first;
+    };
+    let size = size
+        .iter()
+        .fold(0, |size, bits| (size << 7) | usize::from(*bits));
+    first.get(10 + size..).unwrap_or_default()
 }
 
 fn trimmed(first: &[u8]) -> &[u8] {
@@ -95,7 +106,9 @@ mod tests {
 
     #[test]
     fn types_have_the_names_of_whatsapp() {
-        let cases: [(&[u8], &str); 11] = [
+        let cases: [(&[u8], &str); 13] = [
+            (b"ID3\x04\0\0\0\0\0\x01a\xff\xf1", "audio/aac"),
+            (b"expected %PDF-1.4", "text/plain"),
             (b"\xff\xe3\x18\xc4\0\0", "audio/mpeg"),
             (b"\xff\xfeH\0i\0\x33\x06", "text/plain"),
             (b"\r\n%PDF-1.7\n%\0", "application/pdf"),

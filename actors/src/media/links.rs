@@ -22,6 +22,9 @@ const LINK_TIMEOUT: Duration = Duration::from_secs(60);
 /// A short link to a shared file in a storage service needs three.
 const MAX_REDIRECTS: usize = 5;
 
+/// Name for a link that has none. WhatsApp would show "Untitled", without an extension.
+const UNNAMED: &str = "file";
+
 /// Some servers refuse requests without this header.
 const PROGRAM: &str = concat!("Zajil/", env!("CARGO_PKG_VERSION"));
 
@@ -55,7 +58,7 @@ impl MediaLibrary {
         ];
         let names = || names.iter().flatten().map(String::as_str);
         let name = names().find(|name| file_name::extension(name).is_some());
-        let name = name.or_else(|| names().next());
+        let name = name.or_else(|| names().next()).or(Some(UNNAMED));
         let pieces = stream::unfold(download, |mut download| async move {
             let piece = download.next().await?;
             Some((piece.map_err(io::Error::other), download))

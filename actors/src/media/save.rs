@@ -77,6 +77,9 @@ impl NewFile<'_> {
         let name = self.name.unwrap_or_default();
         let is_meant = match (self.source, file_name::extension(name).as_deref()) {
             (MediaSource::Inbound, _) => return Ok(()),
+            (MediaSource::Link, None) if mime_type.starts_with("text/") => {
+                return Err("it is a text, and its name does not say so".to_owned());
+            }
             (_, None) | (MediaSource::Link, Some("txt" | "csv" | "tsv" | "ics" | "vcf")) => false,
             _ => true,
         };

@@ -20,6 +20,8 @@ const MAX_FIELDS: usize = 10_000;
 /// Maximum number of parts of a name. The `components` of a carousel need 10.
 const MAX_DEPTH: usize = 12;
 
+const PHONES: [&str; 3] = ["recipient", "phone_number", "phone_numbers"];
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Encoding {
     Url,
@@ -77,7 +79,18 @@ impl Form {
         let decoded = |text: &str| link::decoded(&text.replace('+', " ")).ok_or_else(not_utf8);
         for pair in body.split('&').filter(|pair| !pair.is_empty()) {
             let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
-            self.add(&decoded(name)?, decoded(text)?)?;
+            let (name, mut value) = (decoded(name)?, decoded(text)?);
+            // Without its plus sign, a phone number could be that of a stranger in another country.
+            if text.starts_with('+')
+                && !value.contains('+')
+                && parts(&name).any(|it| PHONES.contains(&it))
+            {
+                return Err(ApiError::field(
+                    &name,
+                    "begins with a space: in a form, write + as %2B.",
+                ));
+            }
+            self.add(&name, value)?;
         }
         Ok(())
     }

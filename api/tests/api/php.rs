@@ -61,6 +61,7 @@ async fn unclear_forms_are_refused() {
     for (rest, status) in [
         ("content=a&content=b".to_owned(), 422),
         ("content=a&content[b]=c".to_owned(), 422),
+        ("content=a&phone_number=+6591234567".to_owned(), 422),
         ("content=Jos%E9".to_owned(), 400),
         (format!("content=a&b{}=c", "[b]".repeat(12)), 400),
         (format!("content=a{}", "&b[]=c".repeat(10_000)), 400),
@@ -97,14 +98,14 @@ async fn empty_texts_and_arrays_are_absent() {
     let message = json!({
         "instance": "my-instance", "recipient": "", "contact_id": contact["id"], "content": "Hi",
         "template_id": "", "template_variables": [], "send_at": "", "message_type": "",
-        "client_ref": 4711,
+        "client_ref": 4711, "mentioned": [],
     });
 
     let sent = server.post("/messages/send", message).await;
 
     assert_eq!(stored(&server, sent).await["client_ref"], "4711");
     for path in [
-        "/contacts?search=&group_id=",
+        "/contacts?search=&group_id=&status=",
         "/messages?status=&recipient=",
     ] {
         assert_eq!(server.get(path).await.data()["total"], 1, "{path}");

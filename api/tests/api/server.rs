@@ -45,6 +45,7 @@ const SLOW: &str = "GET /slow HTTP/1.1\r\nhost: x\r\n\r\n";
 async fn connection_above_the_limit_gets_503() {
     let limits = ServerLimits {
         max_connections: 1,
+        shutdown_deadline: Duration::from_millis(100),
         ..ServerLimits::default()
     };
     let (address, stop, server) = start(limits).await;

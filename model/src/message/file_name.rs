@@ -90,6 +90,7 @@ pub fn check(name: &str, mime_type: &str) -> Result<(), String> {
     let is_wrong = match extension.as_str() {
         "txt" => false,
         "pdf" => mime_type != "application/pdf",
+        "doc" | "docx" | "xls" | "xlsx" | "ppt" | "pptx" if mime_type == "application/pdf" => true,
         other => mime_type.starts_with("text/") && (is_known || OTHER_BINARY.contains(&other)),
     };
     if is_wrong {

@@ -35,6 +35,9 @@ fn stop_words_of_every_language_stop_all_messages() {
         "ＳＴＯＰ",
         "opt\u{2011}out",
         "REVOKE",
+        "ok S.T.O.P",
+        "الغاءالاشتراك",
+        "stop\nإيقاف",
         "Stop. Thank you",
         "stop please 🙏",
         "STOP STOP",
@@ -61,6 +64,9 @@ fn sentences_that_contain_a_stop_word_stop_nothing() {
         "لا توقف",
         "أبداً",
         "Résumé",
+        "Start?",
+        "Resume please",
+        "stop cancel",
         "",
         "👍",
         "لا توقف الطلب",
@@ -72,8 +78,7 @@ fn sentences_that_contain_a_stop_word_stop_nothing() {
 
 #[test]
 fn start_words_end_an_opt_out() {
-    for reply in ["START", "ابدأ", "إبدأ", "start please", "começar", "शुरू करें"]
-    {
+    for reply in ["START", "ابدأ", "إبدأ", "começar", "शुरू करें"] {
         assert_eq!(
             read_text(reply, &[]),
             Some(Wish::Start(OptOutScope::All)),

@@ -1,20 +1,29 @@
 //! Downloads files and reports from the API to a new file, or to standard output.
 
 use std::fs::{self, File};
-use std::io::{self, Write};
+use std::io::{self, IsTerminal as _, Write};
 use std::path::Path;
 
 use anyhow::{Context, Result};
 
 use crate::client::Client;
 use crate::input;
+use crate::output::escaped_lines;
 
 /// Downloads a path of the API. Without a file, or for `-`, writes to standard output. An
 /// incomplete file is deleted.
 pub(super) async fn download(client: &Client, path: &str, file: Option<&Path>) -> Result<()> {
     let Some(file) = file.filter(|file| !input::is_stdin(file)) else {
         let mut output = io::stdout().lock();
-        client.download(path, |part| output.write_all(part)).await?;
+        let (is_terminal, mut rest) = (output.is_terminal(), Vec::new());
+        let write = |part: &[u8]| {
+            if is_terminal {
+                output.write_all(for_terminal(&mut rest, part).as_bytes())
+            } else {
+                output.write_all(part)
+            }
+        };
+        client.download(path, write).await?;
         return Ok(output.flush()?);
     };
     let created = File::create_new(file);
@@ -25,4 +34,26 @@ pub(super) async fn download(client: &Client, path: &str, file: Option<&Path>) -
         fs::remove_file(file).ok();
     }
     downloaded
+}
+
+/// Escapes the control characters of a part. `rest` keeps a character that the next part completes.
+fn for_terminal(rest: &mut Vec<u8>, part: &[u8]) -> String {
+    rest.extend_from_slice(part);
+    let cut = rest.utf8_chunks().last().map_or(0, |it| it.invalid().len());
+    let whole: Vec<u8> = rest.drain(..rest.len() - cut).collect();
+    escaped_lines(&String::from_utf8_lossy(&whole).replace("\r\n", "\n"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn control_character_in_two_parts_is_escaped() {
+        let mut rest = Vec::new();
+
+        let shown = [b"a\x1b\n\xc2", b"\x9b\xd8\xb3!"].map(|part| for_terminal(&mut rest, part));
+
+        assert_eq!(shown, ["a\\u{1b}\n", "\\u{9b}س!"]);
+    }
 }

@@ -18,12 +18,13 @@ const PAGE: usize = 200;
 /// a quick answer would seem to come before its question.
 const LATE: SignedDuration = SignedDuration::from_secs(5);
 
-const MESSAGE_COLUMNS: [Column; 6] = [
+const MESSAGE_COLUMNS: [Column; 7] = [
     ("id", "/id"),
     ("time", "/time"),
     ("direction", "/direction"),
     ("instance", "/instance/name"),
     ("status", "/status"),
+    ("type", "/message_type"),
     ("content", "/content"),
 ];
 

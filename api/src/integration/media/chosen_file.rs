@@ -125,13 +125,13 @@ impl ChosenFile {
     }
 
     fn message(&self, file: &MediaFile, own_name: Option<&str>) -> MediaMessage {
-        let own_name = || Some(file_name::completed(own_name?, &file.mime_type).into());
+        let name = self.name.as_deref().or(own_name);
         let by_type = || MediaKind::of_type(&file.mime_type);
         MediaMessage {
             kind: self.kind.unwrap_or_else(by_type),
             file: Arc::new(file.clone()),
             caption: None,
-            file_name: self.name.clone().or_else(own_name),
+            file_name: name.map(|name| file_name::completed(name, &file.mime_type).into()),
         }
     }
 }

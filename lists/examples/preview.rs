@@ -10,7 +10,10 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let file = std::env::args().nth(1).ok_or("name a file")?;
     let summary = read_list(File::open(file)?, &ListOptions::default(), |row| {
         match row.content {
-            Ok(content) => println!("{} {:?}", content.recipient, content.variables),
+            Ok(content) => {
+                let cells = [content.variables, content.flagged.faulty].concat();
+                println!("{} {cells:?}", content.recipient);
+            }
             Err(error) => println!("line {}: {error}", row.line),
         }
         ControlFlow::Continue(())

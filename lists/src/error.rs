@@ -4,7 +4,7 @@ use crate::limits::{MAX_COLUMNS, MAX_ROW_BYTES, MAX_ROWS};
 
 /// Remedy for errors about the column with the phone numbers: names the API field and the command
 /// line flag.
-const NAME_THE_COLUMN: &str =
+pub(crate) const NAME_THE_COLUMN: &str =
     "name the column with the phone numbers as `recipient_column` (`--column` on the command line)";
 
 /// Error that ends the reading of a list. Rows that were returned before are valid.
@@ -147,6 +147,15 @@ pub enum ListError {
         limit: u64,
     },
 
+    /// The workbook has too many worksheets, merged ranges or number formats.
+    #[error("the workbook has more than {limit} {what}; save the list as CSV")]
+    TooMany {
+        /// The things of which there are too many.
+        what: &'static str,
+        /// Their maximum number.
+        limit: usize,
+    },
+
     /// The file cannot be read from its disk or pipe.
     #[error("the file cannot be read: {0}")]
     Io(String),
@@ -156,7 +165,7 @@ pub enum ListError {
 /// columns with long names.
 const LISTED: (usize, usize) = (20, 40);
 
-fn quoted(names: &[String]) -> String {
+pub(crate) fn quoted(names: &[String]) -> String {
     let (count, length) = LISTED;
     let short = |name: &String| format!("`{}`", name.chars().take(length).collect::<String>());
     let mut list = names

@@ -35,16 +35,16 @@ impl JsonRow {
             Ok(object) => object,
             Err(error) => return (self.line, Err(error)),
         };
-        match object.source() {
-            Some(Source {
-                line,
-                error: Some(error),
-            }) => (line, Err(error)),
-            source => {
-                let line = source.map_or(self.line, |source| source.line);
-                (line, object.into_content(recipient))
-            }
-        }
+        let Some(Source {
+            line,
+            error,
+            flagged,
+        }) = object.source()
+        else {
+            return (self.line, object.into_content(recipient));
+        };
+        let content = error.map_or_else(|| object.into_content(recipient), Err);
+        (line, content.map(|row| RowContent { flagged, ..row }))
     }
 }
 

@@ -8,6 +8,7 @@
 //! - [`read_list`] reads a file or pipe of any format, workbooks too.
 //! - [`ExcelCsv`] writes CSV that spreadsheets show unchanged.
 
+mod cell_fault;
 mod corrections;
 mod csv;
 mod decoder;
@@ -18,20 +19,24 @@ mod header;
 mod json;
 pub mod limits;
 mod names;
+mod number_format;
 mod phone;
 mod reader;
 mod row;
 mod summary;
 mod table;
 mod text;
+mod warnings;
 mod workbook;
 
+pub use cell_fault::CellFault;
 pub use corrections::{FIELD_COLUMNS, LINE_COLUMN};
 pub use error::ListError;
 pub use excel::ExcelCsv;
 pub use file::read_list;
 pub use header::{ColumnReason, RecipientColumn};
-pub use names::is_time_of_sending;
+pub use names::{CallingCodeName, is_time_of_sending};
 pub use reader::{ListOptions, ListReader};
-pub use row::{Row, RowContent, RowError};
-pub use summary::{Format, Summary};
+pub use row::{FlaggedCells, Row, RowContent, RowError};
+pub use summary::{Format, HiddenRows, Summary};
+pub use warnings::empty_values_warning;

@@ -41,9 +41,19 @@ pub const SMALL_WORKBOOK_ROW_BYTES: u64 = 64 << 20;
 pub const MAX_EXPANSION: u64 = 200;
 
 /// Maximum size of the texts that the worksheets of an Excel workbook share, in bytes. These texts
-/// are loaded into memory. A million rows with two different texts each take 110 MB. In an
-/// .xls workbook, a text counts once for each cell that has it.
+/// are loaded into memory. A million rows with two different texts each take 110 MB.
 pub const MAX_SHARED_TEXT_BYTES: u64 = 192 << 20;
+
+/// Maximum number of worksheets: one for each day of several years. The first rows of each are read.
+pub const MAX_WORKSHEETS: usize = 2_000;
+
+/// Maximum number of merged ranges in a worksheet: one for each row of the longest. They take
+/// 32 MiB.
+pub const MAX_MERGED_RANGES: usize = 1 << 20;
+
+/// Maximum number of number formats in a workbook. Excel allows about 250, and each takes up to
+/// 4 KiB.
+pub const MAX_NUMBER_FORMATS: usize = 5_000;
 
 /// Maximum number of bytes that are read again because a quote was left open: 250 times the longest
 /// row. Without this limit, a file with an open quote in each line would be read a thousand times.

@@ -19,6 +19,8 @@ pub struct ListOptions {
     pub recipient_column: Option<String>,
     /// Name of the worksheet, if a workbook has several with rows.
     pub worksheet: Option<String>,
+    /// Whether rows that a worksheet does not show are read, too.
+    pub includes_hidden_rows: bool,
 }
 
 /// Reads CSV and JSON rows from bytes that arrive in pieces of any size.

@@ -29,11 +29,31 @@ pub struct RowContent {
     pub variables: Vec<(String, String)>,
     /// Message text for this row only. Can be set in JSON rows, and in a corrected `refused.csv`.
     pub content: Option<String>,
-    /// Reference that the sender chose. Can be set in the same lists as `content`.
+    /// Reference that the sender chose: the member or column `client_ref`.
     pub client_ref: Option<String>,
     /// Requested send time. Can be set in the same lists as `content`. The caller must apply or
     /// refuse it, because otherwise the message would be sent immediately.
     pub send_at: Option<String>,
+    /// Cells for which the caller may have to refuse the row.
+    pub flagged: FlaggedCells,
+}
+
+/// Cells of a table that are wrong or not, depending on the placeholders of the message.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FlaggedCells {
+    /// Texts that stand for a [`CellFault`](crate::CellFault), by column. They are not among the
+    /// variables, and refuse the row if a placeholder uses them.
+    pub faulty: Vec<(String, String)>,
+    /// Columns such as `send_at` in which the row has a value. They are variables, and refuse the
+    /// row unless a placeholder uses them: the sender expects an effect that they do not have.
+    pub instructions: Vec<String>,
+}
+
+impl FlaggedCells {
+    const fn is_empty(&self) -> bool {
+        self.faulty.is_empty() && self.instructions.is_empty()
+    }
 }
 
 /// Reason why a row cannot be read.
@@ -82,6 +102,8 @@ pub(crate) struct Source {
     pub(crate) line: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) error: Option<RowError>,
+    #[serde(default, skip_serializing_if = "FlaggedCells::is_empty")]
+    pub(crate) flagged: FlaggedCells,
 }
 
 impl Row {
@@ -91,8 +113,12 @@ impl Row {
         match &self.content {
             Ok(row) => {
                 let fields = [&row.content, &row.client_ref, &row.send_at];
-                let fields = fields.into_iter().flatten().map(String::len);
-                let variables = row.variables.iter();
+                let fields = fields
+                    .into_iter()
+                    .flatten()
+                    .chain(&row.flagged.instructions)
+                    .map(String::len);
+                let variables = row.variables.iter().chain(&row.flagged.faulty);
                 let variables = variables.map(|(name, text)| name.len() + text.len());
                 row.recipient.len() + fields.chain(variables).sum::<usize>()
             }
@@ -132,6 +158,11 @@ impl Serialize for Row {
         let source = Source {
             line: self.line,
             error: self.content.as_ref().err().cloned(),
+            flagged: self
+                .content
+                .as_ref()
+                .map(|row| row.flagged.clone())
+                .unwrap_or_default(),
         };
         members.serialize_entry(SOURCE_MEMBER, &source)?;
         members.end()

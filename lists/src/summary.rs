@@ -2,6 +2,9 @@
 
 use crate::header::RecipientColumn;
 
+/// Number of hidden rows whose lines are kept: enough to recognize a filter.
+const NAMED_LINES: usize = 20;
+
 /// Format of a list, detected from its content.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
@@ -51,4 +54,32 @@ pub struct Summary {
     pub columns: Vec<String>,
     /// The column with the phone numbers.
     pub recipient: RecipientColumn,
+    /// Rows that the worksheet does not show.
+    pub hidden: HiddenRows,
+}
+
+/// Rows with text that a filter, a closed group or a person has hidden.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct HiddenRows {
+    /// Number of these rows.
+    pub count: u64,
+    /// Lines of the first ones.
+    pub first_lines: Vec<u64>,
+    /// Whether they were read like the other rows.
+    pub are_included: bool,
+}
+
+impl HiddenRows {
+    /// Returns the number of rows that were not read.
+    #[must_use]
+    pub const fn left_out(&self) -> u64 {
+        if self.are_included { 0 } else { self.count }
+    }
+
+    pub(crate) fn add(&mut self, line: u64) {
+        self.count += 1;
+        if self.first_lines.len() < NAMED_LINES {
+            self.first_lines.push(line);
+        }
+    }
 }

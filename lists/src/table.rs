@@ -1,15 +1,11 @@
 //! Assigns the cells of a row to the columns of the list, for CSV and worksheets.
 
+use crate::cell_fault::CellFault;
 use crate::corrections::{FIELD_COLUMNS, own_columns};
 use crate::header::Header;
 use crate::limits::MAX_CELL_BYTES;
+use crate::names::{are_same, is_instruction};
 use crate::row::{RowContent, RowError};
-
-/// Results of failed formulas. They must not appear in a message, so they are treated as missing
-/// values.
-const FAILED_FORMULAS: [&str; 7] = [
-    "#N/A", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NULL!", "#NUM!",
-];
 
 /// The columns of a list.
 #[derive(Debug)]
@@ -18,15 +14,25 @@ pub(crate) struct Table {
     recipient: usize,
     /// Number of columns that Zajil wrote, see [`own_columns`].
     own: usize,
+    client_ref: Option<usize>,
+    /// For each column.
+    is_instruction: Vec<bool>,
 }
 
 impl Table {
     pub(crate) fn new(header: &Header) -> Self {
+        let names = || header.columns.iter();
         Self {
             columns: header.columns.clone(),
             recipient: header.recipient,
             own: own_columns(&header.columns),
+            client_ref: names().position(|name| are_same(name, "client_ref")),
+            is_instruction: names().map(|name| is_instruction(name)).collect(),
         }
+    }
+
+    pub(crate) const fn recipient(&self) -> usize {
+        self.recipient
     }
 
     pub(crate) const fn width(&self) -> usize {
@@ -62,15 +68,30 @@ impl Table {
                 row.recipient = cell;
             } else if column < self.own {
                 set_field(&mut row, name, cell);
-            } else if !name.is_empty() && !FAILED_FORMULAS.contains(&cell.as_str()) {
-                row.variables.push((name.clone(), cell));
+            } else if !name.is_empty() {
+                self.add_variable(&mut row, column, cell);
             }
         }
         Ok(row)
     }
+
+    fn add_variable(&self, row: &mut RowContent, column: usize, cell: String) {
+        let name = self.columns[column].clone();
+        if self.is_instruction[column] && !cell.trim().is_empty() {
+            row.flagged.instructions.push(name.clone());
+        }
+        if CellFault::of(&cell).is_some() {
+            row.flagged.faulty.push((name, cell));
+            return;
+        }
+        if self.client_ref == Some(column) {
+            set_field(row, "client_ref", cell.clone());
+        }
+        row.variables.push((name, cell));
+    }
 }
 
-/// Sets a field of a corrected row. Other columns that Zajil wrote are ignored.
+/// Sets a field of a row. Other columns that Zajil wrote are ignored.
 fn set_field(row: &mut RowContent, name: &str, cell: String) {
     let field = match name {
         "content" => &mut row.content,

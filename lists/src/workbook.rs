@@ -1,29 +1,38 @@
 //! Reads recipient lists from workbooks of Excel (.xlsx, .xls) and LibreOffice (.ods).
+//!
+//! The formats are parsed here, because libraries return values, not what a worksheet shows: they
+//! do not tell which rows are hidden, and they load repeated cells into memory.
 
-use std::io::Cursor;
 use std::ops::ControlFlow;
-
-use quick_xml::XmlVersion;
-use quick_xml::events::BytesStart;
-use zip::ZipArchive;
 
 use crate::error::ListError;
 use crate::limits::MAX_WORKBOOK_BYTES;
 use crate::reader::ListOptions;
 use crate::row::Row;
-use crate::summary::Summary;
+use crate::summary::{Format, Summary};
 
+mod archive;
 mod cell;
+mod choice;
 mod expansion;
+mod merges;
 mod ods;
 mod row_cells;
 mod rows;
+mod shared_texts;
 mod sheet;
-mod unpacked;
+mod styles;
 mod xls;
 mod xlsx;
+mod xml;
 
+use archive::Archive;
 use expansion::Expansion;
+use ods::Ods;
+use rows::SheetRows;
+use sheet::Workbook;
+use xls::Xls;
+use xlsx::Xlsx;
 
 /// First bytes of a ZIP archive: .xlsx and .ods files are ZIP archives.
 const ZIP: &[u8] = b"PK\x03\x04";
@@ -51,23 +60,21 @@ pub(crate) fn read(
             limit: MAX_WORKBOOK_BYTES,
         });
     }
-    let expansion = Expansion::of_file(bytes.len());
+    let size = bytes.len();
+    let mut read = |format, workbook: &dyn Workbook| {
+        let sheet = choice::choose(workbook, options, Expansion::of_file(size))?;
+        let mut rows = SheetRows::new(format, sheet, options, Expansion::of_file(size), each);
+        workbook.read(&mut rows)?;
+        rows.finish()
+    };
     if bytes.starts_with(COMPOUND) {
-        return xls::read(bytes, options, expansion, each);
+        return read(Format::Xls, &Xls::open(bytes)?);
     }
-    let mut archive = ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
-    let has = |name: &str| archive.index_for_name(name).is_some();
-    let (is_xlsx, is_ods) = (has("xl/workbook.xml"), has("content.xml"));
-    if !is_xlsx && !is_ods {
-        return Err(ListError::NotText {
-            reason: "it is an archive, or a workbook of another format",
-        });
+    let archive = Archive::new(&bytes)?;
+    if archive.has(ods::CONTENT) {
+        return read(Format::Ods, &Ods(&archive));
     }
-    unpacked::check(&mut archive)?;
-    if is_ods {
-        return ods::read(&mut archive, options, expansion, each);
-    }
-    xlsx::read(archive.into_inner(), options, expansion, each)
+    read(Format::Xlsx, &Xlsx::open(&archive)?)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]
@@ -75,14 +82,4 @@ fn damaged(error: impl ToString) -> ListError {
     ListError::DamagedWorkbook {
         reason: error.to_string(),
     }
-}
-
-fn attribute(element: &BytesStart<'_>, name: &str) -> Result<Option<String>, ListError> {
-    let Some(attribute) = element.try_get_attribute(name).map_err(damaged)? else {
-        return Ok(None);
-    };
-    let value = attribute
-        .normalized_value(XmlVersion::Implicit1_0)
-        .map_err(damaged)?;
-    Ok(Some(value.into_owned()))
 }

@@ -12,6 +12,7 @@ mod country;
 mod invalid;
 mod read;
 mod same_person;
+mod two_columns;
 mod written;
 
 use std::fmt;

@@ -61,6 +61,15 @@ pub enum RenderError {
     TooLong,
 }
 
+/// How much a text depends on a column.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ColumnUse {
+    Unused,
+    /// A default replaces an empty value.
+    WithDefault,
+    Required,
+}
+
 impl Template {
     /// Parses a text that was accepted before. Braces without a valid placeholder are plain text.
     pub fn parse(text: &str) -> Self {
@@ -111,6 +120,20 @@ impl Template {
     /// Returns the names of the placeholders without duplicates, in the order of the text.
     pub fn variables(&self) -> impl Iterator<Item = &str> {
         self.names.iter().map(AsRef::as_ref)
+    }
+
+    /// Returns the index of the column for each placeholder that has one.
+    pub fn column_uses(&self, columns: &[&str]) -> impl Iterator<Item = (usize, ColumnUse)> {
+        self.parts.iter().filter_map(move |part| {
+            let Part::Placeholder(placeholder) = part else {
+                return None;
+            };
+            let usage = match placeholder.or_default(None) {
+                Some(_) => ColumnUse::WithDefault,
+                None => ColumnUse::Required,
+            };
+            Some((placeholder.find(columns).ok()??, usage))
+        })
     }
 
     /// Finds the column of each placeholder, once for all rows with these columns.

@@ -87,9 +87,11 @@ pub fn print_line(line: &str) {
 /// Prints the warnings of a response to standard error.
 pub fn warnings(answer: &Value) {
     let warnings = answer["warnings"].as_array().into_iter().flatten();
-    for warning in warnings.filter_map(Value::as_str) {
-        eprintln!("warning: {}", escaped(warning));
-    }
+    warnings.filter_map(Value::as_str).for_each(warning);
+}
+
+pub fn warning(text: &str) {
+    eprintln!("warning: {}", escaped(text));
 }
 
 /// Shows the control characters of a message as escapes, except its line breaks.

@@ -75,7 +75,8 @@ impl Wording {
         }
     }
 
-    fn templates(&self) -> impl Iterator<Item = &Template> {
+    /// Returns the text, or that of each parameter.
+    pub fn templates(&self) -> impl Iterator<Item = &Template> {
         let (text, parameters) = match self {
             Self::Text(text) => (Some(text), None),
             Self::Channel { parameters, .. } => (None, Some(parameters)),

@@ -4,13 +4,15 @@
 //! one is read. A workbook must be in memory as a whole, because the directory of its contents is
 //! at the end of the file.
 
+use std::collections::BTreeMap;
+
 use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::Response;
 use bytes::Bytes;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::batch::{BatchRecord, RefusedRow, UploadProgress};
+use zajil_actors::batch::{BatchRecord, RefusedRow, UploadProgress, Wording};
 use zajil_lists::ListOptions;
 use zajil_model::phone::Country;
 
@@ -23,20 +25,26 @@ use crate::state::ApiState;
 use crate::validate::{self, ObjectReader, field};
 
 pub(crate) mod block;
+mod columns;
 mod csv_text;
 pub(crate) mod downloads;
 pub(crate) mod import;
 mod media_type;
+mod recipient;
 pub(crate) mod refusals;
 pub(crate) mod rows;
 pub(crate) mod source;
 mod text_list;
 mod workbook;
 
+use rows::RowReader;
 use source::ListSource;
 
 /// Maximum length of the name of a column or a worksheet.
 const MAX_NAME: usize = 255;
+
+/// Values of `hidden_rows`, and whether they include such rows.
+pub(crate) const HIDDEN_ROWS: &[(&str, bool)] = &[("skip", false), ("include", true)];
 
 /// Progress of a batch after an upload. The numbers include earlier uploads.
 #[derive(Debug, Serialize, ToSchema)]
@@ -52,6 +60,10 @@ pub(crate) struct UploadResult {
     suppressed: u64,
     /// Rows that were refused because of errors.
     refused: u64,
+    /// Hidden or filtered rows that this upload left out. They are not among `rows_received`.
+    hidden: u64,
+    /// Rows of this upload in which a placeholder gets an empty value, by column.
+    empty_values: BTreeMap<String, u64>,
     /// The first rows that this upload refused, at most 100.
     first_refusals: Vec<RefusedRowBody>,
 }
@@ -65,7 +77,7 @@ pub(crate) struct RefusedRowBody {
     /// Line of the list on which the row begins, from 1. In a workbook, the row of the worksheet.
     line: Option<u64>,
     /// Error messages by field.
-    errors: std::collections::BTreeMap<String, Vec<String>>,
+    errors: BTreeMap<String, Vec<String>>,
 }
 
 impl From<RefusedRow> for RefusedRowBody {
@@ -78,8 +90,8 @@ impl From<RefusedRow> for RefusedRowBody {
     }
 }
 
-impl From<UploadProgress> for UploadResult {
-    fn from(upload: UploadProgress) -> Self {
+impl UploadResult {
+    fn new(upload: UploadProgress, hidden: u64, empty_values: BTreeMap<String, u64>) -> Self {
         let UploadProgress {
             progress,
             first_refusals,
@@ -90,6 +102,8 @@ impl From<UploadProgress> for UploadResult {
             duplicates: progress.duplicates,
             suppressed: progress.suppressed,
             refused: progress.refused,
+            hidden,
+            empty_values,
             first_refusals: first_refusals
                 .into_iter()
                 .map(RefusedRowBody::from)
@@ -111,7 +125,7 @@ impl UploadQuery {
         Self {
             from_row: from_row.unwrap_or_default().unsigned_abs(),
             country: form.optional("country", field::country),
-            options: list_options(form),
+            options: list_options(form, false),
         }
     }
 
@@ -134,9 +148,14 @@ impl UploadQuery {
 }
 
 /// Reads the parameters that select the cells of a list.
-pub(crate) fn list_options(form: &mut ObjectReader<'_, '_>) -> ListOptions {
+pub(crate) fn list_options(
+    form: &mut ObjectReader<'_, '_>,
+    includes_hidden_by_default: bool,
+) -> ListOptions {
+    let hidden_rows = form.optional("hidden_rows", field::choice(HIDDEN_ROWS));
     ListOptions {
         recipient_column: form.optional("recipient_column", field::text(1, MAX_NAME)),
+        includes_hidden_rows: hidden_rows.unwrap_or(includes_hidden_by_default),
         worksheet: form.optional("worksheet", field::text(1, MAX_NAME)),
     }
 }
@@ -151,7 +170,8 @@ pub(crate) fn list_options(form: &mut ObjectReader<'_, '_>) -> ListOptions {
         ("id" = u64, Path, description = "The id of the batch"),
         ("from_row" = Option<u64>, Query, description = "Number of the first row in the body, from 0"),
         ("recipient_column" = Option<String>, Query, description = "Column with the phone numbers. Default: the batch's column, else the only one with a usual name"),
-        ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several in the workbook have rows"),
+        ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several have phone numbers"),
+        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: skip"),
         ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the batch's country")
     ),
     request_body(content(
@@ -170,8 +190,9 @@ pub(crate) async fn upload_recipients(
 ) -> HandlerResult {
     let query = validate::query(url.uri(), UploadQuery::read)?;
     let batch = batches::find_record(&api, &caller, &id).await?;
-    let id = batch.id;
+    let (id, wording) = (batch.id, Wording::parse(&batch.text));
     let query = query.complete(&api, &caller, batch).await?;
+    let mut reader = RowReader::new(query.country, Some(wording));
     let mut list = ListSource::open(&api, request, query.options).await?;
     let batches = api.engine.batches();
     let mut upload = batches.upload(caller.account, id, query.from_row).await?;
@@ -180,20 +201,26 @@ pub(crate) async fn upload_recipients(
     while let Some(block) = list.next_block().await? {
         rows += block.len() as u64;
         api.metrics.rows(block.len() as u64);
-        let read = |row| rows::read_row(row, query.country);
+        let read = |row| reader.read(row);
         Box::pin(upload.append_rows(block.into_iter().map(read).collect())).await?;
     }
     let uploaded = upload.progress();
     let skipped = rows.min(stored.saturating_sub(query.from_row));
-    let warning = (skipped > 0).then(|| skipped_rows(skipped, uploaded.progress.rows_received));
+    let mut warnings = list.warnings();
+    warnings.extend(reader.warnings());
+    warnings.extend((skipped > 0).then(|| skipped_rows(skipped, uploaded.progress.rows_received)));
     let message = match uploaded.progress.accepted {
         0 => "No recipients added",
         _ => "Recipients uploaded",
     };
-    envelope::data(UploadResult::from(uploaded))
-        .message(message)
-        .warnings(warning.into_iter().collect())
-        .answer()
+    envelope::data(UploadResult::new(
+        uploaded,
+        list.hidden(),
+        reader.empty_values,
+    ))
+    .message(message)
+    .warnings(warnings)
+    .answer()
 }
 
 /// Returns the warning for skipped rows. The batch already has rows with the same numbers, but it

@@ -28,6 +28,7 @@ use crate::integration::instances::pacing::UNITS;
 use crate::integration::people::DIRECTIONS;
 use crate::integration::send_common::{ON_AMBIGUOUS, PRIORITIES, PURPOSES};
 use crate::integration::suppressions::SCOPES;
+use crate::integration::upload::HIDDEN_ROWS;
 
 type Words = Vec<&'static str>;
 
@@ -73,6 +74,7 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
         ("EventType", EventKind::ALL.map(EventKind::label).into()),
         ("FailureReason", Reason::ALL.map(Reason::label).into()),
         ("FileStatus", vec!["available", "pending", "gone"]),
+        ("HiddenRows", words_of(HIDDEN_ROWS)),
         ("HoldScope", HoldScope::ALL.map(HoldScope::label).into()),
         (
             "ListFormat",

@@ -5,22 +5,12 @@ use std::fmt;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 
-use crate::names::{are_same, is_time_of_sending};
+use crate::names::{UNSUPPORTED, are_same, is_time_of_sending};
 use crate::row::{RowContent, RowError, SOURCE_MEMBER, Source};
 use crate::table::check_length;
 
 /// Members that a row may have, by their documented names.
 const KNOWN: [&str; 5] = ["recipient", "variables", "content", "client_ref", "send_at"];
-
-/// Members that other send requests accept, but rows do not. They are refused, because a message
-/// without them would differ from what the sender expects.
-const UNSUPPORTED: [&str; 5] = [
-    "quoted",
-    "delay",
-    "mentioned",
-    "mentions_everyone",
-    "link_preview",
-];
 
 /// A JSON object. Its values are kept as they were written, so that a long number keeps all its
 /// digits.
@@ -46,6 +36,14 @@ impl Object {
     pub(crate) fn names(&self) -> Vec<String> {
         let names = self.0.iter().map(|(name, _)| name.clone());
         names.filter(|name| name != SOURCE_MEMBER).collect()
+    }
+
+    /// Returns the values that belong to [`Self::names`].
+    pub(crate) fn texts(&self) -> Vec<String> {
+        let members = self.0.iter().filter(|(name, _)| name != SOURCE_MEMBER);
+        members
+            .map(|(name, value)| text(name, value).ok().flatten().unwrap_or_default())
+            .collect()
     }
 
     /// Returns the origin of the row, if [`Row::write_json_line`](crate::Row::write_json_line)

@@ -3,9 +3,9 @@
 use super::{Body, ListReader};
 use crate::csv::{CsvReader, Next};
 use crate::error::ListError;
-use crate::header::{ColumnReason, HEAD_ROWS, HeadRow, Header, RecipientColumn, find_recipient};
+use crate::header::{ColumnReason, HEAD_ROWS, HeadRow, Header, RecipientColumn};
 use crate::json::{JsonReader, JsonRow, Layout, Object};
-use crate::summary::{Format, Summary};
+use crate::summary::{Format, HiddenRows, Summary};
 use crate::table::Table;
 use crate::text::Text;
 
@@ -59,9 +59,9 @@ impl ListReader {
         layout: Layout,
     ) -> Result<(), ListError> {
         let first = first_object(&mut head.clone(), is_complete, layout);
-        let names = first.as_ref().map(Object::names).unwrap_or_default();
         let requested = self.options.recipient_column.as_deref();
-        let (name, reason) = recipient_member(&names, requested)?;
+        let recipient = recipient_member(first.as_ref(), requested)?;
+        let name = recipient.name.clone();
         let row = first.and_then(|object| object.into_content(&name).ok());
         let variables = row.map(|row| row.variables).unwrap_or_default();
         let array = head.rest().trim_start().starts_with('[');
@@ -75,10 +75,8 @@ impl ListReader {
             delimiter: None,
             worksheet: None,
             columns: variables.into_iter().map(|(name, _)| name).collect(),
-            recipient: RecipientColumn {
-                name: name.clone(),
-                reason,
-            },
+            recipient,
+            hidden: HiddenRows::default(),
         });
         self.body = Body::Json(JsonReader::new(layout), name);
         Ok(())
@@ -112,17 +110,21 @@ impl ListReader {
 /// Finds the member with the phone numbers from the names in the first row. If the first row has
 /// none, returns the requested or the documented name, because later rows may have this member.
 fn recipient_member(
-    names: &[String],
+    first: Option<&Object>,
     requested: Option<&str>,
-) -> Result<(String, ColumnReason), ListError> {
-    let documented = ("recipient".to_owned(), ColumnReason::Documented);
-    if requested.is_none() && names.contains(&documented.0) {
+) -> Result<RecipientColumn, ListError> {
+    let names = first.map(Object::names).unwrap_or_default();
+    let documented = RecipientColumn::new("recipient", ColumnReason::Documented);
+    if requested.is_none() && names.contains(&documented.name) {
         return Ok(documented);
     }
-    match find_recipient(names, requested) {
-        Ok((column, reason)) => Ok((names[column].clone(), reason)),
+    let cells = first.map(Object::texts).unwrap_or_default();
+    match RecipientColumn::find(&names, &[HeadRow { line: 1, cells }], requested) {
+        Ok((_, column)) => Ok(column),
         Err(error @ ListError::SeveralRecipientColumns { .. }) => Err(error),
-        Err(_) => Ok(requested.map_or(documented, |name| (name.to_owned(), ColumnReason::Named))),
+        Err(_) => Ok(requested.map_or(documented, |name| {
+            RecipientColumn::new(name, ColumnReason::Named)
+        })),
     }
 }
 

@@ -1,48 +1,95 @@
 //! Collects the cells of one row of a worksheet, up to the size limit of a row.
 
+use super::cell::Cell;
 use crate::error::ListError;
+use crate::header::HeadRow;
 use crate::limits::{MAX_ROW_BYTES, MAX_ROW_CELLS};
 
-/// Texts of a row by column.
-#[derive(Debug, Default)]
+/// Smaller numbers among the first rows may be dates or amounts that name a column.
+const SMALLEST_PHONE_NUMBER: f64 = 1e7;
+
+#[derive(Debug, Clone, Default)]
 pub(super) struct RowCells {
     /// Row of the worksheet, from 1.
     pub(super) line: u64,
-    texts: Vec<String>,
+    pub(super) is_hidden: bool,
+    cells: Vec<Cell>,
     bytes: usize,
 }
 
 impl RowCells {
-    pub(super) fn new(line: u64) -> Self {
+    pub(super) fn new(line: u64, is_hidden: bool) -> Self {
         Self {
             line,
+            is_hidden,
             ..Self::default()
         }
     }
 
-    /// Stores a text in its column. Measures it before it is copied, because a workbook can refer
-    /// to one long text in every cell.
+    /// Stores a cell in its column. Does not make the cell once the row is too long, because a
+    /// workbook can refer to one long text in every cell.
     ///
     /// All columns after [`MAX_ROW_CELLS`] share one cell. If that cell has text, the row is
     /// refused later.
-    pub(super) fn set(&mut self, column: usize, text: &str) -> Result<(), ListError> {
-        if text.is_empty() {
+    pub(super) fn set(
+        &mut self,
+        column: usize,
+        cell: impl FnOnce() -> Result<Cell, ListError>,
+    ) -> Result<(), ListError> {
+        if self.bytes > MAX_ROW_BYTES {
             return Ok(());
         }
-        self.bytes += text.len();
-        if self.bytes > MAX_ROW_BYTES {
-            return Err(ListError::LongRow { line: self.line });
+        let (cell, column) = (cell()?, column.min(MAX_ROW_CELLS));
+        if !cell.text.is_empty() {
+            self.bytes += cell.text.len();
+            if self.cells.len() <= column {
+                self.cells.resize_with(column + 1, Cell::default);
+            }
+            self.cells[column] = cell;
         }
-        let column = column.min(MAX_ROW_CELLS);
-        if self.texts.len() <= column {
-            self.texts.resize(column + 1, String::new());
-        }
-        text.clone_into(&mut self.texts[column]);
         Ok(())
     }
 
-    pub(super) fn texts(&self) -> &[String] {
-        &self.texts
+    pub(super) fn take(&mut self, column: usize) -> Cell {
+        let cell = self
+            .cells
+            .get_mut(column)
+            .map(std::mem::take)
+            .unwrap_or_default();
+        self.bytes -= cell.text.len();
+        cell
+    }
+
+    pub(super) const fn check_length(&self) -> Result<(), ListError> {
+        if self.bytes > MAX_ROW_BYTES {
+            return Err(ListError::LongRow { line: self.line });
+        }
+        Ok(())
+    }
+
+    /// `recipient` is the column with the phone numbers.
+    pub(super) fn into_texts(mut self, recipient: usize) -> Vec<String> {
+        if let Some(cell) = self.cells.get_mut(recipient) {
+            cell.restore_phone_number();
+        }
+        self.cells.into_iter().map(Cell::into_text).collect()
+    }
+
+    /// Before the header is known, any column may have the phone numbers.
+    pub(super) fn to_head_row(&self) -> HeadRow {
+        let text = |mut cell: Cell| {
+            if cell
+                .number
+                .is_some_and(|number| number >= SMALLEST_PHONE_NUMBER)
+            {
+                cell.restore_phone_number();
+            }
+            cell.into_text()
+        };
+        HeadRow {
+            line: self.line,
+            cells: self.cells.iter().cloned().map(text).collect(),
+        }
     }
 
     pub(super) const fn bytes(&self) -> u64 {
@@ -50,6 +97,6 @@ impl RowCells {
     }
 
     pub(super) fn is_blank(&self) -> bool {
-        self.texts.iter().all(|text| text.trim().is_empty())
+        self.cells.iter().all(|cell| cell.text.trim().is_empty())
     }
 }

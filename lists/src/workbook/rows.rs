@@ -2,10 +2,11 @@
 
 use super::Each;
 use super::expansion::Expansion;
+use super::merges::Merges;
 use super::row_cells::RowCells;
+use super::sheet::{Sheet, SheetReceiver};
 use crate::error::ListError;
-use crate::excel;
-use crate::header::{HEAD_ROWS, HeadRow, Header};
+use crate::header::{HEAD_ROWS, Header};
 use crate::reader::{ListOptions, number_row};
 use crate::summary::{Format, Summary};
 use crate::table::Table;
@@ -13,51 +14,63 @@ use crate::table::Table;
 /// Converter for one worksheet. Buffers the first rows until the header is found.
 pub(super) struct SheetRows<'e> {
     format: Format,
-    worksheet: String,
-    recipient_column: Option<&'e str>,
+    sheet: Sheet,
+    options: &'e ListOptions,
     each: Each<'e>,
-    head: Vec<HeadRow>,
+    head: Vec<RowCells>,
     table: Option<(Table, Summary)>,
+    merges: Merges,
     rows: u64,
     expansion: Expansion,
     /// Size of the names of all columns.
     name_bytes: u64,
 }
 
+impl SheetReceiver for SheetRows<'_> {
+    fn begin(&mut self, sheet: &Sheet) -> bool {
+        sheet.index == self.sheet.index
+    }
+
+    fn merges(&mut self) -> Option<&mut Merges> {
+        Some(&mut self.merges)
+    }
+
+    fn push(&mut self, mut row: RowCells, times: u64) -> Result<bool, ListError> {
+        row.check_length()?;
+        if row.is_blank() {
+            return self.expansion.add_cells(row.bytes()).map(|()| true);
+        }
+        self.expansion.add_cells(row.bytes() * times)?;
+        for _ in 1..times {
+            if !self.push_once(row.clone())? {
+                return Ok(false);
+            }
+            row.line += 1;
+        }
+        self.push_once(row)
+    }
+}
+
 impl<'e> SheetRows<'e> {
     pub(super) fn new(
         format: Format,
-        worksheet: String,
+        sheet: Sheet,
         options: &'e ListOptions,
         expansion: Expansion,
         each: Each<'e>,
     ) -> Self {
         Self {
             format,
-            worksheet,
-            recipient_column: options.recipient_column.as_deref(),
+            sheet,
+            options,
             each,
             head: Vec::new(),
             table: None,
+            merges: Merges::default(),
             rows: 0,
             expansion,
             name_bytes: 0,
         }
-    }
-
-    /// Adds a row that occurs `times` in succession. Rows without text are ignored. Returns whether
-    /// the receiver wants more rows.
-    pub(super) fn push(&mut self, row: &RowCells, times: u64) -> Result<bool, ListError> {
-        if row.is_blank() {
-            return self.expansion.add_cells(row.bytes()).map(|()| true);
-        }
-        self.expansion.add_cells(row.bytes() * times)?;
-        for repetition in 0..times {
-            if !self.push_once(row.line.saturating_add(repetition), row.texts())? {
-                return Ok(false);
-            }
-        }
-        Ok(true)
     }
 
     /// Passes on the rows that are still buffered. Returns the detected format and columns.
@@ -70,14 +83,7 @@ impl<'e> SheetRows<'e> {
             .ok_or(ListError::Empty)
     }
 
-    fn push_once(&mut self, line: u64, cells: &[String]) -> Result<bool, ListError> {
-        let cells = cells
-            .iter()
-            .map(|cell| excel::without_mark(cell.trim()).to_owned());
-        let row = HeadRow {
-            line,
-            cells: cells.collect(),
-        };
+    fn push_once(&mut self, row: RowCells) -> Result<bool, ListError> {
         if self.table.is_some() {
             return self.pass(row);
         }
@@ -89,15 +95,15 @@ impl<'e> SheetRows<'e> {
     }
 
     fn find_header(&mut self) -> Result<bool, ListError> {
-        let header = Header::find(&self.head, self.recipient_column)?;
         let rows = std::mem::take(&mut self.head);
-        let below = header.rows;
-        let table = Table::new(&header);
+        let head: Vec<_> = rows.iter().map(RowCells::to_head_row).collect();
+        let header = Header::find(&head, self.options.recipient_column.as_deref())?;
+        let (below, table) = (header.rows, Table::new(&header));
+        self.merges.set_header(head[below - 1].line, table.width());
         self.name_bytes = header.columns.iter().map(|name| name.len() as u64).sum();
-        let summary = Summary {
-            worksheet: Some(self.worksheet.clone()),
-            ..header.into_summary(self.format)
-        };
+        let mut summary = header.into_summary(self.format);
+        summary.worksheet = Some(self.sheet.name.clone());
+        summary.hidden.are_included = self.options.includes_hidden_rows;
         self.table = Some((table, summary));
         for row in rows.into_iter().skip(below) {
             if !self.pass(row)? {
@@ -107,19 +113,30 @@ impl<'e> SheetRows<'e> {
         Ok(true)
     }
 
-    /// Passes a row to the receiver. Adds the empty cells at its end, because workbooks do not
-    /// store them.
-    fn pass(&mut self, mut row: HeadRow) -> Result<bool, ListError> {
-        let Some((table, _)) = &self.table else {
+    /// Passes on a row below the header. Even a hidden one can begin a merged range.
+    fn pass(&mut self, mut row: RowCells) -> Result<bool, ListError> {
+        let Some((table, summary)) = &mut self.table else {
             return Ok(true);
         };
+        let (line, own_bytes) = (row.line, row.bytes());
+        self.merges.fill(&mut row)?;
+        row.check_length()?;
+        self.expansion
+            .add_cells(row.bytes().saturating_sub(own_bytes))?;
         self.expansion.add_row(self.name_bytes)?;
-        row.cells
-            .resize(row.cells.len().max(table.width()), String::new());
-        if table.is_blank(&row.cells) {
+        if row.is_hidden {
+            summary.hidden.add(line);
+            if !summary.hidden.are_included {
+                return Ok(true);
+            }
+        }
+        let mut cells = row.into_texts(table.recipient());
+        // Workbooks do not store the empty cells at the end of a row.
+        cells.resize(cells.len().max(table.width()), String::new());
+        if table.is_blank(&cells) {
             return Ok(true);
         }
-        let row = number_row(&mut self.rows, row.line, table.row(row.cells))?;
+        let row = number_row(&mut self.rows, line, table.row(cells))?;
         Ok((self.each)(row).is_continue())
     }
 }

@@ -1,42 +1,55 @@
-//! Chooses the worksheet of a workbook that contains the recipient list.
+//! What the readers of all workbook formats have in common.
 
+use super::merges::Merges;
+use super::row_cells::RowCells;
 use crate::error::ListError;
+use crate::limits::MAX_WORKSHEETS;
 
-/// Name and visibility of a worksheet.
-#[derive(Debug, Clone)]
-pub(super) struct Sheet {
-    pub(super) name: String,
-    pub(super) visible: bool,
+/// Number of characters that are kept of a worksheet's name. Excel allows 31.
+const MAX_NAME: usize = 255;
+
+pub(super) trait Workbook {
+    /// Offers all worksheets to the receiver, in their order.
+    fn read(&self, receiver: &mut dyn SheetReceiver) -> Result<(), ListError>;
 }
 
-/// Chooses the worksheet that the caller named, or the only visible one with rows.
-pub(super) fn choose(
-    sheets: &[Sheet],
-    requested: Option<&str>,
-    mut has_rows: impl FnMut(&str) -> Result<bool, ListError>,
-) -> Result<String, ListError> {
-    if let Some(requested) = requested {
-        let same =
-            |sheet: &&Sheet| sheet.name.trim().to_lowercase() == requested.trim().to_lowercase();
-        let exact = sheets.iter().find(|sheet| sheet.name == requested);
-        let sheet = exact.or_else(|| sheets.iter().find(same));
-        return sheet.map(|sheet| sheet.name.clone()).ok_or_else(|| {
-            let worksheets = sheets.iter().map(|sheet| sheet.name.clone()).collect();
-            ListError::UnknownWorksheet {
-                name: requested.to_owned(),
-                worksheets,
-            }
+pub(super) trait SheetReceiver {
+    /// Returns whether the rows of this worksheet are wanted.
+    fn begin(&mut self, sheet: &Sheet) -> bool;
+
+    /// Returns the place for merged ranges, if they are wanted. A range comes before its rows.
+    fn merges(&mut self) -> Option<&mut Merges>;
+
+    /// Takes a row that occurs `times` in succession. Returns whether more rows are wanted.
+    fn push(&mut self, row: RowCells, times: u64) -> Result<bool, ListError>;
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Sheet {
+    /// Position among the worksheets, from 0.
+    pub(super) index: usize,
+    pub(super) name: String,
+    pub(super) is_visible: bool,
+}
+
+impl Sheet {
+    pub(super) fn new(index: usize, name: &str, is_visible: bool) -> Result<Self, ListError> {
+        check_count(index + 1)?;
+        Ok(Self {
+            index,
+            name: name.chars().take(MAX_NAME).collect(),
+            is_visible,
+        })
+    }
+}
+
+/// Limits the worksheets, and things of which each worksheet has one.
+pub(super) const fn check_count(count: usize) -> Result<(), ListError> {
+    if count > MAX_WORKSHEETS {
+        return Err(ListError::TooMany {
+            what: "worksheets",
+            limit: MAX_WORKSHEETS,
         });
     }
-    let mut worksheets = Vec::new();
-    for sheet in sheets.iter().filter(|sheet| sheet.visible) {
-        if has_rows(&sheet.name)? {
-            worksheets.push(sheet.name.clone());
-        }
-    }
-    match worksheets.len() {
-        0 => Err(ListError::Empty),
-        1 => Ok(worksheets.remove(0)),
-        _ => Err(ListError::SeveralWorksheets { worksheets }),
-    }
+    Ok(())
 }

@@ -1,71 +1,121 @@
-//! Reads worksheets of .xls workbooks, the format of Excel before 2007.
+//! Opens .xls workbooks, the format of Excel 5 to 2003: finds their worksheets, and loads the texts
+//! and styles that these share.
 
-use std::io::{self, Cursor, Read, Write};
+use std::io::{Cursor, Read};
 
-use calamine::{Data, DataRef, Reader, Xls};
 use cfb::CompoundFile;
+use encoding_rs::{Encoding, WINDOWS_1252};
 
-use super::cell::plain_text;
-use super::expansion::Expansion;
-use super::row_cells::RowCells;
-use super::rows::SheetRows;
-use super::sheet::choose;
-use super::xlsx::worksheets;
-use super::{Each, damaged};
+use super::damaged;
+use super::shared_texts::SharedTexts;
+use super::sheet::{Sheet, SheetReceiver, Workbook};
+use super::styles::Styles;
 use crate::error::ListError;
-use crate::reader::ListOptions;
-use crate::summary::{Format, Summary};
+use crate::number_format::Epoch;
 
-mod loading;
 mod records;
-mod shared_texts;
+mod worksheet;
 
-pub(super) fn read(
-    bytes: Vec<u8>,
-    options: &ListOptions,
-    expansion: Expansion,
-    each: Each<'_>,
-) -> Result<Summary, ListError> {
-    let mut workbook = load(bytes)?;
-    let sheets = worksheets(workbook.sheets_metadata());
-    let worksheet = choose(&sheets, options.worksheet.as_deref(), |name| {
-        let range = workbook.worksheet_range(name).map_err(damaged)?;
-        Ok(range.used_cells().next().is_some())
-    })?;
-    let range = workbook.worksheet_range(&worksheet).map_err(damaged)?;
-    let (first_row, first_column) = range.start().unwrap_or_default();
-    let mut rows = SheetRows::new(Format::Xls, worksheet, options, expansion, each);
-    for (line, row) in (u64::from(first_row) + 1..).zip(range.rows()) {
-        let mut cells = RowCells::new(line);
-        for (column, value) in (first_column as usize..).zip(row) {
-            cells.set(column, &plain_text(&borrowed(value)))?;
+use records::{BEGIN, END, Record, records};
+
+// Types of records.
+const EPOCH: u16 = 0x0022;
+const PASSWORD: u16 = 0x002F;
+const CODE_PAGE: u16 = 0x0042;
+const SHEET: u16 = 0x0085;
+const STYLE: u16 = 0x00E0;
+const SHARED_TEXTS: u16 = 0x00FC;
+const CALCULATED_BY: u16 = 0x01C1;
+const NUMBER_FORMAT: u16 = 0x041E;
+
+/// Version of the format since Excel 97, which has texts in Unicode.
+const UNICODE_VERSION: u16 = 0x0600;
+
+const PROTECTED: &str = "a password protects it";
+
+#[derive(Debug, Default)]
+pub(super) struct Xls {
+    stream: Vec<u8>,
+    /// Each with the position of its records.
+    sheets: Vec<(Sheet, usize)>,
+    texts: SharedTexts,
+    styles: Styles,
+    /// Encoding of the texts before Excel 97.
+    code_page: Option<&'static Encoding>,
+    /// Whether a spreadsheet has calculated the formulas. Libraries only write them.
+    is_calculated: bool,
+}
+
+impl Xls {
+    pub(super) fn open(bytes: Vec<u8>) -> Result<Self, ListError> {
+        let (stream, mut workbook) = (unwrap_records(bytes)?, Self::default());
+        for record in records(&stream).take_while(|record| record.kind != END) {
+            workbook.load(record)?;
         }
-        if !rows.push(&cells, 1)? {
-            break;
+        Ok(Self { stream, ..workbook })
+    }
+
+    fn load(&mut self, mut record: Record<'_>) -> Result<(), ListError> {
+        match record.kind {
+            BEGIN => self.code_page = (record.short()? < UNICODE_VERSION).then_some(WINDOWS_1252),
+            CODE_PAGE if self.code_page.is_some() => {
+                self.code_page = codepage::to_encoding(record.short()?).or(self.code_page);
+            }
+            PASSWORD => return Err(damaged(PROTECTED)),
+            EPOCH if record.data == [1, 0] => self.styles.epoch = Epoch::Year1904,
+            CALCULATED_BY => self.is_calculated = true,
+            STYLE => self.styles.add_style(record.skip(2)?.short()?),
+            NUMBER_FORMAT => {
+                let id = record.short()?;
+                let code = match self.code_page {
+                    Some(_) => record.short_text(self.code_page)?,
+                    None => record.text(None)?,
+                };
+                self.styles.add_format(id, &code)?;
+            }
+            SHEET => {
+                let start = record.long()? as usize;
+                // The other kinds are charts and macros.
+                if let [visibility, 0] = record.bytes()? {
+                    let name = record.short_text(self.code_page)?;
+                    let sheet = Sheet::new(self.sheets.len(), &name, visibility & 0b11 == 0)?;
+                    self.sheets.push((sheet, start));
+                }
+            }
+            SHARED_TEXTS => {
+                record.skip(8)?;
+                while record.has_more() {
+                    self.texts.push(&record.text(None)?)?;
+                }
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Returns the records up to the next worksheet. Records that belong to many worksheets would
+    /// be read once for each.
+    fn records_of(&self, sheet: &Sheet, start: usize) -> Result<&[u8], ListError> {
+        let others = self
+            .sheets
+            .iter()
+            .filter(|(other, _)| other.index != sheet.index);
+        let end = others.map(|(_, at)| *at).filter(|at| *at >= start).min();
+        match self.stream.get(start..end.unwrap_or(self.stream.len())) {
+            Some([]) => Err(damaged("its worksheets overlap")),
+            records => records.ok_or_else(records::cut_off),
         }
     }
-    rows.finish()
 }
 
-fn load(bytes: Vec<u8>) -> Result<Xls<Cursor<Vec<u8>>>, ListError> {
-    let mut records = unwrap_records(bytes)?;
-    loading::prepare(&mut records)?;
-    let file = wrap_records(&records).map_err(damaged)?;
-    drop(records);
-    Xls::new(file).map_err(damaged)
-}
-
-fn borrowed(value: &Data) -> DataRef<'_> {
-    match value {
-        Data::Int(number) => DataRef::Int(*number),
-        Data::Float(number) => DataRef::Float(*number),
-        Data::Bool(flag) => DataRef::Bool(*flag),
-        Data::DateTime(time) => DataRef::DateTime(*time),
-        Data::Error(error) => DataRef::Error(error.clone()),
-        Data::String(text) | Data::DateTimeIso(text) | Data::DurationIso(text) => {
-            DataRef::SharedString(text)
+impl Workbook for Xls {
+    fn read(&self, receiver: &mut dyn SheetReceiver) -> Result<(), ListError> {
+        for (sheet, start) in &self.sheets {
+            if receiver.begin(sheet) {
+                worksheet::read(self.records_of(sheet, *start)?, self, receiver)?;
+            }
         }
-        Data::Empty => DataRef::Empty,
+        Ok(())
     }
 }
 
@@ -73,7 +123,7 @@ fn borrowed(value: &Data) -> DataRef<'_> {
 fn unwrap_records(bytes: Vec<u8>) -> Result<Vec<u8>, ListError> {
     let mut file = CompoundFile::open(Cursor::new(bytes)).map_err(damaged)?;
     if file.exists("EncryptedPackage") {
-        return Err(damaged("a password protects it"));
+        return Err(damaged(PROTECTED));
     }
     let stream = file
         .open_stream("Workbook")
@@ -84,14 +134,4 @@ fn unwrap_records(bytes: Vec<u8>) -> Result<Vec<u8>, ListError> {
         reason: "it is a document of another program",
     })?;
     Ok(records)
-}
-
-/// Puts records into a file again, because calamine reads only whole files.
-fn wrap_records(records: &[u8]) -> io::Result<Cursor<Vec<u8>>> {
-    let mut file = CompoundFile::create(Cursor::new(Vec::new()))?;
-    let mut stream = file.create_stream("Workbook")?;
-    stream.write_all(records)?;
-    stream.flush()?;
-    drop(stream);
-    Ok(file.into_inner())
 }

@@ -1,77 +1,132 @@
-//! Reads worksheets of .xlsx workbooks cell by cell.
+//! Opens .xlsx workbooks: finds their worksheets, and loads the texts and styles that these share.
 
-use std::io::Cursor;
-
-use calamine::{Reader, SheetType, SheetVisible, Xlsx};
-
-use super::cell::{CellFormats, plain_text};
-use super::expansion::Expansion;
-use super::row_cells::RowCells;
-use super::rows::SheetRows;
-use super::sheet::{Sheet, choose};
-use super::{Each, damaged};
+use super::archive::{Allowance, Archive, Part};
+use super::shared_texts::SharedTexts;
+use super::sheet::{Sheet, SheetReceiver, Workbook};
+use super::styles::Styles;
+use super::xml::{Node, each_node};
 use crate::error::ListError;
-use crate::reader::ListOptions;
-use crate::summary::{Format, Summary};
+use crate::number_format::Epoch;
 
-/// Longest text that can count as an empty cell when a worksheet is chosen. Otherwise millions of
-/// cells could share one long text of spaces, which would be read again for each.
-const MAX_BLANK_BYTES: usize = 256;
+mod links;
+mod text;
+mod worksheet;
 
-type Workbook = Xlsx<Cursor<Vec<u8>>>;
+use links::Links;
+use text::CellText;
 
-pub(super) fn read(
-    bytes: Cursor<Vec<u8>>,
-    options: &ListOptions,
-    expansion: Expansion,
-    each: Each<'_>,
-) -> Result<Summary, ListError> {
-    let mut workbook = Workbook::new(bytes).map_err(damaged)?;
-    let sheets = worksheets(workbook.sheets_metadata());
-    let requested = options.worksheet.as_deref();
-    let worksheet = choose(&sheets, requested, |name| has_rows(&mut workbook, name))?;
+const OTHER_ARCHIVE: ListError = ListError::NotText {
+    reason: "it is an archive, or a workbook of another format",
+};
 
-    let is_1904 = workbook.has_1904_epoch();
-    let mut cells = workbook
-        .worksheet_cells_reader(&worksheet)
-        .map_err(damaged)?;
-    let formats = CellFormats::new(cells.styles(), is_1904);
-    let mut rows = SheetRows::new(Format::Xlsx, worksheet, options, expansion, each);
-    let mut current = RowCells::new(1);
-    while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(damaged)? {
-        let (row, column) = cell.get_position();
-        let line = u64::from(row) + 1;
-        if line != current.line {
-            if !rows.push(&current, 1)? {
-                return rows.finish();
+pub(super) struct Xlsx<'a> {
+    archive: &'a Archive<'a>,
+    /// Each with the name of its part.
+    sheets: Vec<(Sheet, String)>,
+    texts: SharedTexts,
+    styles: Styles,
+    /// Whether the workbook asks to be calculated when it is opened, as libraries write it.
+    is_uncalculated: bool,
+}
+
+impl<'a> Xlsx<'a> {
+    pub(super) fn open(archive: &'a Archive<'a>) -> Result<Self, ListError> {
+        let memory = &mut Allowance::for_memory();
+        let main = Links::of(archive, "", memory)?.target("officeDocument", "xl/workbook.xml");
+        if !archive.has(&main) || main.ends_with(".bin") {
+            return Err(OTHER_ARCHIVE);
+        }
+        let mut links = Links::of(archive, &main, memory)?;
+        let mut workbook = Self {
+            archive,
+            sheets: Vec::new(),
+            texts: SharedTexts::default(),
+            styles: Styles::default(),
+            is_uncalculated: false,
+        };
+        workbook.load_sheets(archive.open(&main, memory)?, &mut links)?;
+        if workbook.sheets.is_empty() {
+            return Err(OTHER_ARCHIVE);
+        }
+        let styles = links.target("styles", "styles.xml");
+        if archive.has(&styles) {
+            workbook.load_styles(archive.open(&styles, memory)?)?;
+        }
+        let texts = links.target("sharedStrings", "sharedStrings.xml");
+        if archive.has(&texts) {
+            workbook.load_texts(archive.open(&texts, memory)?)?;
+        }
+        Ok(workbook)
+    }
+
+    fn load_sheets(&mut self, part: Part<'_>, links: &mut Links) -> Result<(), ListError> {
+        each_node(part, |node| {
+            match node {
+                Node::Start("workbookPr", tag) if tag.is_true("date1904") => {
+                    self.styles.epoch = Epoch::Year1904
+                }
+                Node::Start("calcPr", tag) => self.is_uncalculated = tag.is_true("fullCalcOnLoad"),
+                Node::Start("sheet", tag) => {
+                    let name = tag.text("name").unwrap_or_default();
+                    let is_visible = tag.text("state").is_none_or(|state| state == "visible");
+                    let sheet = Sheet::new(self.sheets.len(), &name, is_visible)?;
+                    let part = tag.text("id").and_then(|id| links.take_worksheet(&id));
+                    self.sheets.extend(part.map(|part| (sheet, part)));
+                }
+                _ => {}
             }
-            current = RowCells::new(line);
-        }
-        current.set(column as usize, &formats.text(cell.get_value(), style))?;
+            Ok(true)
+        })
     }
-    rows.push(&current, 1)?;
-    rows.finish()
+
+    fn load_styles(&mut self, part: Part<'_>) -> Result<(), ListError> {
+        // Named styles and conditional formats have elements of the same names.
+        let mut is_for_cells = false;
+        each_node(part, |node| {
+            match node {
+                Node::Start("numFmts" | "cellXfs", _) => is_for_cells = true,
+                Node::End("numFmts" | "cellXfs") => is_for_cells = false,
+                Node::Start("numFmt", tag) if is_for_cells => {
+                    if let Some((id, code)) = tag.number("numFmtId").zip(tag.text("formatCode")) {
+                        self.styles.add_format(id, &code)?;
+                    }
+                }
+                Node::Start("xf", tag) if is_for_cells => {
+                    self.styles.add_style(tag.number("numFmtId").unwrap_or(0))
+                }
+                _ => {}
+            }
+            Ok(true)
+        })
+    }
+
+    fn load_texts(&mut self, part: Part<'_>) -> Result<(), ListError> {
+        let mut text = CellText::default();
+        each_node(part, |node| {
+            match node {
+                Node::Start("si", _) => text.clear(),
+                Node::End("si") => self.texts.push(&text.unescaped())?,
+                node => text.read(node)?,
+            }
+            Ok(true)
+        })
+    }
 }
 
-/// Returns the worksheets of a workbook, without charts and macros.
-pub(super) fn worksheets(sheets: &[calamine::Sheet]) -> Vec<Sheet> {
-    let worksheets = sheets
-        .iter()
-        .filter(|sheet| sheet.typ == SheetType::WorkSheet);
-    let sheets = worksheets.map(|sheet| Sheet {
-        name: sheet.name.clone(),
-        visible: sheet.visible == SheetVisible::Visible,
-    });
-    sheets.collect()
-}
-
-fn has_rows(workbook: &mut Workbook, name: &str) -> Result<bool, ListError> {
-    let mut cells = workbook.worksheet_cells_reader(name).map_err(damaged)?;
-    while let Some(cell) = cells.next_cell().map_err(damaged)? {
-        let text = plain_text(cell.get_value());
-        if text.len() > MAX_BLANK_BYTES || !text.trim().is_empty() {
-            return Ok(true);
+impl Workbook for Xlsx<'_> {
+    fn read(&self, receiver: &mut dyn SheetReceiver) -> Result<(), ListError> {
+        let mut allowance = Allowance::for_worksheets();
+        for (sheet, name) in &self.sheets {
+            if !receiver.begin(sheet) {
+                continue;
+            }
+            // Merged ranges stand behind the rows, so they take a pass of their own.
+            if let Some(merges) = receiver.merges() {
+                let part = self.archive.open(name, &mut Allowance::for_worksheets())?;
+                worksheet::read_merges(part, merges)?;
+            }
+            worksheet::read_rows(self.archive.open(name, &mut allowance)?, self, receiver)?;
         }
+        Ok(())
     }
-    Ok(false)
 }

@@ -51,7 +51,7 @@ pub(super) fn read_written(text: &str, country: Option<Country>) -> Result<Phone
 }
 
 /// Parses digits that begin with a calling code, or with 00 and a calling code.
-fn international(digits: &str) -> Result<Phone, InvalidPhone> {
+pub(super) fn international(digits: &str) -> Result<Phone, InvalidPhone> {
     let digits = digits.strip_prefix("00").unwrap_or(digits);
     let phone = number(digits.as_bytes()).ok_or_else(|| fault(&format!("+{digits}"), true))?;
     match calling_code::check(phone) {
@@ -85,7 +85,7 @@ fn national(digits: &str, country: Country) -> Result<Phone, InvalidPhone> {
 }
 
 /// Returns whether the number is in a range that is in use.
-fn is_assigned(phone: Phone) -> bool {
+pub(super) fn is_assigned(phone: Phone) -> bool {
     // The library knows only the current form of Mexican and Brazilian numbers. This is the form of
     // `duplicate_key`.
     let parts = Parts::of(phone.duplicate_key());

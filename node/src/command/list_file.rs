@@ -12,9 +12,10 @@ use anyhow::{Context, Result, anyhow, ensure};
 use bytes::Bytes;
 use tokio::sync::mpsc;
 use zajil_lists::limits::MAX_ROW_BYTES;
-use zajil_lists::{ListError, ListOptions, Row, RowError, read_list};
+use zajil_lists::{ListError, ListOptions, Row, RowError, Summary, read_list};
 
 use crate::input::{name, open};
+use crate::output;
 
 pub(super) mod import;
 pub(super) mod upload;
@@ -25,6 +26,13 @@ const BLOCK_BYTES: usize = 1 << 20;
 
 /// Number of blocks that are read ahead of the upload.
 const WAITING_BLOCKS: usize = 2;
+
+/// What happens to hidden and filtered rows of a workbook.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
+pub enum HiddenRows {
+    Skip,
+    Include,
+}
 
 #[derive(Debug, Default)]
 pub(super) struct RowBlock {
@@ -38,10 +46,14 @@ pub(super) struct RowBlock {
 /// data from a pipe.
 pub(super) struct RecipientFile {
     blocks: mpsc::Receiver<RowBlock>,
-    reader: Option<JoinHandle<Result<u64, ListError>>>,
+    reader: Option<JoinHandle<Result<(u64, Summary), ListError>>>,
     first: Option<RowBlock>,
     /// Number of rows that the node already has.
     stored_rows: u64,
+    /// Number of hidden rows that were left out. Known at the end of the list.
+    pub(super) hidden: u64,
+    /// Known at the end of the list.
+    warnings: Vec<String>,
 }
 
 impl RecipientFile {
@@ -57,15 +69,23 @@ impl RecipientFile {
             reader: Some(reader),
             first: None,
             stored_rows,
+            hidden: 0,
+            warnings: Vec::new(),
         };
         let first = rows.block().await;
         rows.first = first.with_context(|| format!("cannot read {}", name(file)))?;
+        // If all rows are hidden, the list has ended already.
+        rows.print_warnings();
         ensure!(
             stored_rows > 0 || rows.first.is_some(),
             "{} has no rows below its header",
             name(file)
         );
         Ok(rows)
+    }
+
+    pub(super) fn print_warnings(&mut self) {
+        self.warnings.drain(..).for_each(|it| output::warning(&it));
     }
 
     /// Returns the next block, or `None` at the end of the list.
@@ -78,7 +98,9 @@ impl RecipientFile {
         }
         if let Some(reader) = self.reader.take() {
             let result = reader.join();
-            let rows = result.map_err(|_| anyhow!("save the file again as `CSV UTF-8`"))??;
+            let (rows, summary) =
+                result.map_err(|_| anyhow!("save the file again as `CSV UTF-8`"))??;
+            (self.hidden, self.warnings) = (summary.hidden.left_out(), summary.warnings());
             ensure!(
                 rows >= self.stored_rows,
                 "the file has {rows} rows, but the node already has {}: use the same file as before",
@@ -95,9 +117,9 @@ fn read(
     options: &ListOptions,
     stored_rows: u64,
     blocks: &mpsc::Sender<RowBlock>,
-) -> Result<u64, ListError> {
+) -> Result<(u64, Summary), ListError> {
     let (mut body, mut first, mut next) = (Vec::new(), stored_rows, 0);
-    read_list(input, options, |row| {
+    let summary = read_list(input, options, |row| {
         next = row.number + 1;
         if row.number < stored_rows {
             return ControlFlow::Continue(());
@@ -122,7 +144,7 @@ fn read(
         let (rows, body) = (next - first, body.into());
         blocks.blocking_send(RowBlock { first, rows, body }).ok();
     }
-    Ok(next)
+    Ok((next, summary))
 }
 
 /// Writes a row as JSON. A row above the size limit is replaced by an error, because the node would

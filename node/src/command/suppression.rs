@@ -5,6 +5,7 @@ use clap::{Args, Subcommand};
 use http::Method;
 use serde_json::{Value, json};
 
+use super::list_file::HiddenRows;
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key};
 use crate::cli::Settings;
@@ -90,12 +91,14 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
             let entries = add(&client, input::lines(recipients)?, &options).await?;
             output::print_table(&entries, &COLUMNS, json)?;
         }
-        SuppressionAction::Import { list, options } => {
+        SuppressionAction::Import { mut list, options } => {
             let query = [
                 ("scope", Some(options.scope.as_str())),
                 ("reason", options.reason.as_deref()),
                 ("country", options.country.as_deref()),
             ];
+            // A filter that somebody forgot must not lose opt-outs.
+            list.hidden_rows.get_or_insert(HiddenRows::Include);
             list.import(&client, ("/suppressions/import", &query), json)
                 .await?;
         }

@@ -6,7 +6,7 @@ use axum::extract::{Request, State};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 use utoipa::ToSchema;
-use zajil_actors::batch::{BatchPreview, Progress};
+use zajil_actors::batch::{BatchPreview, Progress, Wording};
 use zajil_lists::{ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
 
@@ -17,7 +17,7 @@ use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::integration::upload::RefusedRowBody;
 use crate::integration::upload::block::RowBlock;
-use crate::integration::upload::rows::{read_row, refused_list};
+use crate::integration::upload::rows::{RowReader, refused_list};
 use crate::state::ApiState;
 
 mod form;
@@ -46,6 +46,8 @@ pub(crate) struct Preview {
     recipient_column_reason: String,
     /// Number of rows in the list.
     rows: u64,
+    /// Hidden or filtered rows that would be left out. They are not among `rows`.
+    hidden: u64,
     /// Number of rows by result.
     counts: PreviewCounts,
     /// The first messages that would be sent, at most 10.
@@ -88,6 +90,7 @@ impl Preview {
             recipient_column_reason: list.recipient.reason.to_string(),
             recipient_column: list.recipient.name,
             rows: rows_received,
+            hidden: list.hidden.left_out(),
             counts: PreviewCounts {
                 taken: accepted,
                 duplicates,
@@ -113,8 +116,11 @@ pub(crate) struct PreviewRequest {
     file: Vec<u8>,
     /// The batch as JSON, as in `POST /batches`.
     batch: NewBatch,
-    /// Name of the worksheet, if several in the workbook have rows.
+    /// Name of the worksheet, if several have phone numbers.
     worksheet: Option<String>,
+    /// What happens to hidden and filtered rows of a workbook. Default: skip.
+    #[schema(format = "HiddenRows")]
+    hidden_rows: Option<String>,
 }
 
 /// Shows how a list is read, and what a batch would send to it.
@@ -136,9 +142,11 @@ pub(crate) async fn preview_batch(
     let options = ListOptions {
         recipient_column: new.recipient_column.clone(),
         worksheet: form.worksheet.clone(),
+        includes_hidden_rows: form.includes_hidden_rows,
     };
     let preview = api.engine.batches().preview(caller.account, new).await?;
-    let (list, preview) = try_out(&api, preview, form, options).await?;
+    let (list, preview, reader) = try_out(&api, preview, form, options).await?;
+    warnings.extend(list.warnings().into_iter().chain(reader.warnings()));
     let (people, rows) = (&preview.people, preview.progress.accepted);
     warnings.extend(closed_windows(&api, preview.record(), people, rows).await);
     envelope::data(Preview::new(list, preview))
@@ -152,16 +160,17 @@ async fn try_out(
     mut preview: BatchPreview,
     form: PreviewForm,
     options: ListOptions,
-) -> Result<(Summary, BatchPreview), ApiError> {
+) -> Result<(Summary, BatchPreview, RowReader), ApiError> {
     let permit = api.acquire_read_permit().await?;
     let client = CancellationToken::new();
     let disconnected = client.clone();
     let _present = client.drop_guard();
     let converting = tokio::task::spawn_blocking(move || {
         let _permit = permit;
-        let (mut block, country) = (RowBlock::default(), preview.record().country);
+        let (mut block, batch) = (RowBlock::default(), preview.record());
+        let mut reader = RowReader::new(batch.country, Some(Wording::parse(&batch.text)));
         let mut add = |rows: Vec<Row>| {
-            preview.add_rows(rows.into_iter().map(|row| read_row(row, country)).collect())
+            preview.add_rows(rows.into_iter().map(|row| reader.read(row)).collect())
         };
         let mut added = Ok(());
         let list = read_list(&*form.file, &options, |row| {
@@ -177,7 +186,7 @@ async fn try_out(
         let list = list.map_err(|error| refused_list(&error))?;
         added?;
         block.finish().map_or(Ok(()), add)?;
-        Ok((list, preview))
+        Ok((list, preview, reader))
     });
     converting.await.map_err(|error| {
         tracing::error!(%error, "a list could not be read");

@@ -11,6 +11,7 @@ use crate::envelope::{self, Data, HandlerResult};
 use crate::integration::send_common;
 use crate::integration::upload::import::Imported;
 use crate::integration::upload::list_options;
+use crate::integration::upload::rows::RowReader;
 use crate::integration::upload::source::ListSource;
 use crate::request::RequestUrl;
 use crate::state::ApiState;
@@ -26,7 +27,8 @@ use crate::validate::{self, field};
     params(
         ("group_id" = Option<i64>, Query, description = "Group of the rows that name none"),
         ("recipient_column" = Option<String>, Query, description = "Column with the phone numbers. Default: the only one with a usual name"),
-        ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several in the workbook have rows"),
+        ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several have phone numbers"),
+        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: skip"),
         ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the account's country")
     ),
     request_body(content(
@@ -48,13 +50,14 @@ pub(crate) async fn import_contacts(
         (
             group,
             send_common::country(form, country),
-            list_options(form),
+            list_options(form, false),
         )
     })?;
     let mut list = ListSource::open(&api, request, options).await?;
     let mut imported = Imported::default();
+    let mut reader = RowReader::new(country, None);
     while let Some(block) = list.next_block().await? {
-        let read = |row| imported.read(row, country, |row| contact(&row, group));
+        let read = |row| imported.read(row, &mut reader, |row| contact(&row, group));
         let contacts: Vec<_> = block.into_iter().filter_map(read).collect();
         let count = contacts.len() as u64;
         api.engine.spread_contacts(caller.account).await?;
@@ -66,9 +69,11 @@ pub(crate) async fn import_contacts(
         imported.added += added;
         imported.existing += count - added;
     }
+    imported.hidden = list.hidden();
     envelope::data(imported)
         .status(StatusCode::CREATED)
         .message("Contacts imported")
+        .warnings(list.warnings())
         .answer()
 }
 

@@ -12,6 +12,7 @@ use crate::error::ApiError;
 use crate::integration::send_common;
 use crate::integration::upload::import::Imported;
 use crate::integration::upload::list_options;
+use crate::integration::upload::rows::RowReader;
 use crate::integration::upload::source::ListSource;
 use crate::request::RequestUrl;
 use crate::state::ApiState;
@@ -31,7 +32,8 @@ const GROUP: usize = 5_000;
         ("scope" = Option<String>, Query, format = "OptOutScope", description = "What the recipients opt out of. Default: all"),
         ("reason" = Option<String>, Query, description = "Reason for the opt-outs, for your records"),
         ("recipient_column" = Option<String>, Query, description = "Column with the phone numbers. Default: the only one with a usual name"),
-        ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several in the workbook have rows"),
+        ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several have phone numbers"),
+        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: include"),
         ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the account's country")
     ),
     request_body(content(
@@ -58,15 +60,17 @@ pub(crate) async fn import_suppressions(
             scope,
             reason,
             send_common::country(form, country),
-            list_options(form),
+            // A filter that somebody forgot must not lose opt-outs.
+            list_options(form, true),
         )
     })?;
     let mut list = ListSource::open(&api, request, options).await?;
     let (mut imported, mut group) = (Imported::default(), Vec::new());
+    let mut reader = RowReader::new(country, None);
     while let Some(block) = list.next_block().await? {
         let rows = block
             .into_iter()
-            .filter_map(|row| imported.read(row, country, Ok));
+            .filter_map(|row| imported.read(row, &mut reader, Ok));
         group.extend(rows.map(|row| Suppression {
             recipient: row.recipient,
             scope: scope.unwrap_or_default(),
@@ -84,9 +88,11 @@ pub(crate) async fn import_suppressions(
         .audit(&api, "suppression.created", subject, None)
         .await;
     let missing = imported.missing.clone();
+    imported.hidden = list.hidden();
     envelope::data(imported)
         .status(status(&Barrier { missing }, StatusCode::CREATED))
         .message("Recipients suppressed")
+        .warnings(list.warnings())
         .answer()
 }
 

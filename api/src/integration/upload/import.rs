@@ -4,9 +4,9 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
 use zajil_lists::Row;
-use zajil_model::phone::Country;
 
-use super::{RefusedRowBody, rows};
+use super::RefusedRowBody;
+use super::rows::RowReader;
 
 /// Number of refused rows that a response shows.
 const SHOWN_REFUSALS: usize = 100;
@@ -22,6 +22,8 @@ pub(crate) struct Imported {
     pub(crate) existing: u64,
     /// Rows that were refused because of errors.
     refused: u64,
+    /// Hidden or filtered rows that were left out. They are not among `rows`.
+    pub(crate) hidden: u64,
     /// The first refused rows, at most 100.
     first_refusals: Vec<RefusedRowBody>,
     /// With status 202: the instances and nodes that have not confirmed the import yet.
@@ -34,10 +36,10 @@ impl Imported {
     pub(crate) fn read<T>(
         &mut self,
         row: Row,
-        country: Option<Country>,
+        reader: &mut RowReader,
         convert: impl FnOnce(NewRow) -> Result<T, RowErrors>,
     ) -> Option<T> {
-        let (number, read) = (row.number, rows::read_row(row, country));
+        let (number, read) = (row.number, reader.read(row));
         self.rows += 1;
         let errors = match read.row.and_then(convert) {
             Ok(row) => return Some(row),

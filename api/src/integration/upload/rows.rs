@@ -1,37 +1,163 @@
 //! Converts rows of an uploaded list to rows of a batch. An invalid row does not affect the others.
 
-use zajil_actors::batch::{NewRow, RowErrors, RowSource, UploadRow};
-use zajil_lists::{FIELD_COLUMNS, ListError, Row, RowContent};
+use std::collections::BTreeMap;
+
+use zajil_actors::batch::{NewRow, RowErrors, RowSource, UploadRow, Wording};
+use zajil_lists::limits::MAX_COLUMNS;
+use zajil_lists::{
+    CellFault, FIELD_COLUMNS, ListError, Row, RowContent, empty_values_warning, is_time_of_sending,
+};
 use zajil_model::address::Address;
 use zajil_model::phone::Country;
+use zajil_model::template::ColumnUse;
 
+use super::columns::Columns;
+use super::recipient::{self, CodeCell};
 use crate::error::ApiError;
-use crate::validate::field;
 
 /// Column for the text of a refused row that cannot be split into cells.
 const WHOLE_ROW: &str = "unreadable_row";
 
-/// Reads the fields of a row. `country` is for phone numbers without a country code.
-pub(crate) fn read_row(row: Row, country: Option<Country>) -> UploadRow {
-    let mut source = RowSource {
-        line: Some(row.line),
-        ..RowSource::default()
-    };
-    let row = match row.content {
-        Ok(content) => match read_recipient(&content, country) {
-            Ok(recipient) => Ok(new_row(recipient, content)),
-            Err(errors) => {
-                (source.fields, source.cells) = cells(content);
+/// Number of columns with calling codes that are compared. Exports have two or three, and each takes
+/// microseconds in every row.
+const MAX_CODE_COLUMNS: usize = 8;
+
+/// Number of faulty cells that a refused row names. Its errors are stored, and are much longer than
+/// the cells.
+const MAX_FAULTY_CELLS: usize = 3;
+
+/// Reads the rows of one list.
+#[derive(Debug, Default)]
+pub(crate) struct RowReader {
+    /// For phone numbers without a calling code.
+    country: Option<Country>,
+    /// `None` in an import, which sends no messages.
+    wording: Option<Wording>,
+    columns: Columns,
+    /// Number of rows in which a placeholder gets no text, by column.
+    pub(crate) empty_values: BTreeMap<String, u64>,
+}
+
+impl RowReader {
+    pub(crate) fn new(country: Option<Country>, wording: Option<Wording>) -> Self {
+        Self {
+            country,
+            wording,
+            ..Self::default()
+        }
+    }
+
+    pub(crate) fn read(&mut self, row: Row) -> UploadRow {
+        let mut source = RowSource {
+            line: Some(row.line),
+            ..RowSource::default()
+        };
+        let row = match row.content {
+            Ok(content) => match self.check(&content) {
+                Ok(recipient) => {
+                    self.count_empty_values(&content);
+                    Ok(new_row(recipient, content))
+                }
+                Err(errors) => {
+                    (source.fields, source.cells) = cells(content);
+                    Err(errors)
+                }
+            },
+            Err(error) => {
+                let errors = row_error(&error.field, sentence(&error.to_string()));
+                source.cells = vec![(WHOLE_ROW.to_owned(), error.text)];
                 Err(errors)
             }
-        },
-        Err(error) => {
-            let errors = row_error(&error.field, sentence(&error.to_string()));
-            source.cells = vec![(WHOLE_ROW.to_owned(), error.text)];
-            Err(errors)
+        };
+        UploadRow { row, source }
+    }
+
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.empty_values
+            .iter()
+            .map(|(column, rows)| empty_values_warning(column, *rows))
+    }
+
+    /// Returns the recipient, or all errors of the row.
+    fn check(&mut self, row: &RowContent) -> Result<Address, RowErrors> {
+        self.columns.adopt(row, self.wording.as_ref());
+        let mut errors = self.faulty_cells(row);
+        errors.extend(self.ignored_instruction(row));
+        // A batch sends its rows in order, so a row cannot have its own time of sending. If the
+        // field were ignored, the message would be sent too early.
+        if row.send_at.is_some() {
+            let remedy = "The send_at field does not work in rows: remove it, and set start_at of the batch.";
+            errors.extend(row_error("send_at", remedy.to_owned()));
         }
-    };
-    UploadRow { row, source }
+        match self.recipient(row) {
+            Ok(recipient) if errors.is_empty() => return Ok(recipient),
+            Ok(_) => {}
+            Err(error) => errors.extend(row_error(
+                "recipient",
+                format!("The recipient field {error}"),
+            )),
+        }
+        Err(errors)
+    }
+
+    fn recipient(&self, row: &RowContent) -> Result<Address, String> {
+        if let Some(fault) = CellFault::of(&row.recipient) {
+            return Err(format!("{fault}."));
+        }
+        let codes = self.columns.with_cells(row).filter_map(|(column, text)| {
+            let name = column.calling_code.filter(|_| !text.is_empty())?;
+            Some(CodeCell {
+                column: &column.name,
+                name,
+                text,
+            })
+        });
+        let codes: Vec<_> = codes.take(MAX_CODE_COLUMNS).collect();
+        recipient::read(row.recipient.trim(), &codes, self.country)
+    }
+
+    fn faulty_cells(&self, row: &RowContent) -> RowErrors {
+        let faulty = self.columns.with_cells(row).skip(row.variables.len());
+        let used =
+            faulty.filter(|(column, _)| column.usage != ColumnUse::Unused && row.content.is_none());
+        let errors = used.take(MAX_FAULTY_CELLS).filter_map(|(column, text)| {
+            let sentence = format!(
+                "The cell in the column `{}` {}.",
+                column.name,
+                CellFault::of(text)?
+            );
+            Some((format!("variables.{}", column.name), vec![sentence]))
+        });
+        errors.collect()
+    }
+
+    fn ignored_instruction(&self, row: &RowContent) -> Option<(String, Vec<String>)> {
+        self.wording.as_ref()?;
+        let (column, _) = self.columns.with_cells(row).find(|(column, _)| {
+            column.usage == ColumnUse::Unused && row.flagged.instructions.contains(&column.name)
+        })?;
+        let name = &column.name;
+        let instead = if is_time_of_sending(name) {
+            ", and set start_at of the batch"
+        } else {
+            ""
+        };
+        let sentence = format!(
+            "The column `{name}` does not change when or how a row is sent: remove or rename \
+             it{instead}."
+        );
+        Some((name.clone(), vec![sentence]))
+    }
+
+    fn count_empty_values(&mut self, row: &RowContent) {
+        for (column, text) in self.columns.with_cells(row) {
+            let is_gap = column.usage == ColumnUse::Required && text.is_empty();
+            // Each JSON row can spell its names in another way.
+            if is_gap && row.content.is_none() && self.empty_values.len() < MAX_COLUMNS {
+                *self.empty_values.entry(column.name.clone()).or_default() += 1;
+            }
+        }
+    }
 }
 
 fn new_row(recipient: Address, content: RowContent) -> NewRow {
@@ -57,34 +183,11 @@ fn cells(content: RowContent) -> (Cells, Cells) {
     ];
     let fields = FIELD_COLUMNS.into_iter().zip(texts);
     let fields = fields.filter_map(|(name, text)| Some((name.to_owned(), text?)));
-    (fields.collect(), content.variables)
-}
-
-/// Reads the phone number or user id. Returns all errors of the row.
-fn read_recipient(content: &RowContent, country: Option<Country>) -> Result<Address, RowErrors> {
-    let mut errors = RowErrors::new();
-    // A batch sends its rows in order, so a row cannot have its own time of sending. If the field
-    // were ignored, the message would be sent too early.
-    if content.send_at.is_some() {
-        let remedy =
-            "The send_at field does not work in rows: remove it, and set start_at of the batch.";
-        errors.extend(row_error("send_at", remedy.to_owned()));
-    }
-    let recipient = match content.recipient.trim() {
-        "" => Err("is required.".into()),
-        text => field::read_address(text, country),
-    };
-    match recipient {
-        Ok(recipient) if errors.is_empty() => Ok(recipient),
-        Ok(_) => Err(errors),
-        Err(error) => {
-            errors.extend(row_error(
-                "recipient",
-                format!("The recipient field {error}"),
-            ));
-            Err(errors)
-        }
-    }
+    // Faulty cells come first, because only the beginning of a long row is stored.
+    (
+        fields.collect(),
+        [content.flagged.faulty, content.variables].concat(),
+    )
 }
 
 fn row_error(name: &str, sentence: String) -> RowErrors {
@@ -124,7 +227,7 @@ mod tests {
     fn rows(list: &str) -> Vec<Result<NewRow, RowErrors>> {
         let mut rows = Vec::new();
         read_list(list.as_bytes(), &ListOptions::default(), |row| {
-            rows.push(read_row(row, None).row);
+            rows.push(RowReader::default().read(row).row);
             ControlFlow::Continue(())
         })
         .unwrap();

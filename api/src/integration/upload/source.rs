@@ -1,7 +1,7 @@
 //! Reads the list in the body of a request, block by block.
 
 use axum::extract::Request;
-use zajil_lists::{ListOptions, Row};
+use zajil_lists::{ListOptions, Row, Summary};
 use zajil_model::time::Mono;
 
 use super::block::RowBlock;
@@ -16,6 +16,8 @@ pub(crate) struct ListSource<'a> {
     api: &'a ApiState,
     /// `None` after the last block.
     rest: Option<Rest>,
+    /// Known after the last block.
+    summary: Option<Summary>,
 }
 
 enum Rest {
@@ -51,7 +53,11 @@ impl<'a> ListSource<'a> {
             })),
         };
         let rest = Some(rest);
-        Ok(Self { api, rest })
+        Ok(Self {
+            api,
+            rest,
+            summary: None,
+        })
     }
 
     /// Returns `None` at the end of the list.
@@ -62,11 +68,23 @@ impl<'a> ListSource<'a> {
             Some(Rest::Workbook(rows)) => rows.next().await,
         };
         if block.is_none()
-            && let Some(Rest::Workbook(rows)) = self.rest.take()
+            && let Some(rest) = self.rest.take()
         {
-            rows.finish().await?;
+            self.summary = match rest {
+                Rest::Text(text) => text.list.summary(),
+                Rest::Workbook(rows) => Some(rows.finish().await?),
+            };
         }
         Ok(block)
+    }
+
+    /// Returns the number of hidden rows that were left out.
+    pub(crate) fn hidden(&self) -> u64 {
+        self.summary.as_ref().map_or(0, |it| it.hidden.left_out())
+    }
+
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        self.summary.iter().flat_map(Summary::warnings).collect()
     }
 }
 

@@ -1,7 +1,7 @@
 //! Parser for uploaded CSV and JSON lists. If the content has another type than declared, refuses
 //! the list before its first row.
 
-use zajil_lists::{ListError, ListOptions, ListReader, Row};
+use zajil_lists::{ListError, ListOptions, ListReader, Row, Summary};
 
 use super::media_type::ListType;
 use crate::error::ApiError;
@@ -32,6 +32,10 @@ impl TextList {
             None => self.reader.finish(),
         }
         self.is_empty &= piece.is_none();
+    }
+
+    pub(super) fn summary(&self) -> Option<Summary> {
+        self.reader.summary()
     }
 
     /// Returns the next row, or `None` if it needs another piece.

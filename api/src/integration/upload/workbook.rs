@@ -58,11 +58,11 @@ impl WorkbookRows {
     }
 
     /// Fails if the workbook could not be read to its end.
-    pub(super) async fn finish(self) -> Result<(), ApiError> {
+    pub(super) async fn finish(self) -> Result<Summary, ApiError> {
         let read = self.reading.await.map_err(|error| {
             tracing::error!(%error, "a workbook could not be read");
             ApiError::Internal
         })?;
-        read.map_err(|error| refused_list(&error)).map(drop)
+        read.map_err(|error| refused_list(&error))
     }
 }

@@ -8,13 +8,14 @@ use serde_json::{Value, json};
 use super::send::{self, SendArgs};
 use crate::client::Client;
 use crate::command::explain_instances;
+use crate::command::list_file::HiddenRows;
 use crate::input::{name, open};
 use crate::output::{self, Column};
 
 /// Maximum size of a list in bytes: the node accepts forms of up to 64 MiB.
 const MAX_LIST: u64 = 63 << 20;
 
-const LIST: [Column; 9] = [
+const LIST: [Column; 10] = [
     ("format", "/format"),
     ("encoding", "/encoding"),
     ("separator", "/delimiter"),
@@ -23,6 +24,7 @@ const LIST: [Column; 9] = [
     ("phone numbers", "/recipient_column"),
     ("because", "/recipient_column_reason"),
     ("rows", "/rows"),
+    ("hidden", "/hidden"),
     ("counts", "/counts"),
 ];
 
@@ -38,12 +40,17 @@ pub(super) async fn show(client: &Client, args: SendArgs, json: bool) -> Result<
         MAX_LIST >> 20
     );
     let worksheet = args.worksheet.clone().unwrap_or_default();
+    let hidden_rows = match args.hidden_rows {
+        HiddenRows::Skip => "skip",
+        HiddenRows::Include => "include",
+    };
     let media = send::choose_media(client, &args).await?;
     let batch = send::request(args, media.as_ref()).to_string();
     let boundary = format!("zajil-{:032x}", rand::random::<u128>());
     let fields = [
         ("batch", batch.as_bytes()),
         ("worksheet", worksheet.as_bytes()),
+        ("hidden_rows", hidden_rows.as_bytes()),
         ("file", list.as_slice()),
     ];
     let kind = format!("multipart/form-data; boundary={boundary}");

@@ -8,13 +8,13 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use http::Method;
 use serde_json::{Map, Value, json};
-use zajil_lists::ListOptions;
+use zajil_lists::{ListOptions, empty_values_warning};
 
 use super::{auto_pause, post, preview, progress, read, screen};
 use crate::client::Client;
 use crate::command::instance::pair;
-use crate::command::list_file::RecipientFile;
 use crate::command::list_file::upload::upload_block;
+use crate::command::list_file::{HiddenRows, RecipientFile};
 use crate::command::media::choice::{Choice, KINDS};
 use crate::command::{duration, explain_instances};
 use crate::progress::Progress;
@@ -31,9 +31,12 @@ pub struct SendArgs {
     /// Column with the phone numbers [default: found by its name].
     #[arg(long, value_name = "NAME")]
     pub column: Option<String>,
-    /// Worksheet to read. Required if several have rows.
+    /// Worksheet to read. Required if several have phone numbers.
     #[arg(long, value_name = "NAME")]
     pub worksheet: Option<String>,
+    /// Hidden and filtered rows of a workbook. With --resume, choose the same as before.
+    #[arg(long, value_name = "CHOICE", default_value = "skip")]
+    pub hidden_rows: HiddenRows,
     /// Instances that send, by id or name. A recipient always gets messages from the same one.
     #[arg(long, required_unless_present = "resume", num_args = 1.., value_name = "NAME")]
     pub instance: Vec<String>,
@@ -100,6 +103,7 @@ pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Res
         return preview::show(client, args, json).await;
     }
     let follow = !args.no_follow;
+    let includes_hidden = args.hidden_rows == HiddenRows::Include;
     let existing = match args.resume {
         Some(id) => Some(read(client, id).await?),
         None => None,
@@ -112,8 +116,14 @@ pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Res
     let batch = match existing {
         Some(batch) => batch,
         None => {
+            // Without the option, the rows would have other numbers.
+            let option = if includes_hidden {
+                " --hidden-rows include"
+            } else {
+                ""
+            };
             eprintln!(
-                "created batch {id}; to resume an interrupted upload: zajil batch send FILE --resume {id}"
+                "created batch {id}; to resume an interrupted upload: zajil batch send FILE{option} --resume {id}"
             );
             read(client, id).await?
         }
@@ -144,6 +154,7 @@ async fn open(args: &SendArgs, batch: Option<&Value>) -> Result<(RecipientFile, 
     let options = ListOptions {
         recipient_column: args.column.as_deref().or(stored).map(str::to_owned),
         worksheet: args.worksheet.clone(),
+        includes_hidden_rows: args.hidden_rows == HiddenRows::Include,
     };
     // In the uploaded rows, the column with the phone numbers is always called `recipient`. Its
     // name in the file may be different.
@@ -226,7 +237,7 @@ pub(super) fn refusal(row: &Value) -> String {
 
 /// Uploads the remaining rows. Returns the first refused ones.
 async fn upload(client: &Client, path: &str, mut rows: RecipientFile) -> Result<Vec<Value>> {
-    let mut refusals = Vec::new();
+    let (mut refusals, mut empty_values) = (Vec::new(), BTreeMap::<String, u64>::new());
     let mut progress = Progress::new(None, "rows uploaded");
     while let Some(block) = rows.block().await? {
         let uploaded = upload_block(client, &format!("{path}{}", block.first), &block).await;
@@ -236,8 +247,16 @@ async fn upload(client: &Client, path: &str, mut rows: RecipientFile) -> Result<
             let room = SHOWN_REFUSALS.saturating_sub(refusals.len());
             refusals.extend(more.into_iter().take(room));
         }
+        let empty = uploaded["data"]["empty_values"].as_object();
+        for (column, count) in empty.into_iter().flatten() {
+            *empty_values.entry(column.clone()).or_default() += count.as_u64().unwrap_or(0);
+        }
         progress.set(block.first + block.rows, "");
     }
     progress.finish();
+    rows.print_warnings();
+    for (column, count) in empty_values {
+        output::warning(&empty_values_warning(&column, count));
+    }
     Ok(refusals)
 }

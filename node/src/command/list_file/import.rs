@@ -7,19 +7,20 @@ use clap::Args;
 use serde_json::{Value, json};
 use zajil_lists::ListOptions;
 
-use super::RecipientFile;
 use super::upload::upload_block;
+use super::{HiddenRows, RecipientFile};
 use crate::client::{Client, encoded};
 use crate::output::{self, Column};
 use crate::progress::Progress;
 
 const COUNTS: [&str; 4] = ["rows", "added", "existing", "refused"];
 
-const COLUMNS: [Column; 5] = [
+const COLUMNS: [Column; 6] = [
     ("rows", "/rows"),
     ("added", "/added"),
     ("existed already", "/existing"),
     ("refused", "/refused"),
+    ("hidden", "/hidden"),
     ("not confirmed", "/missing"),
 ];
 
@@ -36,9 +37,12 @@ pub struct ImportFile {
     /// Column with the phone numbers [default: the only one with a usual name].
     #[arg(long = "column", value_name = "NAME")]
     pub recipient_column: Option<String>,
-    /// Worksheet to read. Required if several have rows.
+    /// Worksheet to read. Required if several have phone numbers.
     #[arg(long, value_name = "NAME")]
     pub worksheet: Option<String>,
+    /// Hidden and filtered rows of a workbook [default: include for opt-outs, skip for contacts].
+    #[arg(long, value_name = "CHOICE")]
+    pub hidden_rows: Option<HiddenRows>,
 }
 
 impl ImportFile {
@@ -57,6 +61,7 @@ impl ImportFile {
         let options = ListOptions {
             recipient_column: self.recipient_column,
             worksheet: self.worksheet,
+            includes_hidden_rows: self.hidden_rows == Some(HiddenRows::Include),
         };
         let mut rows = RecipientFile::open(&self.file, options, 0).await?;
         let (mut total, mut progress) = (json!({}), Progress::new(None, "rows read"));
@@ -71,6 +76,8 @@ impl ImportFile {
             progress.set(block.first + block.rows, "");
         }
         progress.finish();
+        rows.print_warnings();
+        total["hidden"] = rows.hidden.into();
         output::print_record(&total, &COLUMNS, json)?;
         let refused = total["refused"].as_u64().unwrap_or(0);
         if refused > 0 && !json {

@@ -1,10 +1,11 @@
-//! Form of a preview request: a file, the name of its worksheet, and the batch as JSON.
+//! Form of a preview request: a file, the options for reading it, and the batch as JSON.
 
 use axum::extract::Request;
 
 use crate::body::form::{malformed, read_form};
 use crate::body::{MAX_BODY, MAX_UPLOAD, MIN_BODY_RATE};
 use crate::error::ApiError;
+use crate::integration::upload::HIDDEN_ROWS;
 use crate::limits::BodyPermit;
 use crate::state::ApiState;
 
@@ -13,6 +14,7 @@ pub(super) struct PreviewForm {
     pub(super) file: Vec<u8>,
     pub(super) batch: Vec<u8>,
     pub(super) worksheet: Option<String>,
+    pub(super) includes_hidden_rows: bool,
     /// Permit for the memory that all bodies share.
     permit: BodyPermit,
 }
@@ -23,6 +25,7 @@ impl PreviewForm {
         let (parts, body) = request.into_parts();
         let mut fields = read_form(&parts.headers, body, MAX_UPLOAD, MIN_BODY_RATE)?;
         let (mut form, mut worksheet, mut bytes) = (Self::default(), Vec::new(), 0);
+        let mut hidden_rows = Vec::new();
         while let Some(mut field) = fields.next_field().await.map_err(malformed)? {
             let name = field.name().unwrap_or_default().to_owned();
             while let Some(piece) = field.chunk().await.map_err(malformed)? {
@@ -30,6 +33,7 @@ impl PreviewForm {
                     "file" => &mut form.file,
                     "batch" => &mut form.batch,
                     "worksheet" => &mut worksheet,
+                    "hidden_rows" => &mut hidden_rows,
                     _ => continue,
                 };
                 bytes += piece.len();
@@ -51,6 +55,13 @@ impl PreviewForm {
         }
         let worksheet = String::from_utf8_lossy(&worksheet).into_owned();
         form.worksheet = Some(worksheet).filter(|name| !name.is_empty());
+        if !hidden_rows.is_empty() {
+            let choice = HIDDEN_ROWS
+                .iter()
+                .find(|(word, _)| word.as_bytes() == hidden_rows);
+            let unknown = || ApiError::field("hidden_rows", "must be skip or include.");
+            form.includes_hidden_rows = choice.ok_or_else(unknown)?.1;
+        }
         Ok(form)
     }
 }

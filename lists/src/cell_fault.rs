@@ -1,0 +1,70 @@
+//! Cells whose text must not appear in a message.
+//!
+//! A cell that Zajil cannot show gets an error value, as a failed formula does in a spreadsheet. So
+//! it is still refused after its row has been through `refused.csv`.
+
+/// Results of failed formulas in Excel, LibreOffice and Google Sheets. CSV files have them in the
+/// language of the program.
+#[rustfmt::skip]
+const ERROR_VALUES: &[&str] = &[
+    "#N/A", "#REF!", "#VALUE!", "#DIV/0!", "#NAME?", "#NULL!", "#NUM!", "#ERROR!", "#SPILL!",
+    "#CALC!", "#FIELD!", "#BLOCKED!", "#CONNECT!", "#BUSY!", "#UNKNOWN!", "#EXTERNAL!", "#PYTHON!",
+    "#TIMEOUT!", "#GETTING_DATA", "#FMT",
+    // German, Dutch, French, Italian
+    "#NV", "#BEZUG!", "#WERT!", "#ZAHL!", "#ÜBERLAUF!", "#N/B", "#VERW!", "#WAARDE!", "#DEEL/0!",
+    "#NAAM?", "#GETAL!", "#VALEUR!", "#NOM?", "#NOMBRE!", "#NUL!", "#RIF!", "#VALORE!",
+    // Spanish, Portuguese
+    "#N/D", "#¡REF!", "#¡VALOR!", "#¡DIV/0!", "#¿NOMBRE?", "#¡NUM!", "#¡NULO!", "#VALOR!", "#NOME?",
+    "#NÚM!", "#NULO!",
+    // Turkish, Russian
+    "#YOK", "#BAŞV!", "#DEĞER!", "#SAYI/0!", "#AD?", "#SAYI!", "#Н/Д", "#ССЫЛКА!", "#ЗНАЧ!",
+    "#ДЕЛ/0!", "#ИМЯ?", "#ЧИСЛО!",
+];
+
+/// Reason why a cell has no text for a message. Its message completes "The cell …".
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum CellFault {
+    /// A formula has failed.
+    #[error("has an error value: correct its formula, or type the value")]
+    ErrorValue,
+    /// A library wrote a formula, and no spreadsheet has calculated it.
+    #[error(
+        "has a formula without a result: open the workbook in a spreadsheet, recalculate it, and save it"
+    )]
+    NoResult,
+    /// The calendar of a date is not known, or not the same on every computer.
+    #[error(
+        "has a date in an unknown calendar: format it as Gregorian or Umm al-Qura, or save the list as `CSV UTF-8`"
+    )]
+    Calendar,
+    /// The number format is not understood, or does not fit the value.
+    #[error(
+        "cannot be shown in its number format: choose another one, or save the list as `CSV UTF-8`"
+    )]
+    Format,
+}
+
+impl CellFault {
+    /// Returns the fault for which the text of a cell stands.
+    #[must_use]
+    pub fn of(text: &str) -> Option<Self> {
+        if let Some(code) = text.strip_prefix("Err:") {
+            return matches!(code.parse(), Ok(500..600_u16)).then_some(Self::ErrorValue);
+        }
+        if !text.starts_with('#') {
+            return None;
+        }
+        let mut own = [Self::NoResult, Self::Calendar, Self::Format].into_iter();
+        own.find(|fault| fault.text() == text)
+            .or_else(|| ERROR_VALUES.contains(&text).then_some(Self::ErrorValue))
+    }
+
+    pub(crate) const fn text(self) -> &'static str {
+        match self {
+            Self::ErrorValue => "#ERROR!",
+            Self::NoResult => "#NO_RESULT!",
+            Self::Calendar => "#CALENDAR!",
+            Self::Format => "#FORMAT!",
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! Names of columns that have the calling codes of the phone numbers.
+
+use super::are_same;
+
+#[rustfmt::skip]
+const CERTAIN: &[&str] = &[
+    "country code", "country codes", "calling code", "country calling code", "dial code",
+    "dialing code", "dialling code", "country dial code", "country dialing code", "phone code",
+    "country phone code", "phone country code", "mobile country code", "whatsapp country code",
+    "phone country", "phone prefix", "country prefix", "dial prefix", "international code",
+    "international prefix", "international dialing code", "intl code", "isd", "isd code", "idd",
+    "idd code",
+    // Arabic, Persian, Urdu, Hebrew
+    "رمز الدولة", "كود الدولة", "مفتاح الدولة", "رمز البلد", "كود البلد", "مفتاح البلد",
+    "رمز الاتصال", "رمز الاتصال الدولي", "مفتاح الاتصال", "المفتاح الدولي", "الرمز الدولي",
+    "الكود الدولي", "مقدمة الدولة", "کد کشور", "پیش شماره کشور", "ملکی کوڈ", "کنٹری کوڈ",
+    "קידומת מדינה",
+    // Turkish, German, Dutch
+    "ülke kodu", "ländervorwahl", "landesvorwahl", "ländercode", "landcode", "landnummer",
+    // French, Spanish, Portuguese, Italian
+    "indicatif pays", "indicatif du pays", "indicatif international", "indicatif téléphonique",
+    "code pays", "código de país", "código del país", "código país", "cod país", "prefijo país",
+    "prefijo internacional", "indicativo país", "código do país", "ddi", "prefisso internazionale",
+    "codice paese",
+    // Indonesian, Malay, Vietnamese, Thai, Russian, Ukrainian, Polish
+    "kode negara", "kod negara", "mã quốc gia", "รหัสประเทศ", "код страны", "код країни",
+    "kod kraju",
+    // Hindi, Bengali, Chinese, Japanese, Korean
+    "देश कोड", "দেশের কোড", "国家代码", "国家区号", "国际区号", "國碼", "国番号", "국가번호", "국가코드",
+];
+
+/// These can also mean a coupon, a title, an area within a country, or a place of residence.
+#[rustfmt::skip]
+const POSSIBLE: &[&str] = &[
+    "country", "code", "cc", "prefix", "الدولة", "البلد", "المفتاح", "مفتاح", "الرمز", "الكود",
+    "ülke", "land", "vorwahl", "pays", "indicatif", "país", "código", "prefijo", "prefixo",
+    "indicativo", "lada", "paese", "prefisso", "negara", "страна", "区号",
+];
+
+/// How clearly the name of a column says that it has calling codes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CallingCodeName {
+    /// Such as `Country Code`.
+    Certain,
+    /// Such as `Prefix`.
+    Possible,
+}
+
+impl CallingCodeName {
+    /// Ignores a hint in brackets, as in `Country Code (without +)`.
+    #[must_use]
+    pub fn of(name: &str) -> Option<Self> {
+        let name = name.split('(').next()?;
+        let is_in = |names: &[&str]| names.iter().any(|other| are_same(other, name));
+        if is_in(CERTAIN) {
+            return Some(Self::Certain);
+        }
+        is_in(POSSIBLE).then_some(Self::Possible)
+    }
+}

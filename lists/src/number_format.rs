@@ -1,0 +1,91 @@
+//! Shows a value as a spreadsheet does, by a format code such as `#,##0.00 "SAR"`.
+//!
+//! A code that is not understood gives a [`CellFault`], never a guess: the text goes to a customer.
+
+use std::cmp::Ordering;
+
+use crate::cell_fault::CellFault;
+use crate::limits::MAX_ROW_BYTES;
+
+mod calendar;
+mod code;
+mod date;
+mod locale;
+mod number;
+
+pub(crate) use calendar::Epoch;
+use code::{Section, Token};
+pub(crate) use number::plain_number;
+
+/// Maximum number of characters in a code, as in Excel. Each cell takes time for all of them.
+const MAX_CODE: usize = 255;
+
+/// Sections for positive numbers, negative ones and zero. A further one is for texts.
+const NUMBER_SECTIONS: usize = 3;
+
+#[derive(Debug)]
+pub(crate) struct NumberFormat {
+    numbers: Vec<Section>,
+    text: Option<Section>,
+}
+
+impl NumberFormat {
+    /// Returns `None` if the code is not understood.
+    pub(crate) fn parse(code: &str) -> Option<Self> {
+        if code.chars().count() > MAX_CODE {
+            return None;
+        }
+        let mut numbers = code::sections(if code.is_empty() { "General" } else { code })?;
+        let has_all = numbers.len() > NUMBER_SECTIONS;
+        let text = numbers.pop_if(|last| has_all || last.tokens.contains(&Token::Text));
+        (numbers.len() <= NUMBER_SECTIONS).then_some(Self { numbers, text })
+    }
+
+    pub(crate) fn number(&self, value: f64, epoch: Epoch) -> Result<String, CellFault> {
+        let Some((section, has_sign)) = self.section(value) else {
+            let plain = plain_number(value);
+            let framed = self.text(&plain).filter(|_| self.numbers.is_empty());
+            return Ok(framed.unwrap_or(plain));
+        };
+        let text = if section.is_date() {
+            date::show(section, value, epoch)?
+        } else {
+            let value = if has_sign { value } else { value.abs() };
+            number::show(section, value).ok_or(CellFault::Format)?
+        };
+        Ok(section.locale.with_own_digits(text))
+    }
+
+    /// Returns `None` if the format leaves texts as they are.
+    pub(crate) fn text(&self, text: &str) -> Option<String> {
+        let mut shown = String::new();
+        for token in &self.text.as_ref()?.tokens {
+            match token {
+                // A longer row is refused anyway.
+                Token::Text | Token::General if shown.len() <= MAX_ROW_BYTES => shown += text,
+                other => shown.extend(other.character()),
+            }
+        }
+        Some(shown)
+    }
+
+    /// Returns the section for a value, and whether it needs a minus sign. A section that is only
+    /// for negative numbers has its own, or brackets.
+    fn section(&self, value: f64) -> Option<(&Section, bool)> {
+        let count = self.numbers.len();
+        let fits = |(index, section): &(usize, &Section)| match (section.condition, index, count) {
+            (Some(condition), ..) => condition.holds(value),
+            (None, 0, 2) => value >= 0.0,
+            (None, 0, 3) => value > 0.0,
+            (None, 1, 3) => value < 0.0,
+            (None, ..) => true,
+        };
+        let (index, section) = self.numbers.iter().enumerate().find(fits)?;
+        let is_for_negatives = match (section.condition, self.numbers[0].condition) {
+            (Some(own), _) => own.bound <= 0.0 && !(own.accepts)(Ordering::Greater),
+            (None, Some(first)) if count == 2 => first.bound == 0.0 && first.holds(1.0),
+            (None, _) => index == 1,
+        };
+        Some((section, !is_for_negatives))
+    }
+}

@@ -98,6 +98,7 @@ impl MessageGenerator {
             on_ambiguous: OnAmbiguous::default(),
             purpose: None,
             reply_to: None,
+            list_position: None,
         }
     }
 

@@ -155,6 +155,23 @@ pub struct Message {
     /// Channel id of the message that this one quotes.
     #[serde(rename = "re", default, skip_serializing_if = "Option::is_none")]
     pub reply_to: Option<Box<str>>,
+    /// `None` outside of batches, and in rows that version 0.2 accepted.
+    #[serde(rename = "row", default, skip_serializing_if = "Option::is_none")]
+    pub list_position: Option<ListPosition>,
+}
+
+/// Where a message is in the list of its batch: the number of its row from 0, and its line from 1.
+/// A pair, because names would be stored with every message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListPosition(pub u32, pub Option<u32>);
+
+impl ListPosition {
+    pub fn new(row: u64, line: Option<u64>) -> Option<Self> {
+        Some(Self(
+            row.try_into().ok()?,
+            line.and_then(|line| line.try_into().ok()),
+        ))
+    }
 }
 
 impl Message {

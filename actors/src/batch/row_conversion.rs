@@ -10,7 +10,7 @@ use zajil_model::channel_template::TemplateSlots;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportKind;
 use zajil_model::message::limits::{check_client_ref, check_media, check_text};
-use zajil_model::message::{Message, Payload, Purpose};
+use zajil_model::message::{ListPosition, Message, Payload, Purpose};
 use zajil_model::template::BindError;
 use zajil_transport::{TransportFactory, Unfit};
 
@@ -130,7 +130,7 @@ impl RowConverter<'_> {
                 converted.progress.suppressed += 1;
                 return;
             }
-            Ok(row) => self.message(row, filler),
+            Ok(row) => self.message(row, ListPosition::new(number, source.line), filler),
             Err(errors) => Err(errors.clone()),
         };
         let assigned = message.and_then(|message| {
@@ -166,7 +166,12 @@ impl RowConverter<'_> {
         }
     }
 
-    fn message(&self, row: &NewRow, filler: &mut Filler<'_>) -> Result<Message, RowErrors> {
+    fn message(
+        &self,
+        row: &NewRow,
+        list_position: Option<ListPosition>,
+        filler: &mut Filler<'_>,
+    ) -> Result<Message, RowErrors> {
         let (text, mut errors) = (&self.record.text, RowErrors::new());
         if let Some(Err(message)) = row.client_ref.as_deref().map(check_client_ref) {
             errors.push(("client_ref".to_owned(), vec![message]));
@@ -203,6 +208,7 @@ impl RowConverter<'_> {
                 on_ambiguous: self.record.on_ambiguous,
                 purpose: Some(text.purpose()).filter(|purpose| *purpose != Purpose::Marketing),
                 reply_to: None,
+                list_position,
             }),
             _ => Err(errors),
         }

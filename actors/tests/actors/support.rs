@@ -88,6 +88,7 @@ pub(crate) fn text(recipient: &str, content: &str) -> Message {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     }
 }
 

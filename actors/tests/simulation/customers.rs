@@ -336,6 +336,7 @@ impl Customers {
             on_ambiguous: OnAmbiguous::Unknown,
             purpose: None,
             reply_to: None,
+            list_position: None,
         };
         Post {
             instance: Arc::clone(&self.managed[number].instance),

@@ -211,6 +211,7 @@ fn message() -> Message {
         on_ambiguous: OnAmbiguous::default(),
         purpose: None,
         reply_to: None,
+        list_position: None,
     }
 }
 

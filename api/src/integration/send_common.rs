@@ -233,6 +233,7 @@ pub(crate) fn message(
         on_ambiguous: delivery.on_ambiguous,
         purpose: delivery.purpose,
         reply_to: delivery.reply_to,
+        list_position: None,
     }
 }
 

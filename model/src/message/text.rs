@@ -167,6 +167,7 @@ mod tests {
             on_ambiguous: OnAmbiguous::default(),
             purpose: None,
             reply_to: None,
+            list_position: None,
         }
     }
 

@@ -30,5 +30,6 @@ pub fn message(recipient: Address, text: &str) -> Message {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: Some(Purpose::OptOutConfirmation),
         reply_to: None,
+        list_position: None,
     }
 }

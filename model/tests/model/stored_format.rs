@@ -25,6 +25,7 @@ fn text() -> Message {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     }
 }
 

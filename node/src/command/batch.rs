@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::download::download;
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
-use crate::client::{Client, RequestError};
+use crate::client::{Client, RequestError, encoded};
 use crate::output::{self, Column};
 
 mod auto_pause;
@@ -86,6 +86,9 @@ pub enum BatchAction {
         /// Write only the rows that were refused during the upload, with the reasons.
         #[arg(long)]
         refused: bool,
+        /// Write only the messages with this status, such as failed.
+        #[arg(long, conflicts_with = "refused")]
+        status: Option<String>,
         /// Write a file that Excel opens correctly.
         #[arg(long)]
         excel: bool,
@@ -112,11 +115,14 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             id,
             file,
             refused,
+            status,
             excel,
         } => {
             let name = if refused { "refused.csv" } else { "report.csv" };
-            let format = if excel { "?format=excel" } else { "" };
-            let path = format!("/batches/{id}/{name}{format}");
+            let format = excel.then(|| "format=excel".to_owned());
+            let status = status.map(|status| format!("status={}", encoded(&status)));
+            let query: Vec<_> = format.into_iter().chain(status).collect();
+            let path = format!("/batches/{id}/{name}?{}", query.join("&"));
             download(&client, &path, file.as_deref()).await?;
         }
     }

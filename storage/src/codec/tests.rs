@@ -27,6 +27,7 @@ fn chunk(texts: &[&str]) -> Arc<Chunk> {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     };
     Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

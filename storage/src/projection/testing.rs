@@ -89,6 +89,7 @@ pub(crate) fn chunk(at: Timestamp, number: u64) -> Arc<Chunk> {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     };
     let instance = InstanceId::new(3).expect("small");
     Arc::new(Chunk {

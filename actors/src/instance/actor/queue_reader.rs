@@ -324,6 +324,7 @@ mod tests {
                 on_ambiguous: OnAmbiguous::Unknown,
                 purpose: None,
                 reply_to: None,
+                list_position: None,
             }],
         })
     }

@@ -78,6 +78,7 @@ async fn accept(node: &Node, instance: InstanceId, ids: ReservedIds) {
         on_ambiguous: OnAmbiguous::default(),
         purpose: None,
         reply_to: None,
+        list_position: None,
     };
     let chunk = Chunk {
         account: account(),

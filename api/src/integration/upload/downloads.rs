@@ -5,12 +5,15 @@
 
 use std::sync::Arc;
 
-use axum::extract::State;
+use axum::extract::{Query, State};
 use bytes::Bytes;
 use futures_util::stream;
+use http::Uri;
+use serde::Deserialize;
 use zajil_actors::engine::MessageRecord;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::lifecycle::Status;
+use zajil_model::message::ListPosition;
 
 use super::csv_text::CsvText;
 use super::{StreamError, streamed};
@@ -21,6 +24,7 @@ use crate::error::ApiError;
 use crate::integration::batches;
 use crate::integration::message_views::{InstanceNames, MessageSummary};
 use crate::integration::messages;
+use crate::json::JsonValue;
 use crate::page::message_cursor;
 use crate::request::{PathParam, RequestUrl};
 use crate::state::ApiState;
@@ -128,6 +132,7 @@ pub(crate) async fn list_batch_messages(
     get, path = "/{id}/report.csv", operation_id = "get_batch_report", tag = "Batches",
     params(
         ("id" = u64, Path, description = "The id of the batch"),
+        ("status" = Option<String>, Query, format = "Status", description = "Only messages with this status"),
         ("format" = Option<String>, Query, description = "`excel` for a file that spreadsheets show correctly")
     ),
     responses((status = 200, content_type = "text/csv", body = String, description = "The report."))
@@ -139,7 +144,8 @@ pub(crate) async fn get_batch_report(
     url: RequestUrl,
 ) -> HandlerResult {
     let csv = CsvText::from_query(url.uri())?;
-    let (download, names) = begin(&api, &caller, &id, None, None).await?;
+    let status = ReportQuery::status(url.uri())?;
+    let (download, names) = begin(&api, &caller, &id, status, None).await?;
     let file_name = format!("batch-{}-report.csv", download.batch);
     let begin = (download, csv, names);
     let stream = stream::try_unfold(begin, |(mut download, mut csv, names)| async move {
@@ -161,6 +167,24 @@ pub(crate) async fn get_batch_report(
         Some(&file_name),
         stream,
     ))
+}
+
+/// Unlike other queries, that of a report may have unknown parameters.
+#[derive(Deserialize)]
+struct ReportQuery {
+    status: Option<String>,
+}
+
+impl ReportQuery {
+    fn status(uri: &Uri) -> Result<Option<Status>, ApiError> {
+        let query = Query::<Self>::try_from_uri(uri)
+            .map_err(|_| ApiError::field("status", "must be given only once."))?;
+        let word = query.0.status.filter(|word| !word.is_empty());
+        let status = word.map(|word| messages::status(JsonValue::Text(word.into())));
+        status
+            .transpose()
+            .map_err(|error| ApiError::field("status", error))
+    }
 }
 
 async fn begin(
@@ -187,7 +211,7 @@ async fn begin(
     Ok((download, names))
 }
 
-const REPORT_HEADER: [&str; 11] = [
+const REPORT_HEADER: [&str; 13] = [
     "message_id",
     "recipient",
     "instance",
@@ -199,6 +223,8 @@ const REPORT_HEADER: [&str; 11] = [
     "read_at",
     "error",
     "channel_code",
+    "row",
+    "line",
 ];
 
 fn report(
@@ -213,6 +239,9 @@ fn report(
     for record in records {
         let (message, state) = (record.message(), &record.state);
         let code = state.failure.map(|it| it.code).filter(|code| *code != 0);
+        let (row, line) = message
+            .list_position
+            .map_or((None, None), |ListPosition(row, line)| (Some(row), line));
         csv.write([
             record.id().to_string(),
             message.recipient.to_string(),
@@ -228,6 +257,8 @@ fn report(
                 .map(|failure| failure.reason.label().to_owned())
                 .unwrap_or_default(),
             code.map(|code| code.to_string()).unwrap_or_default(),
+            row.map(|row| row.to_string()).unwrap_or_default(),
+            line.map(|line| line.to_string()).unwrap_or_default(),
         ])?;
     }
     Ok(())

@@ -97,6 +97,7 @@ pub(crate) fn message(number: u64) -> Message {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     }
 }
 

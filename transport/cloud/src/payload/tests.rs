@@ -22,6 +22,7 @@ fn message(to: &str, payload: Payload) -> Message {
         on_ambiguous: zajil_model::message::OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     }
 }
 

@@ -323,6 +323,7 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     };
     let chunk = Chunk {
         account: AccountId::new(1).unwrap(),

@@ -60,6 +60,7 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
         on_ambiguous: OnAmbiguous::Unknown,
         purpose: None,
         reply_to: None,
+        list_position: None,
     };
     let chunk = Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

@@ -90,6 +90,9 @@ pub struct ChosenTemplate {
     pub template: ChannelTemplate,
     /// Texts with `{{column}}`, by the template variable that they fill.
     pub parameters: Vec<(String, String)>,
+    /// Whether white space that the channel refuses in a value becomes one space.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replaces_line_breaks: bool,
 }
 
 /// An instance that sends rows of a batch.

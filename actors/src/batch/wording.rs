@@ -25,6 +25,7 @@ pub enum Wording {
         variables: TemplateSlots,
         /// A text with `{{column}}` for each variable of the template.
         parameters: Vec<(String, Template)>,
+        replaces_line_breaks: bool,
     },
 }
 
@@ -56,6 +57,7 @@ impl Wording {
             language: chosen.template.language.clone(),
             parameters,
             variables,
+            replaces_line_breaks: chosen.replaces_line_breaks,
         }
     }
 
@@ -113,6 +115,7 @@ mod tests {
             channel_template: Some(Box::new(ChosenTemplate {
                 template,
                 parameters: values(parameters),
+                replaces_line_breaks: false,
             })),
             ..BatchText::default()
         })
@@ -139,6 +142,42 @@ mod tests {
         assert!(wording.payload(&values(&[("2", "A-7")]), &[]).is_ok());
         let errors = wording.payload(&[], &[]).unwrap_err();
         assert_eq!(errors, fault("variables.2", "The variable 2 has no value."));
+    }
+
+    #[test]
+    fn refused_values_name_their_column() {
+        let wording = order_update(&[("1", "{{name}}"), ("2", "A-7")]);
+        let error = |name| {
+            wording
+                .payload(&values(&[("name", name)]), &[])
+                .unwrap_err()[0]
+                .1
+                .concat()
+        };
+
+        let (empty, lines) = (error(""), error("Sara\nRiyadh"));
+
+        assert_eq!(
+            empty,
+            "The variable 1 has no value. It is filled from the column `name`."
+        );
+        assert!(lines.contains("the column `name`"), "{lines}");
+        assert!(lines.contains("--replace-line-breaks"), "{lines}");
+    }
+
+    #[test]
+    fn line_breaks_become_spaces_on_request() {
+        let mut wording = order_update(&[("1", "{{name}}"), ("2", "A-7")]);
+        if let Wording::Channel {
+            replaces_line_breaks,
+            ..
+        } = &mut wording
+        {
+            *replaces_line_breaks = true;
+        }
+        let payload = |name| wording.payload(&values(&[("name", name)]), &[]).unwrap();
+
+        assert_eq!(payload("Sara\r\n\tRiyadh"), payload("Sara Riyadh"));
     }
 
     #[test]

@@ -50,6 +50,7 @@ impl World {
                 components: r#"[{"type": "BODY", "text": "Hello"}]"#.into(),
             },
             parameters: Vec::new(),
+            replaces_line_breaks: false,
         }));
         new
     }

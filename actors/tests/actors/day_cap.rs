@@ -175,6 +175,7 @@ async fn estimate_respects_the_daily_limit_of_the_channel() {
     new.text.channel_template = Some(Box::new(ChosenTemplate {
         template,
         parameters: Vec::new(),
+        replaces_line_breaks: false,
     }));
     let (batches, account) = (world.engine.batches(), world.account);
     let created = batches.create(account, new).await.unwrap();

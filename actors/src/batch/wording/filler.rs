@@ -1,8 +1,8 @@
 //! Fills the placeholders in the text or template of a batch with the values of each row.
 
-use zajil_model::channel_template::ParameterFault;
+use zajil_model::channel_template::{ParameterFault, check_value};
 use zajil_model::message::{Payload, TemplateMessage};
-use zajil_model::template::{BindError, BoundTemplate, RenderError};
+use zajil_model::template::{BindError, BoundTemplate, RenderError, Template};
 
 use super::{Values, Wording};
 use crate::batch::row_conversion::{RowErrors, fault};
@@ -93,6 +93,7 @@ fn fill(
         language,
         variables,
         parameters,
+        replaces_line_breaks,
     } = wording
     else {
         let text = texts.next().unwrap_or(Err(RenderError::Empty));
@@ -103,6 +104,10 @@ fn fill(
     let mut values = Vec::with_capacity(parameters.len());
     for ((parameter, _), text) in parameters.iter().zip(texts) {
         match text {
+            Ok(value) if *replaces_line_breaks && check_value(&value).is_err() => {
+                let words: Vec<_> = value.split_ascii_whitespace().collect();
+                values.push((parameter.as_str(), words.join(" ")));
+            }
             Ok(value) => values.push((parameter.as_str(), value)),
             // Reported below, together with other variables that have no value.
             Err(RenderError::Empty) => {}
@@ -116,23 +121,45 @@ fn fill(
         let value = values.iter().find(|(name, _)| *name == variable);
         value.map(|(_, value)| value.clone())
     });
+    let explain = |fault| unfilled(fault, parameters, &values);
+    let filled = filled.map_err(|faults| faults.into_iter().map(explain).collect::<RowErrors>());
     Ok(Payload::Template(Box::new(TemplateMessage {
         name: name.clone(),
         language: language.clone(),
-        components: Some(filled.map_err(unfilled)?),
+        components: Some(filled?),
         header: None,
     })))
 }
 
-fn unfilled(faults: Vec<ParameterFault>) -> RowErrors {
-    let errors = faults.into_iter().flat_map(|parameter| match parameter {
-        ParameterFault::Missing(name) => missing_values(&[name]),
+/// Returns the error of a parameter, with the columns in which the sender can correct it.
+fn unfilled(
+    fault: ParameterFault,
+    parameters: &[(String, Template)],
+    values: &[(&str, String)],
+) -> (String, Vec<String>) {
+    let ((field, mut sentence), name) = match fault {
+        ParameterFault::Missing(name) => (missing_value(&name), name),
         ParameterFault::Invalid(name, error) => {
-            let field = format!("parameters.{name}");
-            fault(&field, &format!("The {field} field {error}"))
+            let sentence = format!("The parameters.{name} field {error}");
+            ((format!("parameters.{name}"), sentence), name)
         }
-    });
-    errors.collect()
+    };
+    let texts = parameters.iter().filter(|(other, _)| *other == name);
+    let columns: Vec<_> = texts.flat_map(|(_, text)| text.variables()).collect();
+    if columns.iter().any(|column| *column != name) {
+        sentence += &format!(
+            " It is filled from the column `{}`.",
+            columns.join("` and `")
+        );
+    }
+    if values
+        .iter()
+        .any(|(other, value)| *other == name && check_value(value).is_err())
+    {
+        sentence += " To send spaces instead, set `channel_template.replace_line_breaks` \
+                     (`--replace-line-breaks`).";
+    }
+    (field, vec![sentence])
 }
 
 fn unbound(wording: &Wording, error: &BindError) -> RowErrors {
@@ -150,9 +177,15 @@ fn unrendered(error: &RenderError, field: &str) -> RowErrors {
 }
 
 fn missing_values(names: &[String]) -> RowErrors {
-    let of_one = |name: &String| {
-        let message = format!("The variable {name} has no value.");
-        (format!("variables.{name}"), vec![message])
-    };
-    names.iter().map(of_one).collect()
+    let errors = names.iter().map(|name| missing_value(name));
+    errors
+        .map(|(field, sentence)| (field, vec![sentence]))
+        .collect()
+}
+
+fn missing_value(name: &str) -> (String, String) {
+    (
+        format!("variables.{name}"),
+        format!("The variable {name} has no value."),
+    )
 }

@@ -189,6 +189,7 @@ async fn rows_without_a_parameter_of_the_template_name_it() {
     new.text.channel_template = Some(Box::new(ChosenTemplate {
         template,
         parameters: vec![("1".to_owned(), "{{name}}".to_owned())],
+        replaces_line_breaks: false,
     }));
     let created = fixture.batches.create(account, new).await.unwrap();
 

@@ -34,6 +34,9 @@ request_body! {
         /// column. A variable without a value here takes the column of its own name.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         parameters: Option<Parameters>,
+        /// Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp
+        /// allows none in templates, so by default such a row is refused.
+        replace_line_breaks: Option<bool>,
     }
 }
 
@@ -89,6 +92,7 @@ pub(crate) async fn find(
         channel_template: Some(Box::new(ChosenTemplate {
             template,
             parameters,
+            replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
         })),
         ..BatchText::default()
     };

@@ -64,6 +64,9 @@ pub struct SendArgs {
     #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "channel_template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
+    /// Send spaces instead of line breaks in cells, which approved templates do not allow.
+    #[arg(long, requires = "channel_template")]
+    pub replace_line_breaks: bool,
     /// Country of phone numbers without a country code, such as SA [default: that of the account].
     #[arg(long)]
     pub country: Option<String>,
@@ -185,9 +188,14 @@ pub(super) fn request(args: SendArgs, media: Option<&Choice>) -> Value {
         _ => "standard input".to_owned(),
     };
     let parameters: BTreeMap<_, _> = args.parameters.into_iter().collect();
-    let template = args
-        .channel_template
-        .map(|name| json!({ "name": name, "language": args.language, "parameters": parameters }));
+    let template = args.channel_template.map(|name| {
+        json!({
+            "name": name,
+            "language": args.language,
+            "parameters": parameters,
+            "replace_line_breaks": args.replace_line_breaks.then_some(true),
+        })
+    });
     json!({
         "channel_template": template,
         "name": args.name.clone().unwrap_or_else(file_name),

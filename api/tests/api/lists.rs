@@ -7,9 +7,9 @@ use serde_json::{Value, json};
 use crate::support::{TestResponse, TestServer};
 
 const NDJSON: &str = "application/x-ndjson";
-const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
+pub(crate) const XLSX: &str = "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet";
 
-fn sample(name: &str) -> Vec<u8> {
+pub(crate) fn sample(name: &str) -> Vec<u8> {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../lists/tests/files");
     std::fs::read(format!("{folder}/{name}")).unwrap()
 }
@@ -38,14 +38,19 @@ fn wide_workbook(widths: &[u16]) -> Vec<u8> {
 }
 
 /// Creates a batch with this text. Returns its path.
-async fn batch(server: &TestServer, content: &str) -> String {
+pub(crate) async fn batch(server: &TestServer, content: &str) -> String {
     let body = json!({"name": "b", "instance": "my-instance", "content": content});
     let created = server.post("/batches", body).await;
     assert_eq!(created.status, 201, "{}", created.text);
     format!("/batches/{}", created.data()["id"])
 }
 
-async fn send(server: &TestServer, path: &str, kind: &str, body: impl Into<Body>) -> TestResponse {
+pub(crate) async fn send(
+    server: &TestServer,
+    path: &str,
+    kind: &str,
+    body: impl Into<Body>,
+) -> TestResponse {
     let request = http::Request::post(format!("/integration/v1{path}"))
         .header("x-api-key", &server.key)
         .header("content-type", kind)
@@ -55,7 +60,7 @@ async fn send(server: &TestServer, path: &str, kind: &str, body: impl Into<Body>
 
 /// Uploads a list. Returns the fields `taken`, `duplicates`, `suppressed` and `refused` of the
 /// response.
-async fn upload(server: &TestServer, path: &str, kind: &str, list: Vec<u8>) -> [u64; 4] {
+pub(crate) async fn upload(server: &TestServer, path: &str, kind: &str, list: Vec<u8>) -> [u64; 4] {
     let uploaded = send(server, &format!("{path}/recipients"), kind, list).await;
     assert_eq!(uploaded.status, 200, "{}", uploaded.text);
     let data = uploaded.data();
@@ -66,7 +71,7 @@ async fn upload(server: &TestServer, path: &str, kind: &str, list: Vec<u8>) -> [
 }
 
 /// Returns the texts of a batch's messages, in the order of its rows.
-async fn texts(server: &TestServer, path: &str) -> Vec<String> {
+pub(crate) async fn texts(server: &TestServer, path: &str) -> Vec<String> {
     let messages = server.get(&format!("{path}/messages")).await.data();
     let messages = messages.as_array().unwrap().iter().rev();
     messages
@@ -75,7 +80,7 @@ async fn texts(server: &TestServer, path: &str) -> Vec<String> {
 }
 
 /// Requests a preview of `batch` for the list `file`.
-async fn preview(server: &TestServer, batch: &Value, file: &[u8]) -> TestResponse {
+pub(crate) async fn preview(server: &TestServer, batch: &Value, file: &[u8]) -> TestResponse {
     let part = |name: &str, value: &[u8]| {
         let head = format!("--x\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n");
         [head.as_bytes(), value, b"\r\n"].concat()

@@ -7,6 +7,7 @@ mod descriptions;
 mod errors;
 mod isolation;
 mod json;
+mod list_cells;
 mod lists;
 mod media;
 mod numbers;

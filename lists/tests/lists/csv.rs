@@ -142,11 +142,6 @@ fn hundreds_of_empty_cells_are_nothing() {
 }
 
 #[test]
-fn failed_formula_is_no_value() {
-    assert_eq!(rows("phone,name\n+966501110001,#N/A\n"), ["+966501110001"]);
-}
-
-#[test]
 fn empty_file_is_an_error() {
     for empty in ["", "\u{feff}", "\r\n \n"] {
         assert!(error(empty).contains("the list is empty"), "{empty:?}");

@@ -30,6 +30,7 @@ fn piece() -> impl Strategy<Value = Vec<u8>> {
         ":",
         "\\",
         "sep=;",
+        "#N/A",
         "\u{feff}",
     ]);
     prop_oneof![
@@ -39,7 +40,14 @@ fn piece() -> impl Strategy<Value = Vec<u8>> {
 }
 
 fn list() -> impl Strategy<Value = Vec<u8>> {
-    let header = prop::sample::select(vec!["", "phone,name\n", "phone;name\r\n", "phone\r", "["]);
+    let header = prop::sample::select(vec![
+        "",
+        "phone,name\n",
+        "phone;name\r\n",
+        "phone\r",
+        "phone,send_at,client_ref\n",
+        "[",
+    ]);
     let body = prop::collection::vec(piece(), 0..80);
     (header, body).prop_map(|(header, body)| [header.as_bytes(), &body.concat()].concat())
 }

@@ -45,7 +45,7 @@ pub(crate) fn show(rows: &[Row]) -> Vec<String> {
 fn show_row(row: &Row) -> String {
     match &row.content {
         Ok(content) => {
-            let variables = content.variables.iter();
+            let variables = content.variables.iter().chain(&content.flagged.faulty);
             let variables = variables.map(|(name, value)| format!(" {name}={value}"));
             content.recipient.clone() + &variables.collect::<String>()
         }

@@ -1,12 +1,15 @@
 //! Tests of small workbooks that expand to much text.
 
 use std::ops::ControlFlow;
+use std::process::Command;
 
-use zajil_lists::limits::MAX_ROW_BYTES;
+use zajil_lists::limits::{MAX_MERGED_RANGES, MAX_NUMBER_FORMATS, MAX_ROW_BYTES, MAX_WORKSHEETS};
 use zajil_lists::{ListError, ListOptions, read_list};
 
 use crate::support::{error, rows};
-use crate::workbooks::{PARTS, cell_record, cell_records, ods, packed, record, table, xls_of};
+use crate::workbooks::{
+    cell_record, cell_records, ods, record, table, xls_of, xlsx_of, xlsx_of_rows,
+};
 
 const PHONE: &str = "966501110001";
 
@@ -28,12 +31,6 @@ fn repeating_xlsx(text: &str, columns: u16, rows: u16) -> Vec<u8> {
         ("xl/sharedStrings.xml", &texts),
         ("xl/worksheets/sheet1.xml", &sheet),
     ])
-}
-
-fn xlsx_of(parts: &[(&str, &str)]) -> Vec<u8> {
-    let parts = PARTS[..3].iter().chain(parts);
-    let parts: Vec<_> = parts.map(|(name, text)| (*name, text.as_bytes())).collect();
-    packed(&parts)
 }
 
 /// The text is the second shared one. The first has fonts and a pronunciation, and changes to two
@@ -134,10 +131,12 @@ fn column_names_count_for_each_row() {
 }
 
 #[test]
-fn texts_of_old_workbooks_are_measured_before_loading() {
-    let error = error(repeating_xls(&"x".repeat(30_000), 199, 34));
+fn shared_text_is_not_copied_for_all_cells() {
+    for workbook in FORMATS {
+        let error = error(workbook(&"x".repeat(30_000), 199, 100));
 
-    assert!(error.starts_with("the text of the workbook is larger than 192 MiB"));
+        assert_eq!(error, ListError::LongRow { line: 2 }.to_string());
+    }
 }
 
 #[test]
@@ -149,7 +148,6 @@ fn worksheets_of_old_workbooks_cannot_share_cells() {
 
 #[test]
 fn old_workbooks_keep_results_without_formulas_and_names() {
-    // calamine refuses this name if it reads it.
     let name = record(0x0018, &[0; 3]);
     let formula = |column, result: [u8; 8]| {
         let tokens = [3, 0, 0x1E, 7, 0];
@@ -174,24 +172,92 @@ fn old_workbooks_keep_results_without_formulas_and_names() {
 }
 
 #[test]
-fn styles_count_with_their_copies_of_formats() {
-    let code = "0".repeat(100_000);
-    let format = format!(r#"<numFmts><numFmt numFmtId="200" formatCode="{code}"/></numFmts>"#);
-    let styles = r#"<xf numFmtId="200"/>"#.repeat(2_100);
-    let styles = format!("<styleSheet>{format}<cellXfs>{styles}</cellXfs></styleSheet>");
+fn number_formats_and_worksheets_are_limited() {
+    let format = |id| format!(r#"<numFmt numFmtId="{id}" formatCode="0"/>"#);
+    let formats: String = (0..=MAX_NUMBER_FORMATS).map(format).collect();
+    let styles = format!("<numFmts>{formats}</numFmts>");
+    let sheets = table("A", "", "").repeat(MAX_WORKSHEETS + 1);
 
-    let error = error(xlsx_of(&[("xl/styles.xml", &styles)]));
-
-    assert!(error.starts_with("the workbook without its worksheets is larger"));
+    assert!(error(xlsx_of(&[("xl/styles.xml", &styles)])).contains("5000 number formats"));
+    assert!(error(ods(&sheets)).contains("2000 worksheets"));
 }
 
 #[test]
-fn worksheet_cannot_avoid_the_limits_by_its_name() {
-    let (name, links) = PARTS[2];
-    let links = links.replace("sheet1.xml", "sheet1.bin");
-    let parts = [PARTS[0], PARTS[1], (name, &links)];
+fn range_over_the_whole_worksheet_adds_no_rows() {
+    let row = format!("<row><c><v>{PHONE}</v></c></row>");
+    let spanning = format!(
+        r#"<table-row><table-cell><p>phone</p></table-cell></table-row><table-row><table-cell
+        number-rows-spanned="999999999999" number-columns-spanned="999999999999"><p>{PHONE}</p>
+        </table-cell></table-row><table-row number-rows-repeated="1000000"/>"#
+    );
+    let range = record(0x00E5, &[1, 0, 1, 0, 255, 255, 0, 0, 255, 255]);
+    let cells = cell_records(&[(0, 0, "phone"), (1, 0, PHONE)]);
 
-    let error = error(packed(&parts.map(|(name, text)| (name, text.as_bytes()))));
+    for bytes in [
+        xlsx_of_rows(&row, r#"<mergeCell ref="A2:XFD1048576"/>"#),
+        ods(&table("A", "", &spanning)),
+        xls_of(&[], 1, &[cells, range].concat()),
+    ] {
+        assert_eq!(count(&bytes), (1, String::new()));
+    }
+}
 
-    assert!(error.contains("not an XML file"), "{error}");
+#[test]
+fn merged_text_counts_for_each_row() {
+    let row = |text: &str| format!("<row><c><v>{PHONE}</v></c><c><v>{text}</v></c></row>");
+    let rows = row(&"x".repeat(30_000)) + &row("").repeat(3_000);
+
+    let (_, error) = count(&xlsx_of_rows(&rows, r#"<mergeCell ref="B2:B9999"/>"#));
+
+    assert!(error.starts_with(REPEATED), "{error}");
+}
+
+#[test]
+fn merged_ranges_are_limited() {
+    let ranges = record(0x00E5, &[&[0, 4][..], &[1; 8 * 1_024]].concat());
+    let cells = [
+        cell_records(&[(0, 0, "phone")]),
+        ranges.repeat(MAX_MERGED_RANGES / 1_024 + 1),
+    ];
+
+    assert!(error(xls_of(&[], 1, &cells.concat())).contains("merged ranges"));
+}
+
+#[test]
+fn parser_keeps_no_long_comment_or_deep_nesting() {
+    let comment = format!("<!--{}-->", "<".repeat(2 << 20));
+
+    assert!(error(ods(&comment)).contains("larger than 1 MiB"));
+    assert!(error(ods(&"<a>".repeat(100_000))).contains("nested too deeply"));
+}
+
+#[test]
+fn declared_size_of_a_part_is_limited_and_enforced() {
+    let declaring = |size: u32| {
+        let mut bytes = repeating_ods("x", 1, 1);
+        let entry = bytes
+            .windows(4)
+            .rposition(|it| it == b"PK\x01\x02")
+            .unwrap();
+        bytes[entry + 24..][..4].copy_from_slice(&size.to_le_bytes());
+        error(bytes)
+    };
+
+    assert!(declaring(1 << 30).starts_with("the unpacked workbook is larger"));
+    assert!(declaring(10).starts_with("the workbook cannot be opened"));
+}
+
+/// Runs the other tests of this module in a process with 128 MiB and a minute of CPU time.
+#[test]
+fn limits_hold_under_caps() {
+    let script = r#"ulimit -d 131072 && ulimit -t 60 && exec "$0" "$@""#;
+    let output = Command::new("sh")
+        .args(["-c", script])
+        .arg(std::env::current_exe().unwrap())
+        .args(["workbook_limits::", "--skip=under_caps", "--test-threads=1"])
+        .output()
+        .unwrap();
+
+    assert!(output.status.success(), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stdout).contains("merged_ranges_are_limited"));
 }

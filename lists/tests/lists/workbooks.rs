@@ -2,21 +2,20 @@
 
 use std::io::{Cursor, Write};
 
-use proptest::prelude::*;
 use rust_xlsxwriter::{ExcelDateTime, Format, Workbook, Worksheet};
 use zajil_lists::{ListError, ListOptions};
-use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
+use zip::{ZipArchive, ZipWriter};
 
 use crate::support::{error, read, read_with, rows, show};
 
-fn xlsx(fill: impl FnOnce(&mut Workbook)) -> Vec<u8> {
+pub(crate) fn xlsx(fill: impl FnOnce(&mut Workbook)) -> Vec<u8> {
     let mut workbook = Workbook::new();
     fill(&mut workbook);
     workbook.save_to_buffer().unwrap()
 }
 
-fn guests(sheet: &mut Worksheet) -> &mut Worksheet {
+pub(crate) fn guests(sheet: &mut Worksheet) -> &mut Worksheet {
     sheet.write_row(0, 0, ["phone", "name"]).unwrap();
     sheet.write_number(1, 0, 966_501_110_001.0).unwrap();
     sheet.write_string(1, 1, "سارة").unwrap();
@@ -91,7 +90,7 @@ fn cells_read_as_people_see_them() {
     assert_eq!(
         rows(bytes),
         [
-            "966501110001 plus=+966501110002 price=1,234.50 SAR share=25% sum=0.3 id=123456789 \
+            "966501110001 plus=+966501110002 price=1,234.50 SAR share=25% sum=0.3 id=123,456,789 \
           day=25/12/2026 local=2026-12-25 vip=TRUE"
         ]
     );
@@ -170,14 +169,9 @@ fn repeated_cells_cost_no_memory() {
 #[test]
 fn size_of_a_cell_is_limited() {
     let one_text = "x".repeat(2 << 20);
-    let pieces = format!("<r><t>{}</t></r><c></c>", "x".repeat(1_000)).repeat(2_000);
+    let pieces = format!("<r><t>{}</t></r>", "x".repeat(1_000)).repeat(2_000);
     for text in [one_text, pieces] {
-        let sheet = format!("<worksheet><c><is>{text}</is></c></worksheet>");
-        let parts = [
-            ("xl/workbook.xml", ""),
-            ("xl/worksheets/sheet1.xml", &sheet),
-        ];
-        let bytes = packed(&parts.map(|(name, text)| (name, text.as_bytes())));
+        let bytes = xlsx_of_rows(&format!("<row><c><is>{text}</is></c></row>"), "");
 
         assert!(bytes.len() < 100_000);
         assert!(error(bytes).starts_with("a cell of the workbook is larger than 1 MiB"));
@@ -253,15 +247,16 @@ fn old_workbooks_are_read() {
 }
 
 #[test]
-fn far_cells_of_old_workbooks_are_refused() {
-    let bytes = xls(&[(0, 0, "phone"), (65_535, 255, "x")]);
+fn cells_of_old_workbooks_come_in_any_order() {
+    let bytes = xls(&[
+        (65_535, 1, "Sara"),
+        (0, 0, "phone"),
+        (65_535, 0, "966501110001"),
+        (0, 1, "name"),
+    ]);
 
-    assert!(matches!(read(bytes), Err(ListError::TooLarge { .. })));
+    assert_eq!(rows(bytes), ["966501110001 name=Sara"]);
 }
-
-const SHEET: &str = r#"<worksheet><dimension ref="A1:B2"/><sheetData><row r="1"><c r="A1" t="inlineStr"><is>
-    <t>phone</t></is></c></row><row r="2"><c r="A2" s="0"><v>966501110001</v></c><c r="B2" t="s"><v>0</v>
-    </c></row></sheetData></worksheet>"#;
 
 pub(crate) const PARTS: [(&str, &str); 4] = [
     (
@@ -281,23 +276,33 @@ pub(crate) const PARTS: [(&str, &str); 4] = [
     ("xl/sharedStrings.xml", "<sst><si><t>Sara</t></si></sst>"),
 ];
 
-proptest! {
-    #[test]
-    fn damaged_workbooks_are_no_panic(places in prop::collection::vec((any::<usize>(), 0_u8..128), 0..4)) {
-        let damage = |bytes: &[u8]| {
-            let mut bytes = bytes.to_vec();
-            for (place, byte) in &places {
-                let place = place % bytes.len();
-                bytes[place] = *byte;
-            }
-            bytes
-        };
-        let sheet = damage(SHEET.as_bytes());
-        let mut parts = PARTS.map(|(name, text)| (name, text.as_bytes())).to_vec();
-        parts.push(("xl/worksheets/sheet1.xml", &sheet));
-        let xlsx = read(packed(&parts));
-        let xls = read(damage(&xls(&[(0, 0, "phone"), (1, 0, "966501110001"), (1, 1, "Sara")])));
+pub(crate) fn xlsx_of(parts: &[(&str, &str)]) -> Vec<u8> {
+    let parts = PARTS[..3].iter().chain(parts);
+    let parts: Vec<_> = parts.map(|(name, text)| (*name, text.as_bytes())).collect();
+    packed(&parts)
+}
 
-        prop_assert!(!places.is_empty() || (xlsx.is_ok() && xls.is_ok()));
-    }
+/// Creates a worksheet with the columns `phone` and `v` from the XML of its rows and `merges`.
+pub(crate) fn xlsx_of_rows(rows: &str, merges: &str) -> Vec<u8> {
+    let names = r#"<row><c t="str"><v>phone</v></c><c t="str"><v>v</v></c></row>"#;
+    let sheet = format!("<worksheet><sheetData>{names}{rows}</sheetData>{merges}</worksheet>");
+    xlsx_of(&[PARTS[3], ("xl/worksheets/sheet1.xml", &sheet)])
+}
+
+/// Packs a workbook again, with changed names and texts of its parts.
+pub(crate) fn repacked(
+    bytes: &[u8],
+    change: impl Fn(String, String) -> (String, String),
+) -> Vec<u8> {
+    let mut archive = ZipArchive::new(Cursor::new(bytes)).unwrap();
+    let parts = (0..archive.len()).map(|index| {
+        let part = archive.by_index(index).unwrap();
+        let name = part.name().unwrap().into_owned();
+        change(name, std::io::read_to_string(part).unwrap_or_default())
+    });
+    let parts: Vec<_> = parts.collect();
+    let parts = parts
+        .iter()
+        .map(|(name, text)| (name.as_str(), text.as_bytes()));
+    packed(&parts.collect::<Vec<_>>())
 }

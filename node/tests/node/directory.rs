@@ -111,3 +111,48 @@ fn accounts_and_users_are_listed() {
     assert_eq!(of_cafe[0]["email"], email, "{of_cafe}");
     assert_eq!(of_cafe.as_array().map(Vec::len), Some(1), "{of_cafe}");
 }
+
+#[test]
+fn hidden_rows_opt_out_but_get_no_message() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let file = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../lists/tests/files/40-shown.ods"
+    );
+    let send = [
+        "batch",
+        "send",
+        file,
+        "--instance",
+        "my-instance",
+        "--content",
+        "Hi {{note}}",
+    ];
+
+    let sent = run(folder.path(), &[&send[..], &["--no-follow"]].concat());
+    let all = result(
+        folder.path(),
+        &[&send[..], &["--dry-run", "--hidden-rows=include"]].concat(),
+    );
+    let contacts = result(folder.path(), &["contact", "import", file]);
+    let opt_outs = result(folder.path(), &["suppression", "import", file]);
+
+    let warnings = String::from_utf8_lossy(&sent.stderr);
+    for words in [
+        "left out: 2 (line 3, 6)",
+        "the column `note`: 1.",
+        "`note` has an error value",
+    ] {
+        assert!(warnings.contains(words), "{warnings}");
+    }
+    assert_eq!(all["rows"], 5);
+    assert_eq!(
+        json!([contacts["added"], contacts["hidden"]]),
+        json!([3, 2])
+    );
+    assert_eq!(
+        json!([opt_outs["added"], opt_outs["hidden"]]),
+        json!([5, 0])
+    );
+}

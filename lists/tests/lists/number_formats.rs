@@ -1,0 +1,79 @@
+//! Tests of numbers and dates in the format of their cell.
+
+use rust_xlsxwriter::Format;
+
+use crate::support::{file, rows};
+use crate::workbooks::xlsx;
+
+/// 5 March 2027.
+const FRIDAY: f64 = 46_451.0;
+
+/// Returns how each value is read as a recipient and as a variable.
+pub(crate) fn read_as(code: &str, values: &[f64]) -> Vec<(String, String)> {
+    let format = Format::new().set_num_format(code);
+    let rows = rows(xlsx(|book| {
+        let sheet = book.add_worksheet();
+        sheet.write_row(0, 0, ["phone", "v", "", "x"]).unwrap();
+        for (row, value) in (1..).zip(values) {
+            sheet
+                .write_row_with_format(row, 0, [*value; 2], &format)
+                .unwrap();
+            sheet.write(row, 2, "not blank").unwrap();
+        }
+    }));
+    let split = |row: &String| {
+        let row = row.replace(" x=", "");
+        let (recipient, variable) = row.split_once(" v=").unwrap();
+        (recipient.to_owned(), variable.to_owned())
+    };
+    rows.iter().map(split).collect()
+}
+
+/// Each line has a code, and then values with their texts in the CSV export of LibreOffice 7.4.
+#[test]
+fn texts_are_those_of_libreoffice() {
+    for line in String::from_utf8(file("43-formats.tsv")).unwrap().lines() {
+        let (code, cases) = line.split_once('\t').unwrap();
+        let cases = cases.split('\t').map(|case| case.split_once('=').unwrap());
+        let (values, expected): (Vec<f64>, Vec<_>) = cases
+            .map(|(value, text)| (value.parse::<f64>().unwrap(), text))
+            .unzip();
+
+        let texts = read_as(code, &values).into_iter().map(|(_, text)| text);
+
+        assert_eq!(texts.collect::<Vec<_>>(), expected, "{code}");
+    }
+}
+
+#[test]
+fn dates_follow_language_and_calendar_or_are_refused() {
+    for (code, text) in [
+        ("[$-1170401]B2dd/mm/yyyy;@", "26/09/1448"),
+        ("[$-ar-SA,117]d mmmm yyyy", "26 رمضان 1448"),
+        ("[$-es-ES]d mmmm", "5 marzo"),
+        ("[$-45E]d mmmm yyyy", "2027-03-05"),
+        ("[$-F800]dddd, mmmm dd, yyyy", "2027-03-05"),
+        ("[$-1060401]dd/mm/yyyy;@", "#CALENDAR!"),
+        ("B2dd/mm/yyyy", "#CALENDAR!"),
+        ("[$-8040D]d/m/yyyy", "#CALENDAR!"),
+        ("[$-411]ggge", "#FORMAT!"),
+        ("[DBNum1]0", "#FORMAT!"),
+        ("0.00 SAR", "#FORMAT!"),
+    ] {
+        assert_eq!(read_as(code, &[FRIDAY])[0].1, text, "{code}");
+    }
+}
+
+#[test]
+fn phone_number_keeps_its_prefix_and_its_digits() {
+    for (code, recipient) in [
+        (r#""+971 "00\ 000\ 0000"#, "+971 50 111 0007"),
+        (r#""+971"General"#, "+971501110007"),
+        ("\"+971\"#,##0.00", "+971501110007"),
+        ("0000000000", "0501110007"),
+        ("0.00", "501110007"),
+        ("0.00E+00", "501110007"),
+    ] {
+        assert_eq!(read_as(code, &[501_110_007.0])[0].0, recipient, "{code}");
+    }
+}

@@ -29,12 +29,14 @@ pub enum CellFault {
     ErrorValue,
     /// A library wrote a formula, and no spreadsheet has calculated it.
     #[error(
-        "has a formula without a result: open the workbook in a spreadsheet, recalculate it, and save it"
+        "has a formula without a result: open the workbook in a spreadsheet, recalculate it, \
+         and save it"
     )]
     NoResult,
     /// The calendar of a date is not known, or not the same on every computer.
     #[error(
-        "has a date in an unknown calendar: format it as Gregorian or Umm al-Qura, or save the list as `CSV UTF-8`"
+        "has a date in an unknown calendar: format it as Gregorian or Umm al-Qura, or save the \
+         list as `CSV UTF-8`"
     )]
     Calendar,
     /// The number format is not understood, or does not fit the value.

@@ -44,7 +44,8 @@ pub const MAX_EXPANSION: u64 = 200;
 /// are loaded into memory. A million rows with two different texts each take 110 MB.
 pub const MAX_SHARED_TEXT_BYTES: u64 = 192 << 20;
 
-/// Maximum number of worksheets: one for each day of several years. The first rows of each are read.
+/// Maximum number of worksheets: one for each day of several years. The first rows of each are
+/// read.
 pub const MAX_WORKSHEETS: usize = 2_000;
 
 /// Maximum number of merged ranges in a worksheet: one for each row of the longest. They take

@@ -3,8 +3,8 @@
 use super::calendar::Calendar;
 
 /// A line for each language: its ids and tags, and the columns of [`Names`], with `|` between the
-/// names. The first line is for formats without a language. The names are those that LibreOffice 7.4
-/// shows, and from `hi-in` on those of Unicode's CLDR.
+/// names. The first line is for formats without a language. The names are those that LibreOffice
+/// 7.4 shows, and from `hi-in` on those of Unicode's CLDR.
 const LANGUAGES: &str = include_str!("languages.tsv");
 
 const HIJRI_MONTHS: &str = "محرم|صفر|ربيع الأول|ربيع الثاني|جمادى الأولى|جمادى الثانية|\

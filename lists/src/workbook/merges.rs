@@ -1,6 +1,7 @@
 //! Gives every cell of a merged range the text of its first cell.
 //!
-//! A range is never expanded: it fills only the named columns of rows that have a text of their own.
+//! A range is never expanded: it fills only the named columns of rows that have a text of their
+//! own.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

@@ -7,8 +7,8 @@ use crate::support::{error, file, read, read_with, rows, show};
 use crate::workbooks::{guests, ods, table, xlsx, xlsx_of_rows};
 
 /// One workbook, saved by LibreOffice in each format. It has a worksheet with a note, and a list
-/// below a merged title. Lines 3 and 6 are hidden; `Sunday` spans the lines 3 to 5, and `Monday` two
-/// columns. The calling code is in the number format, and the first two notes are formulas.
+/// below a merged title. Lines 3 and 6 are hidden; `Sunday` spans the lines 3 to 5, and `Monday`
+/// two columns. The calling code is in the number format, and the first two notes are formulas.
 pub(crate) const SHOWN: [&str; 3] = ["40-shown.xlsx", "40-shown.xls", "40-shown.ods"];
 
 #[test]

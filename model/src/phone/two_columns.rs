@@ -16,8 +16,9 @@ impl Phone {
         !text.starts_with('+') && Written::scan(text).is_ok_and(is_national)
     }
 
-    /// Parses a national number with a `code` such as `971`, `+971`, `UAE (+971)` or `AE`. The number
-    /// may repeat the code. Returns `None` unless this gives exactly one number that is in use.
+    /// Parses a national number with a `code` such as `971`, `+971`, `UAE (+971)` or `AE`. The
+    /// number may repeat the code. Returns `None` unless this gives exactly one number that is in
+    /// use.
     pub fn read_with_code(text: &str, code: &str) -> Option<Self> {
         if code.len() > MAX_TEXT {
             return None;

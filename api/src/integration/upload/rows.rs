@@ -18,8 +18,8 @@ use crate::error::ApiError;
 /// Column for the text of a refused row that cannot be split into cells.
 const WHOLE_ROW: &str = "unreadable_row";
 
-/// Number of columns with calling codes that are compared. Exports have two or three, and each takes
-/// microseconds in every row.
+/// Number of columns with calling codes that are compared. Exports have two or three, and each
+/// takes microseconds in every row.
 const MAX_CODE_COLUMNS: usize = 8;
 
 /// Number of faulty cells that a refused row names. Its errors are stored, and are much longer than
@@ -86,7 +86,8 @@ impl RowReader {
         // A batch sends its rows in order, so a row cannot have its own time of sending. If the
         // field were ignored, the message would be sent too early.
         if row.send_at.is_some() {
-            let remedy = "The send_at field does not work in rows: remove it, and set start_at of the batch.";
+            let remedy = "The send_at field does not work in rows: remove it, and set start_at of \
+                          the batch.";
             errors.extend(row_error("send_at", remedy.to_owned()));
         }
         match self.recipient(row) {

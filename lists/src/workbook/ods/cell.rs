@@ -17,7 +17,8 @@ pub(super) struct StoredCell {
     fallback: Cell,
     is_error: bool,
     paragraphs: usize,
-    /// Number of open elements in the cell. Paragraphs of notes and drawings are deeper than its own.
+    /// Number of open elements in the cell. Paragraphs of notes and drawings are deeper than its
+    /// own.
     depth: usize,
     in_paragraph: bool,
 }

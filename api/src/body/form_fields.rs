@@ -79,7 +79,7 @@ impl Form {
         let decoded = |text: &str| link::decoded(&text.replace('+', " ")).ok_or_else(not_utf8);
         for pair in body.split('&').filter(|pair| !pair.is_empty()) {
             let (name, text) = pair.split_once('=').unwrap_or((pair, ""));
-            let (name, mut value) = (decoded(name)?, decoded(text)?);
+            let (name, value) = (decoded(name)?, decoded(text)?);
             // Without its plus sign, a phone number could be that of a stranger in another country.
             if text.starts_with('+')
                 && !value.contains('+')

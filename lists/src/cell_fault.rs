@@ -56,6 +56,10 @@ impl CellFault {
         if !text.starts_with('#') {
             return None;
         }
+        // Excel fills a cell with these if it cannot show its value.
+        if text.starts_with("###") && text.bytes().all(|byte| byte == b'#') {
+            return Some(Self::Format);
+        }
         let mut own = [Self::NoResult, Self::Calendar, Self::Format].into_iter();
         own.find(|fault| fault.text() == text)
             .or_else(|| ERROR_VALUES.contains(&text).then_some(Self::ErrorValue))

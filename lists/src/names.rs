@@ -17,7 +17,7 @@ pub(crate) const UNSUPPORTED: [&str; 5] = [
 ];
 
 /// Names that clients use for the time at which a message should be sent.
-const TIMES_OF_SENDING: [&str; 14] = [
+const TIMES_OF_SENDING: [&str; 17] = [
     "send_at",
     "send_time",
     "send_date",
@@ -32,6 +32,9 @@ const TIMES_OF_SENDING: [&str; 14] = [
     "scheduled",
     "schedule",
     "publish_at",
+    "وقت الإرسال",
+    "موعد الإرسال",
+    "تاريخ الإرسال",
 ];
 
 /// Returns whether the name of a member or column probably means the send time. Callers must not

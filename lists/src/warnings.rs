@@ -3,6 +3,10 @@
 use crate::error::{NAME_THE_COLUMN, quoted};
 use crate::summary::{HiddenRows, Summary};
 
+/// Beginning of the warning about an ignored column of countries. It is the same for each block of a
+/// list, so a command shows it once.
+pub const NATIONAL_NUMBERS: &str = "Numbers without a plus are read as those of";
+
 impl Summary {
     /// Returns sentences about rows and columns that the sender may not have meant.
     #[must_use]

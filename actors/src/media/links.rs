@@ -5,7 +5,7 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::stream;
-use http::header::{LOCATION, USER_AGENT};
+use http::header::{CONTENT_DISPOSITION, CONTENT_TYPE, LOCATION, USER_AGENT};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use tokio::time::Instant;
 use zajil_egress::{Download, EgressError, Limits, Target};
@@ -59,6 +59,16 @@ impl MediaLibrary {
         let names = || names.iter().flatten().map(String::as_str);
         let name = names().find(|name| file_name::extension(name).is_some());
         let name = name.or_else(|| names().next()).or(Some(UNNAMED));
+        if is_page(&download.headers)
+            && matches!(
+                name.and_then(file_name::extension).as_deref(),
+                Some("csv" | "txt")
+            )
+        {
+            return Err(MediaError::WrongContent(
+                "its server calls it a web page".to_owned(),
+            ));
+        }
         let pieces = stream::unfold(download, |mut download| async move {
             let piece = download.next().await?;
             Some((piece.map_err(io::Error::other), download))
@@ -112,6 +122,13 @@ impl MediaLibrary {
         let download = settings.egress.get(link, headers, limits).await;
         download.map_err(|error| reason(&error))
     }
+}
+
+/// Whether a response is meant for a browser's window. A script that offers a file may forget its
+/// type, but names it.
+fn is_page(headers: &HeaderMap) -> bool {
+    let is_html = |kind: &HeaderValue| kind.as_bytes().starts_with(b"text/html");
+    headers.get(CONTENT_TYPE).is_some_and(is_html) && !headers.contains_key(CONTENT_DISPOSITION)
 }
 
 /// Describes why a link fails, and what its sender can do instead. The texts of `zajil_egress` lack

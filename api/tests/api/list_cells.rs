@@ -71,6 +71,8 @@ async fn doubtful_calling_code_refuses_its_row() {
         ("DDI", "#N/A"),
         ("Code", "971"),
         ("Country", "AE"),
+        ("Mobile Code", "971"),
+        ("Other", "+971"),
     ] {
         let answer = previewed(&server, "Hi", format!("{column},phone\n{code},501110002")).await;
 
@@ -170,4 +172,18 @@ async fn report_has_reference_row_and_line_by_status() {
     );
     assert_eq!(failed.text.lines().count(), 1);
     assert_eq!(unknown.invalid_fields(), ["status"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn name_of_a_country_causes_a_warning() {
+    let server = TestServer::new().await;
+
+    let answer = previewed(
+        &server,
+        "Hi {{Country}}",
+        "Country,phone\nEmirates,501110002",
+    )
+    .await;
+
+    assert_says(&answer["warnings"], "SA, whatever the column `Country`");
 }

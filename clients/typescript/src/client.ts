@@ -54,6 +54,8 @@ export interface UploadOptions {
 	fromRow?: number;
 	/** Name of the worksheet, if several have rows. */
 	worksheet?: string;
+	/** What to do with the rows that a worksheet hides. `skip` by default. */
+	hiddenRows?: "skip" | "include";
 }
 
 export interface FollowOptions {
@@ -124,11 +126,11 @@ export class Client {
 	async uploadList(
 		batchId: number,
 		file: string,
-		{ fromRow = 0, worksheet }: UploadOptions = {},
+		{ fromRow = 0, worksheet, hiddenRows }: UploadOptions = {},
 	): Promise<UploadResult> {
 		const type = LIST_TYPES[extname(file).toLowerCase()] ?? "text/csv";
 		const body = await open(file);
-		const request = { id: batchId, body, from_row: fromRow, worksheet };
+		const request = { id: batchId, body, from_row: fromRow, worksheet, hidden_rows: hiddenRows };
 		const waits = [1, 2, 4, 8, 15, 30, 30, 30];
 		for (;;) {
 			try {

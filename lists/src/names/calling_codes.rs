@@ -34,7 +34,8 @@ const CERTAIN: &[&str] = &[
 const POSSIBLE: &[&str] = &[
     "country", "code", "cc", "prefix", "الدولة", "البلد", "المفتاح", "مفتاح", "الرمز", "الكود",
     "ülke", "land", "vorwahl", "pays", "indicatif", "país", "código", "prefijo", "prefixo",
-    "indicativo", "lada", "paese", "prefisso", "negara", "страна", "区号",
+    "indicativo", "lada", "paese", "prefisso", "negara", "страна", "区号", "mobile code",
+    "mobile prefix", "tel code", "whatsapp code",
 ];
 
 /// How clearly the name of a column says that it has calling codes.

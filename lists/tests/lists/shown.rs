@@ -97,3 +97,18 @@ fn worksheet_with_unnamed_phone_numbers_needs_a_choice() {
 
     assert!(error(bytes).contains("name one as `worksheet`"));
 }
+
+#[test]
+fn array_formula_without_result_refuses_its_whole_range() {
+    let bytes = xlsx(|book| {
+        let sheet = book
+            .add_worksheet()
+            .write_row(0, 0, ["phone", "v"])
+            .unwrap();
+        sheet.write_column(1, 0, [1, 2, 3]).unwrap();
+        sheet.write_array_formula(1, 1, 2, 1, "{=A2:A3}").unwrap();
+        sheet.write(3, 1, 0).unwrap();
+    });
+
+    assert_eq!(rows(bytes), ["1 v=#NO_RESULT!", "2 v=#NO_RESULT!", "3 v=0"]);
+}

@@ -1,6 +1,6 @@
 //! Fills the placeholders in the text or template of a batch with the values of each row.
 
-use zajil_model::channel_template::{ParameterFault, check_value};
+use zajil_model::channel_template::{HEADER, ParameterFault, check_value};
 use zajil_model::message::{Payload, TemplateMessage};
 use zajil_model::template::{BindError, BoundTemplate, RenderError, Template};
 
@@ -121,6 +121,17 @@ fn fill(
         let value = values.iter().find(|(name, _)| *name == variable);
         value.map(|(_, value)| value.clone())
     });
+    // The channel checks the variables of the body too, but no longer knows the column.
+    let refused = values.iter().find_map(|(name, value)| {
+        let error = check_value(value)
+            .err()
+            .filter(|_| !name.contains('.') && *name != HEADER)?;
+        Some(ParameterFault::Invalid(
+            (*name).to_owned(),
+            error.to_owned(),
+        ))
+    });
+    let filled = filled.and_then(|json| refused.map_or(Ok(json), |fault| Err(vec![fault])));
     let explain = |fault| unfilled(fault, parameters, &values);
     let filled = filled.map_err(|faults| faults.into_iter().map(explain).collect::<RowErrors>());
     Ok(Payload::Template(Box::new(TemplateMessage {

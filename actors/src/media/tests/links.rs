@@ -174,3 +174,17 @@ async fn full_account_must_delete_files_first() {
     fixture.library.delete(account(), first.id).await.unwrap();
     fixture.upload(b"world").await;
 }
+
+#[tokio::test]
+async fn error_of_a_script_is_no_text_file() {
+    let fixture = fixture();
+    let link = serve(
+        &fixture,
+        "HTTP/1.0 200 OK\r\ncontent-type: text/html\r\n\r\nFailed",
+    )
+    .await;
+
+    let refused = download(&fixture, &link).await;
+
+    assert!(matches!(refused, Err(MediaError::WrongContent(_))));
+}

@@ -4,11 +4,35 @@ use zajil_actors::batch::Wording;
 use zajil_lists::{CallingCodeName, RowContent};
 use zajil_model::template::ColumnUse;
 
+use super::recipient::CodeCell;
+
 #[derive(Debug)]
 pub(super) struct Column {
     pub(super) name: String,
     pub(super) usage: ColumnUse,
     pub(super) calling_code: Option<CallingCodeName>,
+}
+
+impl Column {
+    /// Returns a cell of this column, if it may have a calling code.
+    pub(super) fn code_cell<'r>(&'r self, text: &'r str) -> Option<CodeCell<'r>> {
+        let has_plus = text.starts_with('+');
+        let is_certain = match self.calling_code {
+            _ if text.is_empty() => return None,
+            Some(CallingCodeName::Certain) => true,
+            Some(CallingCodeName::Possible) if self.usage == ColumnUse::Unused => has_plus,
+            // Digits in a `code` that the message shows are a coupon.
+            Some(CallingCodeName::Possible) if !text.contains(char::is_numeric) => false,
+            _ if has_plus && text[1..].parse::<u16>().is_ok() => false,
+            _ => return None,
+        };
+        let column = &self.name;
+        Some(CodeCell {
+            column,
+            is_certain,
+            text,
+        })
+    }
 }
 
 /// The columns of the last row. Nearly all rows of a list have the same, so their names are looked
@@ -33,9 +57,7 @@ impl Columns {
         let column = |(name, usage): (&str, ColumnUse)| Column {
             name: name.to_owned(),
             usage,
-            // A `code` that the message shows is a coupon.
-            calling_code: CallingCodeName::of(name)
-                .filter(|it| *it == CallingCodeName::Certain || usage == ColumnUse::Unused),
+            calling_code: CallingCodeName::of(name),
         };
         self.0 = names.into_iter().zip(uses).map(column).collect();
     }

@@ -1,16 +1,15 @@
 //! Reads the recipient of a row, with the calling code that another column may have.
 
-use zajil_lists::CallingCodeName;
 use zajil_model::address::Address;
 use zajil_model::phone::{Country, Phone};
 
 use crate::validate::field;
 
-/// A cell in a column that is named like one with calling codes.
+/// A cell that has a calling code, or may have one.
 #[derive(Debug)]
 pub(super) struct CodeCell<'r> {
     pub(super) column: &'r str,
-    pub(super) name: CallingCodeName,
+    pub(super) is_certain: bool,
     pub(super) text: &'r str,
 }
 
@@ -28,8 +27,7 @@ pub(super) fn read(
     if codes.is_empty() || !Phone::is_national(text) {
         return alone();
     }
-    let is_certain =
-        |code: &&CodeCell<'_>| code.name == CallingCodeName::Certain || code.text.starts_with('+');
+    let is_certain = |code: &&CodeCell<'_>| code.is_certain;
     let joined = |code: &CodeCell<'_>| Phone::read_with_code(text, code.text).map(Address::Phone);
     if let Some(first) = codes.iter().find(is_certain) {
         let mut readings = codes.iter().filter(is_certain).filter_map(joined);
@@ -50,7 +48,7 @@ pub(super) fn read(
     codes.iter().find(contradicts).map_or(alone, |code| {
         Err(format!(
             "may have its calling code in the column `{}`: if so, call that column `Country Code`, \
-             and otherwise remove it.",
+             and otherwise remove it or write the number with a plus.",
             code.column
         ))
     })

@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use zajil_actors::batch::{NewRow, RowErrors, RowSource, UploadRow, Wording};
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{
-    CellFault, FIELD_COLUMNS, ListError, Row, RowContent, empty_values_warning, is_time_of_sending,
+    CellFault, FIELD_COLUMNS, ListError, NATIONAL_NUMBERS, Row, RowContent, empty_values_warning,
+    is_time_of_sending,
 };
 use zajil_model::address::Address;
-use zajil_model::phone::Country;
+use zajil_model::phone::{Country, Phone};
 use zajil_model::template::ColumnUse;
 
 use super::columns::Columns;
-use super::recipient::{self, CodeCell};
+use super::recipient;
 use crate::error::ApiError;
 
 /// Column for the text of a refused row that cannot be split into cells.
@@ -34,6 +35,8 @@ pub(crate) struct RowReader {
     /// `None` in an import, which sends no messages.
     wording: Option<Wording>,
     columns: Columns,
+    /// A column that may name the countries of numbers which were read as those of `country`.
+    ignored_countries: Option<String>,
     /// Number of rows in which a placeholder gets no text, by column.
     pub(crate) empty_values: BTreeMap<String, u64>,
 }
@@ -73,9 +76,18 @@ impl RowReader {
     }
 
     pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
-        self.empty_values
+        let countries = self
+            .ignored_countries
             .iter()
-            .map(|(column, rows)| empty_values_warning(column, *rows))
+            .zip(self.country)
+            .map(|(column, country)| {
+                format!(
+                    "{NATIONAL_NUMBERS} {country}, whatever the column \
+                 `{column}` says. For other countries, add a column `Country Code`."
+                )
+            });
+        let empty = self.empty_values.iter();
+        countries.chain(empty.map(|(column, rows)| empty_values_warning(column, *rows)))
     }
 
     /// Returns the recipient, or all errors of the row.
@@ -101,19 +113,21 @@ impl RowReader {
         Err(errors)
     }
 
-    fn recipient(&self, row: &RowContent) -> Result<Address, String> {
+    fn recipient(&mut self, row: &RowContent) -> Result<Address, String> {
         if let Some(fault) = CellFault::of(&row.recipient) {
             return Err(format!("{fault}."));
         }
-        let codes = self.columns.with_cells(row).filter_map(|(column, text)| {
-            let name = column.calling_code.filter(|_| !text.is_empty())?;
-            Some(CodeCell {
-                column: &column.name,
-                name,
-                text,
-            })
-        });
+        let codes = self
+            .columns
+            .with_cells(row)
+            .filter_map(|(column, text)| column.code_cell(text));
         let codes: Vec<_> = codes.take(MAX_CODE_COLUMNS).collect();
+        if self.ignored_countries.is_none() && codes.iter().all(|code| !code.is_certain) {
+            let is_name = |text: &str| text.len() > "AE".len() && !text.contains(char::is_numeric);
+            let named = codes.iter().find(|code| is_name(code.text));
+            let named = named.filter(|_| Phone::is_national(&row.recipient));
+            self.ignored_countries = named.map(|code| code.column.to_owned());
+        }
         recipient::read(row.recipient.trim(), &codes, self.country)
     }
 

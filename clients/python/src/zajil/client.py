@@ -5,7 +5,7 @@ import time
 import uuid
 from collections.abc import Iterator
 from pathlib import Path
-from typing import Any
+from typing import Any, Literal
 
 import urllib3
 
@@ -176,6 +176,7 @@ class Client(api.ApiClient):
         *,
         from_row: int = 0,
         worksheet: str | None = None,
+        hidden_rows: Literal["skip", "include"] | None = None,
     ) -> api.UploadResult:
         """Uploads a list of recipients to a batch.
 
@@ -184,9 +185,10 @@ class Client(api.ApiClient):
         :param file: CSV, JSON or a workbook, at most 64 MiB
         :param from_row: for a second list of the same batch, the `rows_received` of the first one
         :param worksheet: name of the worksheet, if several have rows
+        :param hidden_rows: what to do with the rows that a worksheet hides; `skip` by default
         """
         path = f"/batches/{batch_id}/recipients"
-        query = {"from_row": from_row, "worksheet": worksheet}
+        query = {"from_row": from_row, "worksheet": worksheet, "hidden_rows": hidden_rows}
         content_type = LIST_TYPES.get(Path(file).suffix.lower(), "text/csv")
         waits = iter((1, 2, 4, 8, 15, 30, 30, 30))
         while True:

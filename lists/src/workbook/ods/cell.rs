@@ -16,6 +16,7 @@ pub(super) struct StoredCell {
     /// What the cell shows if a library wrote it without a text.
     fallback: Cell,
     is_error: bool,
+    is_date: bool,
     paragraphs: usize,
     /// Number of open elements in the cell. Paragraphs of notes and drawings are deeper than its
     /// own.
@@ -38,6 +39,7 @@ impl StoredCell {
         Self {
             number: tag.number("value"),
             fallback,
+            is_date: tag.text("date-value").is_some(),
             is_error: tag.text("calcext:value-type").as_deref() == Some("error"),
             ..Self::default()
         }
@@ -65,6 +67,8 @@ impl StoredCell {
         match number {
             _ if self.is_error => Cell::error(&text),
             _ if self.paragraphs == 0 => self.fallback,
+            // LibreOffice prints the code with which Excel selects the Hijri calendar.
+            _ if self.is_date && text.starts_with("B2") => Cell::fault(CellFault::Calendar),
             Some(_) if text.starts_with("###") => Cell::fault(CellFault::Format),
             Some(long) if long >= LONG_NUMBER && text.contains("E+") => {
                 Cell::text(plain_number(long))

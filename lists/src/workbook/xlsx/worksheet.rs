@@ -4,6 +4,7 @@ use super::Xlsx;
 use super::text::CellText;
 use crate::cell_fault::CellFault;
 use crate::error::ListError;
+use crate::limits::MAX_COLUMNS;
 use crate::workbook::archive::Part;
 use crate::workbook::cell::Cell;
 use crate::workbook::damaged;
@@ -30,6 +31,8 @@ pub(super) fn read_rows(
 ) -> Result<(), ListError> {
     let (mut row, mut cell) = (RowCells::default(), StoredCell::default());
     let (mut line, mut column) = (0, 0);
+    // For each column: the last line of a formula that fills a range, but stands in its first cell.
+    let mut filled_to = vec![0; MAX_COLUMNS];
     each_node(part, |node| {
         match node {
             Node::Start("row", tag) => {
@@ -41,8 +44,17 @@ pub(super) fn read_rows(
                     (row.line, column) = place;
                 }
                 cell.begin(tag);
+                cell.has_formula = filled_to.get(column).is_some_and(|last| row.line <= *last);
             }
-            Node::Start("f", _) => cell.has_formula = true,
+            Node::Start("f", tag) => {
+                cell.has_formula = true;
+                if tag.text("t").as_deref() == Some("array")
+                    && let Some(filled) = tag.text("ref").and_then(|text| range(&text))
+                    && let Some(lines) = filled_to.get_mut(filled.columns.0..=filled.columns.1)
+                {
+                    lines.fill(filled.lines.1);
+                }
+            }
             Node::End("c") => {
                 row.set(column, || cell.shown(workbook))?;
                 cell.value.clear();
@@ -72,7 +84,6 @@ impl StoredCell {
             .unwrap_or("n")
             .clone_into(&mut self.kind);
         self.style = tag.number("s").unwrap_or(0);
-        self.has_formula = false;
     }
 
     fn shown(&self, workbook: &Xlsx<'_>) -> Result<Cell, ListError> {

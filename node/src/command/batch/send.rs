@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use http::Method;
 use serde_json::{Map, Value, json};
-use zajil_lists::{ListOptions, empty_values_warning};
+use zajil_lists::{ListOptions, NATIONAL_NUMBERS, empty_values_warning};
 
 use super::{auto_pause, post, preview, progress, read, screen};
 use crate::client::Client;
@@ -246,6 +246,7 @@ pub(super) fn refusal(row: &Value) -> String {
 /// Uploads the remaining rows. Returns the first refused ones.
 async fn upload(client: &Client, path: &str, mut rows: RecipientFile) -> Result<Vec<Value>> {
     let (mut refusals, mut empty_values) = (Vec::new(), BTreeMap::<String, u64>::new());
+    let mut countries = None;
     let mut progress = Progress::new(None, "rows uploaded");
     while let Some(block) = rows.block().await? {
         let uploaded = upload_block(client, &format!("{path}{}", block.first), &block).await;
@@ -255,6 +256,11 @@ async fn upload(client: &Client, path: &str, mut rows: RecipientFile) -> Result<
             let room = SHOWN_REFUSALS.saturating_sub(refusals.len());
             refusals.extend(more.into_iter().take(room));
         }
+        let warnings = uploaded["warnings"].as_array().into_iter().flatten();
+        let found = warnings
+            .filter_map(Value::as_str)
+            .find(|it| it.starts_with(NATIONAL_NUMBERS));
+        countries = countries.or(found.map(str::to_owned));
         let empty = uploaded["data"]["empty_values"].as_object();
         for (column, count) in empty.into_iter().flatten() {
             *empty_values.entry(column.clone()).or_default() += count.as_u64().unwrap_or(0);
@@ -263,6 +269,7 @@ async fn upload(client: &Client, path: &str, mut rows: RecipientFile) -> Result<
     }
     progress.finish();
     rows.print_warnings();
+    countries.inspect(|warning| output::warning(warning));
     for (column, count) in empty_values {
         output::warning(&empty_values_warning(&column, count));
     }

@@ -54,7 +54,7 @@ async fn cpu_per_message(run: &BenchOptions, templates: u32, messages: u32) -> R
             .customer
             .post("/messages/send-template", &message)
             .await;
-        response.expect_status(200);
+        response.expect_status(201);
     };
     // The first message reads the templates from Meta, which is not measured.
     send(0).await;

@@ -18,6 +18,9 @@ use crate::templates::{TemplateFilter, position_of};
 const PAGE: usize = 25;
 const MAX_PAGE: usize = 1_000;
 
+/// Messages per second of a number that Meta has upgraded.
+const HIGH_THROUGHPUT: u32 = 1_000;
+
 const PERMISSIONS: [&str; 2] = [
     "whatsapp_business_management",
     "whatsapp_business_messaging",
@@ -102,13 +105,14 @@ fn describe(simulator: &Simulator, number: u32) -> Value {
         simulator.is_registered(number),
         simulator.setup.read().clone(),
     );
+    let is_upgraded = simulator.script.read().limits.per_second >= HIGH_THROUGHPUT;
     json!({
         "id": phone_number_id(number),
         "verified_name": "Zajil simulator",
         "display_phone_number": format!("+{}", display_number(number)),
         "quality_rating": "GREEN",
         "status": if registered { setup.status.as_str() } else { "DISCONNECTED" },
-        "throughput": {"level": "STANDARD"},
+        "throughput": {"level": if is_upgraded { "HIGH" } else { "STANDARD" }},
         "code_verification_status": "VERIFIED",
         "name_status": "APPROVED",
         "platform_type": "CLOUD_API",

@@ -4,6 +4,7 @@ writes it to standard output.
 - The parameter for each request body gets the name `body`.
 - Recipient lists and the content of media get the type of a file, because they may be binary.
 - If a request accepts either a plain file or a form with the file, the form is removed.
+- Fields that were added to a form come last, because Python programs may pass arguments by position.
 - The version becomes that of the API, so that a release of Zajil alone does not change the clients.
 """
 
@@ -30,4 +31,6 @@ for path in document["paths"].values():
         for kind, content in kinds.items():
             if kind not in ("application/json", form):
                 content["schema"] = file
+fields = document["components"]["schemas"]["PreviewRequest"]["properties"]
+fields["hidden_rows"] = fields.pop("hidden_rows")
 json.dump(document, sys.stdout, ensure_ascii=False)

@@ -74,7 +74,7 @@ pub(crate) struct Inbound {
     message_key: MessageKey,
     /// Time at which the person sent the message, in whole seconds. After an outage, messages
     /// arrive late and in another order.
-    #[schema(value_type = String, format = DateTime)]
+    #[schema(value_type = String, format = DateTime, required = false)]
     written_at: ApiTime,
     /// Time at which the message was received.
     #[schema(value_type = String, format = DateTime)]

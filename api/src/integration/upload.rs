@@ -61,8 +61,10 @@ pub(crate) struct UploadResult {
     /// Rows that were refused because of errors.
     refused: u64,
     /// Hidden or filtered rows that this upload left out. They are not among `rows_received`.
+    #[schema(required = false)]
     hidden: u64,
     /// Rows of this upload in which a placeholder gets an empty value, by column.
+    #[schema(required = false)]
     empty_values: BTreeMap<String, u64>,
     /// The first rows that this upload refused, at most 100.
     first_refusals: Vec<RefusedRowBody>,
@@ -171,8 +173,8 @@ pub(crate) fn list_options(
         ("from_row" = Option<u64>, Query, description = "Number of the first row in the body, from 0"),
         ("recipient_column" = Option<String>, Query, description = "Column with the phone numbers. Default: the batch's column, else the only one with a usual name"),
         ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several have phone numbers"),
-        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: skip"),
-        ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the batch's country")
+        ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the batch's country"),
+        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: skip")
     ),
     request_body(content(
         (String = "application/x-ndjson", example = "{\"recipient\": \"+966501234567\", \"variables\": {\"name\": \"Sara\"}}"),

@@ -53,6 +53,7 @@ pub(crate) struct ShownEndpoint {
     #[schema(format = "StatusEvents")]
     statuses: &'static str,
     /// Maximum number of events in a post.
+    #[schema(required = false)]
     events_per_post: u64,
     /// Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.
     #[schema(required = false)]
@@ -81,6 +82,7 @@ pub(crate) struct ShownEndpoint {
     #[schema(value_type = Option<String>, format = DateTime)]
     oldest_undelivered_at: Option<ApiTime>,
     /// Age in seconds of the oldest event that waits for its first answer. 0 if there is none.
+    #[schema(required = false)]
     behind_seconds: u64,
     /// Number of posts that the URL may get at the same time now. It follows the response time.
     /// `null` if the webhook is not running.

@@ -130,7 +130,13 @@ export class Client {
 	): Promise<UploadResult> {
 		const type = LIST_TYPES[extname(file).toLowerCase()] ?? "text/csv";
 		const body = await open(file);
-		const request = { id: batchId, body, from_row: fromRow, worksheet, hidden_rows: hiddenRows };
+		const request = {
+			id: batchId,
+			body,
+			from_row: fromRow,
+			worksheet,
+			hidden_rows: hiddenRows,
+		};
 		const waits = [1, 2, 4, 8, 15, 30, 30, 30];
 		for (;;) {
 			try {

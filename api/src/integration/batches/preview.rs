@@ -47,6 +47,7 @@ pub(crate) struct Preview {
     /// Number of rows in the list.
     rows: u64,
     /// Hidden or filtered rows that would be left out. They are not among `rows`.
+    #[schema(required = false)]
     hidden: u64,
     /// Number of rows by result.
     counts: PreviewCounts,

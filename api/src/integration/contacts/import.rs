@@ -28,8 +28,8 @@ use crate::validate::{self, field};
         ("group_id" = Option<i64>, Query, description = "Group of the rows that name none"),
         ("recipient_column" = Option<String>, Query, description = "Column with the phone numbers. Default: the only one with a usual name"),
         ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several have phone numbers"),
-        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: skip"),
-        ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the account's country")
+        ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the account's country"),
+        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: skip")
     ),
     request_body(content(
         (String = "application/x-ndjson", example = "{\"recipient\": \"+966505550101\", \"variables\": {\"name\": \"Sara\"}}"),

@@ -33,8 +33,8 @@ const GROUP: usize = 5_000;
         ("reason" = Option<String>, Query, description = "Reason for the opt-outs, for your records"),
         ("recipient_column" = Option<String>, Query, description = "Column with the phone numbers. Default: the only one with a usual name"),
         ("worksheet" = Option<String>, Query, description = "Name of the worksheet, if several have phone numbers"),
-        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: include"),
-        ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the account's country")
+        ("country" = Option<String>, Query, description = "Country (ISO 3166) of phone numbers without a country code. Default: the account's country"),
+        ("hidden_rows" = Option<String>, Query, format = "HiddenRows", description = "What happens to hidden and filtered rows of a workbook. Default: include")
     ),
     request_body(content(
         (String = "application/x-ndjson", example = "{\"recipient\": \"+966507654321\"}"),

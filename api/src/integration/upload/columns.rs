@@ -1,4 +1,4 @@
-//! What the columns of a list mean for the messages of a batch.
+//! Matches the columns of a list with the fields and placeholders of a batch.
 
 use zajil_actors::batch::Wording;
 use zajil_lists::{CallingCodeName, RowContent};

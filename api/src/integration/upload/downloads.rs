@@ -132,8 +132,8 @@ pub(crate) async fn list_batch_messages(
     get, path = "/{id}/report.csv", operation_id = "get_batch_report", tag = "Batches",
     params(
         ("id" = u64, Path, description = "The id of the batch"),
-        ("status" = Option<String>, Query, format = "Status", description = "Only messages with this status"),
-        ("format" = Option<String>, Query, description = "`excel` for a file that spreadsheets show correctly")
+        ("format" = Option<String>, Query, description = "`excel` for a file that spreadsheets show correctly"),
+        ("status" = Option<String>, Query, format = "Status", description = "Only messages with this status")
     ),
     responses((status = 200, content_type = "text/csv", body = String, description = "The report."))
 )]

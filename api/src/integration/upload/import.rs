@@ -23,6 +23,7 @@ pub(crate) struct Imported {
     /// Rows that were refused because of errors.
     refused: u64,
     /// Hidden or filtered rows that were left out. They are not among `rows`.
+    #[schema(required = false)]
     pub(crate) hidden: u64,
     /// The first refused rows, at most 100.
     first_refusals: Vec<RefusedRowBody>,

@@ -188,7 +188,11 @@ class Client(api.ApiClient):
         :param hidden_rows: what to do with the rows that a worksheet hides; `skip` by default
         """
         path = f"/batches/{batch_id}/recipients"
-        query = {"from_row": from_row, "worksheet": worksheet, "hidden_rows": hidden_rows}
+        query = {
+            "from_row": from_row,
+            "worksheet": worksheet,
+            "hidden_rows": hidden_rows,
+        }
         content_type = LIST_TYPES.get(Path(file).suffix.lower(), "text/csv")
         waits = iter((1, 2, 4, 8, 15, 30, 30, 30))
         while True:

@@ -28,13 +28,16 @@ __all__ = [
     "ApiKeyError",
     "ApiAttributeError",
     "ApiException",
+    "AutoPause",
     "Batch",
     "BatchDetail",
     "BatchDetailResponse",
     "BatchPage",
     "BatchPageResponse",
+    "BatchPause",
     "BatchState",
     "BatchTemplate",
+    "BatchWait",
     "BulkMessage",
     "BulkResult",
     "BulkSent",
@@ -67,9 +70,11 @@ __all__ = [
     "Duplicates",
     "ErrorCode",
     "EventType",
+    "FailedRows",
     "Failure",
     "FailureReason",
     "FileStatus",
+    "HiddenRows",
     "Hold",
     "HoldScope",
     "Imported",
@@ -114,6 +119,7 @@ __all__ = [
     "MessageType",
     "NewBatch",
     "NewContact",
+    "NewRetry",
     "NewSuppression",
     "NewTemplate",
     "NewWebhook",
@@ -123,6 +129,8 @@ __all__ = [
     "OptOutSource",
     "Pacing",
     "PageLink",
+    "PauseRule",
+    "PausedBy",
     "Permission",
     "PersonDetail",
     "PersonDetailResponse",
@@ -141,6 +149,8 @@ __all__ = [
     "ReceiverAnswerResponse",
     "RefusedRow",
     "ReplyWindow",
+    "RetryPreview",
+    "RetryPreviewResponse",
     "Sample",
     "SendBulk",
     "SendButtons",
@@ -180,6 +190,7 @@ __all__ = [
     "UploadResult",
     "UploadResultResponse",
     "User",
+    "Wait",
     "WaitReason",
     "Webhook",
     "WebhookChange",
@@ -218,13 +229,16 @@ from zajil.generated.exceptions import ApiAttributeError as ApiAttributeError
 from zajil.generated.exceptions import ApiException as ApiException
 
 # import models into sdk package
+from zajil.generated.models.auto_pause import AutoPause as AutoPause
 from zajil.generated.models.batch import Batch as Batch
 from zajil.generated.models.batch_detail import BatchDetail as BatchDetail
 from zajil.generated.models.batch_detail_response import BatchDetailResponse as BatchDetailResponse
 from zajil.generated.models.batch_page import BatchPage as BatchPage
 from zajil.generated.models.batch_page_response import BatchPageResponse as BatchPageResponse
+from zajil.generated.models.batch_pause import BatchPause as BatchPause
 from zajil.generated.models.batch_state import BatchState as BatchState
 from zajil.generated.models.batch_template import BatchTemplate as BatchTemplate
+from zajil.generated.models.batch_wait import BatchWait as BatchWait
 from zajil.generated.models.bulk_message import BulkMessage as BulkMessage
 from zajil.generated.models.bulk_result import BulkResult as BulkResult
 from zajil.generated.models.bulk_sent import BulkSent as BulkSent
@@ -257,9 +271,11 @@ from zajil.generated.models.done import Done as Done
 from zajil.generated.models.duplicates import Duplicates as Duplicates
 from zajil.generated.models.error_code import ErrorCode as ErrorCode
 from zajil.generated.models.event_type import EventType as EventType
+from zajil.generated.models.failed_rows import FailedRows as FailedRows
 from zajil.generated.models.failure import Failure as Failure
 from zajil.generated.models.failure_reason import FailureReason as FailureReason
 from zajil.generated.models.file_status import FileStatus as FileStatus
+from zajil.generated.models.hidden_rows import HiddenRows as HiddenRows
 from zajil.generated.models.hold import Hold as Hold
 from zajil.generated.models.hold_scope import HoldScope as HoldScope
 from zajil.generated.models.imported import Imported as Imported
@@ -304,6 +320,7 @@ from zajil.generated.models.message_statuses_response import MessageStatusesResp
 from zajil.generated.models.message_type import MessageType as MessageType
 from zajil.generated.models.new_batch import NewBatch as NewBatch
 from zajil.generated.models.new_contact import NewContact as NewContact
+from zajil.generated.models.new_retry import NewRetry as NewRetry
 from zajil.generated.models.new_suppression import NewSuppression as NewSuppression
 from zajil.generated.models.new_template import NewTemplate as NewTemplate
 from zajil.generated.models.new_webhook import NewWebhook as NewWebhook
@@ -313,6 +330,8 @@ from zajil.generated.models.opt_out_scope import OptOutScope as OptOutScope
 from zajil.generated.models.opt_out_source import OptOutSource as OptOutSource
 from zajil.generated.models.pacing import Pacing as Pacing
 from zajil.generated.models.page_link import PageLink as PageLink
+from zajil.generated.models.pause_rule import PauseRule as PauseRule
+from zajil.generated.models.paused_by import PausedBy as PausedBy
 from zajil.generated.models.permission import Permission as Permission
 from zajil.generated.models.person_detail import PersonDetail as PersonDetail
 from zajil.generated.models.person_detail_response import PersonDetailResponse as PersonDetailResponse
@@ -331,6 +350,8 @@ from zajil.generated.models.receiver_answer import ReceiverAnswer as ReceiverAns
 from zajil.generated.models.receiver_answer_response import ReceiverAnswerResponse as ReceiverAnswerResponse
 from zajil.generated.models.refused_row import RefusedRow as RefusedRow
 from zajil.generated.models.reply_window import ReplyWindow as ReplyWindow
+from zajil.generated.models.retry_preview import RetryPreview as RetryPreview
+from zajil.generated.models.retry_preview_response import RetryPreviewResponse as RetryPreviewResponse
 from zajil.generated.models.sample import Sample as Sample
 from zajil.generated.models.send_bulk import SendBulk as SendBulk
 from zajil.generated.models.send_buttons import SendButtons as SendButtons
@@ -370,6 +391,7 @@ from zajil.generated.models.transport_settings import TransportSettings as Trans
 from zajil.generated.models.upload_result import UploadResult as UploadResult
 from zajil.generated.models.upload_result_response import UploadResultResponse as UploadResultResponse
 from zajil.generated.models.user import User as User
+from zajil.generated.models.wait import Wait as Wait
 from zajil.generated.models.wait_reason import WaitReason as WaitReason
 from zajil.generated.models.webhook import Webhook as Webhook
 from zajil.generated.models.webhook_change import WebhookChange as WebhookChange

@@ -7,9 +7,12 @@ import type {
     BatchDetailResponse,
     BatchPageResponse,
     Failure,
+    HiddenRows,
     MessageListResponse,
     NewBatch,
+    NewRetry,
     PreviewResponse,
+    RetryPreviewResponse,
     Status,
     UploadResultResponse,
 } from '../models/index.js';
@@ -63,6 +66,10 @@ export interface GetBatchReportRequest {
      * `excel` for a file that spreadsheets show correctly
      */
     format?: string;
+    /**
+     * Only messages with this status
+     */
+    status?: Status;
 }
 
 export interface ListBatchMessagesRequest {
@@ -116,9 +123,28 @@ export interface PreviewBatchRequest {
      */
     file: Blob;
     /**
-     * Name of the worksheet, if several in the workbook have rows.
+     * Name of the worksheet, if several have phone numbers.
      */
     worksheet?: string | null;
+    /**
+     * What happens to hidden and filtered rows of a workbook. Default: skip.
+     */
+    hidden_rows?: HiddenRows | null;
+}
+
+export interface PreviewBatchRetryRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: NewRetry;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
 }
 
 export interface ResumeBatchRequest {
@@ -126,6 +152,21 @@ export interface ResumeBatchRequest {
      * The id of the batch
      */
     id: number;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface RetryBatchRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: NewRetry;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -172,13 +213,17 @@ export interface UploadRecipientsRequest {
      */
     recipient_column?: string;
     /**
-     * Name of the worksheet, if several in the workbook have rows
+     * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
     /**
      * Country (ISO 3166) of phone numbers without a country code. Default: the batch's country
      */
     country?: string;
+    /**
+     * What happens to hidden and filtered rows of a workbook. Default: skip
+     */
+    hidden_rows?: HiddenRows;
 }
 
 /**
@@ -421,6 +466,10 @@ export class BatchesApi extends runtime.BaseAPI {
 
         if (requestParameters['format'] != null) {
             queryParameters['format'] = requestParameters['format'];
+        }
+
+        if (requestParameters['status'] != null) {
+            queryParameters['status'] = requestParameters['status'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -685,6 +734,10 @@ export class BatchesApi extends runtime.BaseAPI {
             formParams.append('worksheet', requestParameters['worksheet'] as any);
         }
 
+        if (requestParameters['hidden_rows'] != null) {
+            formParams.append('hidden_rows', requestParameters['hidden_rows'] as any);
+        }
+
 
         let urlPath = `/batches/preview`;
 
@@ -714,6 +767,71 @@ export class BatchesApi extends runtime.BaseAPI {
      */
     async previewBatch(requestParameters: PreviewBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<PreviewResponse> {
         const response = await this.previewBatchRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for previewBatchRetry without sending the request
+     */
+    async previewBatchRetryRequestOpts(requestParameters: PreviewBatchRetryRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling previewBatchRetry().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling previewBatchRetry().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}/retry/preview`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Nothing is stored or sent.
+     * Shows how many rows a retry would take.
+     */
+    async previewBatchRetryRaw(requestParameters: PreviewBatchRetryRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<RetryPreviewResponse>> {
+        const requestOptions = await this.previewBatchRetryRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Nothing is stored or sent.
+     * Shows how many rows a retry would take.
+     */
+    async previewBatchRetry(requestParameters: PreviewBatchRetryRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<RetryPreviewResponse> {
+        const response = await this.previewBatchRetryRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -767,6 +885,71 @@ export class BatchesApi extends runtime.BaseAPI {
      */
     async resumeBatch(requestParameters: ResumeBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
         const response = await this.resumeBatchRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for retryBatch without sending the request
+     */
+    async retryBatchRequestOpts(requestParameters: RetryBatchRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling retryBatch().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling retryBatch().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}/retry`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+     * Makes a new draft of the rows that can be sent again.
+     */
+    async retryBatchRaw(requestParameters: RetryBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
+        const requestOptions = await this.retryBatchRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+     * Makes a new draft of the rows that can be sent again.
+     */
+    async retryBatch(requestParameters: RetryBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
+        const response = await this.retryBatchRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -914,6 +1097,10 @@ export class BatchesApi extends runtime.BaseAPI {
 
         if (requestParameters['country'] != null) {
             queryParameters['country'] = requestParameters['country'];
+        }
+
+        if (requestParameters['hidden_rows'] != null) {
+            queryParameters['hidden_rows'] = requestParameters['hidden_rows'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

@@ -9,6 +9,7 @@ import type {
     ContactResponse,
     Done,
     Failure,
+    HiddenRows,
     ImportedResponse,
     NewContact,
 } from '../models/index.js';
@@ -52,13 +53,17 @@ export interface ImportContactsRequest {
      */
     recipient_column?: string;
     /**
-     * Name of the worksheet, if several in the workbook have rows
+     * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
     /**
      * Country (ISO 3166) of phone numbers without a country code. Default: the account's country
      */
     country?: string;
+    /**
+     * What happens to hidden and filtered rows of a workbook. Default: skip
+     */
+    hidden_rows?: HiddenRows;
 }
 
 export interface ListContactsRequest {
@@ -293,6 +298,10 @@ export class ContactsApi extends runtime.BaseAPI {
 
         if (requestParameters['country'] != null) {
             queryParameters['country'] = requestParameters['country'];
+        }
+
+        if (requestParameters['hidden_rows'] != null) {
+            queryParameters['hidden_rows'] = requestParameters['hidden_rows'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

@@ -6,6 +6,7 @@ import * as runtime from '../runtime.js';
 import type {
     Done,
     Failure,
+    HiddenRows,
     ImportedResponse,
     NewSuppression,
     OptOutScope,
@@ -53,13 +54,17 @@ export interface ImportSuppressionsRequest {
      */
     recipient_column?: string;
     /**
-     * Name of the worksheet, if several in the workbook have rows
+     * Name of the worksheet, if several have phone numbers
      */
     worksheet?: string;
     /**
      * Country (ISO 3166) of phone numbers without a country code. Default: the account's country
      */
     country?: string;
+    /**
+     * What happens to hidden and filtered rows of a workbook. Default: include
+     */
+    hidden_rows?: HiddenRows;
 }
 
 export interface ListSuppressionsRequest {
@@ -225,6 +230,10 @@ export class SuppressionsApi extends runtime.BaseAPI {
 
         if (requestParameters['country'] != null) {
             queryParameters['country'] = requestParameters['country'];
+        }
+
+        if (requestParameters['hidden_rows'] != null) {
+            queryParameters['hidden_rows'] = requestParameters['hidden_rows'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};

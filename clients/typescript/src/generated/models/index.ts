@@ -1,11 +1,41 @@
 /* tslint:disable */
 /* eslint-disable */
 /**
+ * Rules that pause a batch until you resume it. One rule needs no setting: every batch pauses when
+ * nearly all of its recent rows fail for one reason that is not about the person.
+ * @export
+ * @interface AutoPause
+ */
+export interface AutoPause {
+    /**
+     * Pause if at least this share of the latest 200 outcomes are failures. Those of
+     * `limited_percent` do not count.
+     */
+    failed_percent?: number | null;
+    /**
+     * The same for failures by WhatsApp's limit of marketing messages for each person (131049).
+     */
+    limited_percent?: number | null;
+    /**
+     * Pause when WhatsApp pauses the template, restricts one of the numbers or rates one low.
+     */
+    on_restriction?: boolean;
+    /**
+     * Pause if at least ten people opt out through the instances of the batch while it runs, and
+     * they are this share of its sent rows.
+     */
+    opt_out_percent?: number | null;
+}
+/**
  * A batch in a list.
  * @export
  * @interface Batch
  */
 export interface Batch {
+    /**
+     * Your own rules for pausing the batch.
+     */
+    auto_pause?: AutoPause | null;
     /**
      * Country of phone numbers without a country code.
      */
@@ -39,6 +69,10 @@ export interface Batch {
      */
     name: string;
     /**
+     * Earliest start of a retry, if WhatsApp asks for a wait.
+     */
+    not_before?: string | null;
+    /**
      * What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again
      * and may duplicate.
      */
@@ -47,6 +81,10 @@ export interface Batch {
      * Column of the lists that contains the phone numbers, if the batch names one.
      */
     recipient_column?: string | null;
+    /**
+     * Id of the batch whose rows this one sends again.
+     */
+    retry_of?: number | null;
     /**
      * Whether the batch accepts no more rows.
      */
@@ -77,6 +115,10 @@ export interface Batch {
  */
 export interface BatchDetail {
     /**
+     * Your own rules for pausing the batch.
+     */
+    auto_pause?: AutoPause | null;
+    /**
      * Country of phone numbers without a country code.
      */
     country?: string | null;
@@ -109,6 +151,10 @@ export interface BatchDetail {
      */
     name: string;
     /**
+     * Earliest start of a retry, if WhatsApp asks for a wait.
+     */
+    not_before?: string | null;
+    /**
      * What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again
      * and may duplicate.
      */
@@ -117,6 +163,10 @@ export interface BatchDetail {
      * Column of the lists that contains the phone numbers, if the batch names one.
      */
     recipient_column?: string | null;
+    /**
+     * Id of the batch whose rows this one sends again.
+     */
+    retry_of?: number | null;
     /**
      * Whether the batch accepts no more rows.
      */
@@ -146,13 +196,26 @@ export interface BatchDetail {
      */
     duplicate_rows: number;
     /**
-     * Estimated completion time.
+     * Estimated completion time. `null` while the batch is paused, or rows wait for something whose
+     * end is not known.
      */
     eta?: string | null;
+    /**
+     * Failed rows by reason and error code, the most frequent first.
+     */
+    failures?: Array<FailedRows>;
+    /**
+     * Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.
+     */
+    held_back?: number;
     /**
      * With status 202: the instances that have not confirmed the change yet.
      */
     missing?: Array<string>;
+    /**
+     * Why the batch is paused.
+     */
+    pause?: BatchPause | null;
     /**
      * The same numbers for each instance that has messages.
      */
@@ -166,6 +229,10 @@ export interface BatchDetail {
      */
     refused: number;
     /**
+     * Ids of the batches that send its rows again, oldest first.
+     */
+    retries?: Array<number>;
+    /**
      * Rows processed so far. Use this value as `from_row` to resume an upload.
      */
     rows_received: number;
@@ -177,6 +244,10 @@ export interface BatchDetail {
      * Rows that became messages.
      */
     taken: number;
+    /**
+     * What the unsettled rows of each instance wait for.
+     */
+    waiting?: Array<BatchWait>;
 }
 
 
@@ -293,6 +364,51 @@ export interface BatchPageResponse {
      */
     warnings?: Array<string> | null;
 }
+/**
+ * Why a batch is paused.
+ * @export
+ * @interface BatchPause
+ */
+export interface BatchPause {
+    /**
+     * `client`, or `rule` if the batch has paused by itself. Only a client resumes it.
+     */
+    by: PausedBy;
+    /**
+     * Error code of the channel for that reason.
+     */
+    channel_code?: number | null;
+    /**
+     * Number of failures or opt-outs that the rule counted.
+     */
+    count?: number | null;
+    /**
+     * The cause as a sentence for people.
+     */
+    message: string;
+    /**
+     * Number of rows among which it counted them.
+     */
+    of?: number | null;
+    /**
+     * Reason of the most frequent failure that the rule counted, or of the restriction.
+     */
+    reason?: FailureReason | null;
+    /**
+     * What to do before you resume the batch.
+     */
+    remedy?: string | null;
+    /**
+     * The rule that has paused the batch: `same_failure`, or a field of `auto_pause`.
+     */
+    rule?: PauseRule | null;
+    /**
+     * Start of the pause.
+     */
+    since: string;
+}
+
+
 
 /**
  * 
@@ -326,7 +442,53 @@ export interface BatchTemplate {
      * column. A variable without a value here takes the column of its own name.
      */
     parameters?: { [key: string]: string; } | null;
+    /**
+     * Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp
+     * allows none in templates, so by default such a row is refused.
+     */
+    replace_line_breaks?: boolean | null;
 }
+/**
+ * What the unsettled rows of one instance wait for.
+ * @export
+ * @interface BatchWait
+ */
+export interface BatchWait {
+    /**
+     * The restriction, if `reason` is `restricted`.
+     */
+    hold?: Hold | null;
+    /**
+     * The reason as a sentence for people.
+     */
+    message: string;
+    /**
+     * Stable code of the reason.
+     */
+    reason: WaitReason;
+    /**
+     * What you can do, if the wait does not end by itself.
+     */
+    remedy?: string | null;
+    /**
+     * Whether messages are due and Zajil knows no reason why it has sent none for a minute.
+     */
+    stalled: boolean;
+    /**
+     * When the wait ends, or when sending is tried again. `null` if that is not known.
+     */
+    until?: string | null;
+    /**
+     * The instance.
+     */
+    instance: InstanceName;
+    /**
+     * Number of its rows without a final status.
+     */
+    rows: number;
+}
+
+
 /**
  * A message of a bulk request.
  * @export
@@ -552,12 +714,16 @@ export const ChangeReason = {
     AttemptsExhausted: 'attempts_exhausted',
     Banned: 'banned',
     Disconnected: 'disconnected',
+    Dropped: 'dropped',
     InvalidContent: 'invalid_content',
+    InvalidToken: 'invalid_token',
     LoggedOut: 'logged_out',
+    MissingPermission: 'missing_permission',
     NoOpenWindow: 'no_open_window',
     NoSuchRecipient: 'no_such_recipient',
     NotAllowed: 'not_allowed',
     Offline: 'offline',
+    PaymentRequired: 'payment_required',
     Poison: 'poison',
     Quarantined: 'quarantined',
     Replaced: 'replaced',
@@ -995,6 +1161,10 @@ export interface CurrentQuota {
  */
 export interface DeliveryAttempt {
     /**
+     * Whether the URL accepted the event.
+     */
+    accepted?: boolean;
+    /**
      * Time until the response, in milliseconds.
      */
     duration_ms: number;
@@ -1007,7 +1177,7 @@ export interface DeliveryAttempt {
      */
     response?: string | null;
     /**
-     * HTTP status. Only 2xx means that the event was accepted. `null` if there was no response.
+     * HTTP status. `null` if there was no response.
      */
     status?: number | null;
     /**
@@ -1139,6 +1309,47 @@ export const EventType = {
 export type EventType = typeof EventType[keyof typeof EventType];
 
 /**
+ * Rows that have failed with one reason and error code.
+ * @export
+ * @interface FailedRows
+ */
+export interface FailedRows {
+    /**
+     * Error code of the channel, if it gave one.
+     */
+    channel_code?: number | null;
+    /**
+     * Number of rows.
+     */
+    count: number;
+    /**
+     * The channel's own explanation for one of the rows.
+     */
+    detail?: string | null;
+    /**
+     * The reason as a sentence for people.
+     */
+    message: string;
+    /**
+     * Stable code of the reason.
+     */
+    reason: FailureReason;
+    /**
+     * What you can do.
+     */
+    remedy: string;
+    /**
+     * Whether a retry without `reasons` takes such rows.
+     */
+    retryable: boolean;
+    /**
+     * The id of that row's request, which the channel's support asks for.
+     */
+    trace_id?: string | null;
+}
+
+
+/**
  * An error response.
  * @export
  * @interface Failure
@@ -1184,6 +1395,10 @@ export const FailureReason = {
     NoOpenWindow: 'no_open_window',
     TemplateUnavailable: 'template_unavailable',
     Restricted: 'restricted',
+    InvalidToken: 'invalid_token',
+    MissingPermission: 'missing_permission',
+    PaymentRequired: 'payment_required',
+    Dropped: 'dropped',
 } as const;
 export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
 
@@ -1199,6 +1414,17 @@ export const FileStatus = {
 } as const;
 export type FileStatus = typeof FileStatus[keyof typeof FileStatus];
 
+
+/**
+ * 
+ * @export
+ */
+export const HiddenRows = {
+    Skip: 'skip',
+    Include: 'include',
+} as const;
+export type HiddenRows = typeof HiddenRows[keyof typeof HiddenRows];
+
 /**
  * A restriction: messages that the channel does not accept for a while.
  * @export
@@ -1209,6 +1435,10 @@ export interface Hold {
      * Error code of the channel. 0 if no refused message caused the restriction.
      */
     channel_code: number;
+    /**
+     * The channel's own explanation.
+     */
+    detail?: string | null;
     /**
      * Stable code of the reason.
      */
@@ -1222,6 +1452,10 @@ export interface Hold {
      * Name and language of the template, if `scope` is `template`.
      */
     template?: string | null;
+    /**
+     * The id of the refused request, which the channel's support asks for.
+     */
+    trace_id?: string | null;
     /**
      * Time at which sending is tried again.
      */
@@ -1262,6 +1496,10 @@ export interface Imported {
      * The first refused rows, at most 100.
      */
     first_refusals: Array<RefusedRow>;
+    /**
+     * Hidden or filtered rows that were left out. They are not among `rows`.
+     */
+    hidden?: number;
     /**
      * With status 202: the instances and nodes that have not confirmed the import yet.
      */
@@ -1305,6 +1543,10 @@ export interface ImportedResponse {
  */
 export interface Inbound {
     /**
+     * The message as the channel reported it. `null` if it is larger than 32 KiB.
+     */
+    channel_object?: object | null;
+    /**
      * Text, caption, emoji or label.
      */
     content?: string | null;
@@ -1329,9 +1571,21 @@ export interface Inbound {
      */
     message_type: string;
     /**
+     * The catalogue and the items of an order, as in `channel_object`.
+     */
+    order?: object | null;
+    /**
      * Time at which the message was received.
      */
     received_at: string;
+    /**
+     * The advertisement or post that led the person to write, as in `channel_object`.
+     */
+    referral?: object | null;
+    /**
+     * The product that the person asks about, as in `channel_object`.
+     */
+    referred_product?: object | null;
     /**
      * Id of your message that this one replies to.
      */
@@ -1348,7 +1602,7 @@ export interface Inbound {
      * Time at which the person sent the message, in whole seconds. After an outage, messages
      * arrive late and in another order.
      */
-    written_at: string;
+    written_at?: string;
 }
 /**
  * A button or list row that a person chose.
@@ -1648,6 +1902,10 @@ export interface InstanceDetail {
      */
     transport_settings: TransportSettings;
     /**
+     * What keeps the instance from sending any message.
+     */
+    waiting?: Wait | null;
+    /**
      * URL to which the channel must send its events.
      */
     webhook_url?: string | null;
@@ -1917,7 +2175,8 @@ export interface Media {
     size: number;
 }
 /**
- * A file for all messages of the request. Their text becomes its caption.
+ * A file for all messages of the request. Their text becomes its caption, or the file fills
+ * the header of their template.
  * @export
  * @interface MediaChoice
  */
@@ -2039,6 +2298,10 @@ export interface MessageDetail {
      */
     batch_id?: number | null;
     /**
+     * The channel's own id of the message, such as Meta's `wamid.…`. It is kept for eight days.
+     */
+    channel_message_id?: string | null;
+    /**
      * Your reference for the message.
      */
     client_ref?: string | null;
@@ -2050,6 +2313,11 @@ export interface MessageDetail {
      * Reason for a failure.
      */
     error?: MessageFailure | null;
+    /**
+     * `true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It
+     * then delivers the message or drops it.
+     */
+    held_back?: boolean;
     /**
      * Statuses that the message has had, with their times.
      */
@@ -2112,6 +2380,10 @@ export interface MessageDetail {
      * does not respond.
      */
     waiting_for?: WaitReason | null;
+    /**
+     * What you can do, if the wait does not end by itself.
+     */
+    waiting_remedy?: string | null;
 }
 
 
@@ -2153,9 +2425,21 @@ export interface MessageFailure {
      */
     code: FailureReason;
     /**
+     * The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
+     */
+    detail?: string | null;
+    /**
      * Reason as a sentence for people.
      */
     message: string;
+    /**
+     * What you can do.
+     */
+    remedy?: string | null;
+    /**
+     * The id of the refused request, which the channel's support asks for.
+     */
+    trace_id?: string | null;
 }
 
 
@@ -2326,6 +2610,11 @@ export interface MessageStatus {
      */
     failed_at?: string | null;
     /**
+     * `true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It
+     * then delivers the message or drops it.
+     */
+    held_back?: boolean;
+    /**
      * Id of the message.
      */
     message_id: number;
@@ -2443,6 +2732,10 @@ export type MessageType = typeof MessageType[keyof typeof MessageType];
  */
 export interface NewBatch {
     /**
+     * Your own rules for pausing the batch.
+     */
+    auto_pause?: AutoPause | null;
+    /**
      * A template that WhatsApp approved, in place of `content`. Every instance must have it.
      */
     channel_template?: BatchTemplate | null;
@@ -2472,7 +2765,8 @@ export interface NewBatch {
      */
     instances?: Array<string> | null;
     /**
-     * A file for all messages. The text becomes its caption, and may be left out.
+     * A file for all messages. The text becomes its caption, and may be left out. With
+     * `channel_template`, the file fills its header.
      */
     media?: MediaChoice | null;
     /**
@@ -2543,6 +2837,22 @@ export interface NewContact {
     phone_number: string;
 }
 /**
+ * Which rows to send again, and when.
+ * @export
+ * @interface NewRetry
+ */
+export interface NewRetry {
+    /**
+     * Take only rows that ended in one of these ways: a `reason` or `channel_code` of
+     * `failures`, `expired` or `cancelled`. Default: expired rows and retryable failures.
+     */
+    reasons?: Array<string> | null;
+    /**
+     * Time at which the retry starts automatically (RFC 3339).
+     */
+    start_at?: string | null;
+}
+/**
  * A recipient who opts out.
  * @export
  * @interface NewSuppression
@@ -2593,6 +2903,11 @@ export interface NewTemplate {
  * @interface NewWebhook
  */
 export interface NewWebhook {
+    /**
+     * Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
+     * followed.
+     */
+    accept_redirects?: boolean | null;
     /**
      * Whether events are sent now. Default: `true`. A webhook that is enabled later also gets
      * what has happened since its creation, up to 7 days.
@@ -2704,6 +3019,11 @@ export interface Pacing {
      */
     rate: Rate;
     /**
+     * Percent of the channel's daily limit of people that batches leave to single messages: 0
+     * (default) to 90.
+     */
+    singles_percent?: number;
+    /**
      * IANA time zone in which a day begins. Default: UTC.
      */
     time_zone?: string | null;
@@ -2727,6 +3047,31 @@ export interface PageLink {
      */
     url?: string | null;
 }
+
+/**
+ * 
+ * @export
+ */
+export const PauseRule = {
+    SameFailure: 'same_failure',
+    FailedPercent: 'failed_percent',
+    LimitedPercent: 'limited_percent',
+    OptOutPercent: 'opt_out_percent',
+    OnRestriction: 'on_restriction',
+} as const;
+export type PauseRule = typeof PauseRule[keyof typeof PauseRule];
+
+
+/**
+ * 
+ * @export
+ */
+export const PausedBy = {
+    Client: 'client',
+    Rule: 'rule',
+} as const;
+export type PausedBy = typeof PausedBy[keyof typeof PausedBy];
+
 
 /**
  * 
@@ -2907,6 +3252,10 @@ export interface Preview {
      */
     format: ListFormat;
     /**
+     * Hidden or filtered rows that would be left out. They are not among `rows`.
+     */
+    hidden?: number;
+    /**
      * Name of the column with the phone numbers.
      */
     recipient_column: string;
@@ -3056,6 +3405,10 @@ export type RateUnit = typeof RateUnit[keyof typeof RateUnit];
  */
 export interface ReceiverAnswer {
     /**
+     * Whether the URL accepted the event.
+     */
+    accepted?: boolean;
+    /**
      * Time until the response, in milliseconds.
      */
     duration_ms: number;
@@ -3068,7 +3421,7 @@ export interface ReceiverAnswer {
      */
     response?: string | null;
     /**
-     * HTTP status. Only 2xx means that the event was accepted. `null` if there was no response.
+     * HTTP status. `null` if there was no response.
      */
     status?: number | null;
 }
@@ -3132,6 +3485,44 @@ export interface ReplyWindow {
      * Time at which the window closes.
      */
     open_until: string;
+}
+/**
+ * What a retry would take.
+ * @export
+ * @interface RetryPreview
+ */
+export interface RetryPreview {
+    /**
+     * Earliest start, if WhatsApp asks for a wait.
+     */
+    not_before?: string | null;
+    /**
+     * Number of rows. Those whose recipient has opted out are left out later.
+     */
+    rows: number;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface RetryPreviewResponse
+ */
+export interface RetryPreviewResponse {
+    /**
+     * 
+     */
+    data: RetryPreview;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
 }
 /**
  * A message that a batch would send.
@@ -3776,7 +4167,9 @@ export interface SendTemplate {
     on_ambiguous?: OnAmbiguous | null;
     /**
      * Values of the template variables. Keys: `1`, `2` … or a name for a variable of the body,
-     * `header` for that of the header, `button.0` for the URL or code of the first button.
+     * `header` for that of the header, or for its file: the id of a stored one, or a URL.
+     * `header.filename` names a document. `button.0` is the URL, code or payload of the first
+     * button.
      */
     parameters?: { [key: string]: string; } | null;
     /**
@@ -4440,6 +4833,10 @@ export interface TransportSettings {
      */
     app_id?: string | null;
     /**
+     * `true` if the Meta app requires a proof of its secret in each request.
+     */
+    appsecret_proof?: string | null;
+    /**
      * Meta's id of the phone number.
      */
     phone_number_id?: string | null;
@@ -4463,9 +4860,17 @@ export interface UploadResult {
      */
     duplicates: number;
     /**
+     * Rows of this upload in which a placeholder gets an empty value, by column.
+     */
+    empty_values?: { [key: string]: number; };
+    /**
      * The first rows that this upload refused, at most 100.
      */
     first_refusals: Array<RefusedRow>;
+    /**
+     * Hidden or filtered rows that this upload left out. They are not among `rows_received`.
+     */
+    hidden?: number;
     /**
      * Rows that were refused because of errors.
      */
@@ -4525,6 +4930,39 @@ export interface User {
      */
     name: string;
 }
+/**
+ * What messages wait for.
+ * @export
+ * @interface Wait
+ */
+export interface Wait {
+    /**
+     * The restriction, if `reason` is `restricted`.
+     */
+    hold?: Hold | null;
+    /**
+     * The reason as a sentence for people.
+     */
+    message: string;
+    /**
+     * Stable code of the reason.
+     */
+    reason: WaitReason;
+    /**
+     * What you can do, if the wait does not end by itself.
+     */
+    remedy?: string | null;
+    /**
+     * Whether messages are due and Zajil knows no reason why it has sent none for a minute.
+     */
+    stalled: boolean;
+    /**
+     * When the wait ends, or when sending is tried again. `null` if that is not known.
+     */
+    until?: string | null;
+}
+
+
 
 /**
  * 
@@ -4548,9 +4986,13 @@ export type WaitReason = typeof WaitReason[keyof typeof WaitReason];
  */
 export interface Webhook {
     /**
+     * Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.
+     */
+    accept_redirects?: boolean;
+    /**
      * Age in seconds of the oldest event that waits for its first answer. 0 if there is none.
      */
-    behind_seconds: number;
+    behind_seconds?: number;
     /**
      * Number of posts that the URL may get at the same time now. It follows the response time.
      * `null` if the webhook is not running.
@@ -4576,7 +5018,7 @@ export interface Webhook {
     /**
      * Maximum number of events in a post.
      */
-    events_per_post: number;
+    events_per_post?: number;
     /**
      * Time of the first failure since the last success.
      */
@@ -4645,6 +5087,11 @@ export interface Webhook {
  * @interface WebhookChange
  */
 export interface WebhookChange {
+    /**
+     * Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not
+     * followed.
+     */
+    accept_redirects?: boolean | null;
     /**
      * `false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all
      * later events.

@@ -11,9 +11,12 @@ from typing import Any, Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.batch_detail_response import BatchDetailResponse
 from zajil.generated.models.batch_page_response import BatchPageResponse
+from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.message_list_response import MessageListResponse
 from zajil.generated.models.new_batch import NewBatch
+from zajil.generated.models.new_retry import NewRetry
 from zajil.generated.models.preview_response import PreviewResponse
+from zajil.generated.models.retry_preview_response import RetryPreviewResponse
 from zajil.generated.models.status import Status
 from zajil.generated.models.upload_result_response import UploadResultResponse
 
@@ -1250,6 +1253,7 @@ class BatchesApi:
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        status: Annotated[Optional[Status], Field(description="Only messages with this status")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1271,6 +1275,8 @@ class BatchesApi:
         :type id: int
         :param format: `excel` for a file that spreadsheets show correctly
         :type format: str
+        :param status: Only messages with this status
+        :type status: Status
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1296,6 +1302,7 @@ class BatchesApi:
         _param = self._get_batch_report_serialize(
             id=id,
             format=format,
+            status=status,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1329,6 +1336,7 @@ class BatchesApi:
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        status: Annotated[Optional[Status], Field(description="Only messages with this status")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1350,6 +1358,8 @@ class BatchesApi:
         :type id: int
         :param format: `excel` for a file that spreadsheets show correctly
         :type format: str
+        :param status: Only messages with this status
+        :type status: Status
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1375,6 +1385,7 @@ class BatchesApi:
         _param = self._get_batch_report_serialize(
             id=id,
             format=format,
+            status=status,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1408,6 +1419,7 @@ class BatchesApi:
         self,
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
+        status: Annotated[Optional[Status], Field(description="Only messages with this status")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1429,6 +1441,8 @@ class BatchesApi:
         :type id: int
         :param format: `excel` for a file that spreadsheets show correctly
         :type format: str
+        :param status: Only messages with this status
+        :type status: Status
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1454,6 +1468,7 @@ class BatchesApi:
         _param = self._get_batch_report_serialize(
             id=id,
             format=format,
+            status=status,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1482,6 +1497,7 @@ class BatchesApi:
         self,
         id,
         format,
+        status,
         _request_auth,
         _content_type,
         _headers,
@@ -1509,6 +1525,10 @@ class BatchesApi:
         if format is not None:
             
             _query_params.append(('format', format))
+            
+        if status is not None:
+            
+            _query_params.append(('status', status.value))
             
         # process the header parameters
         # process the form parameters
@@ -2490,7 +2510,8 @@ class BatchesApi:
         self,
         batch: Annotated[Any, Field(description="The batch as JSON, as in `POST /batches`.")],
         file: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="The list, in any format that an upload accepts.")],
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows.")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers.")] = None,
+        hidden_rows: Annotated[Optional[Any], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip.")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2512,8 +2533,10 @@ class BatchesApi:
         :type batch: NewBatch
         :param file: The list, in any format that an upload accepts. (required)
         :type file: bytes
-        :param worksheet: Name of the worksheet, if several in the workbook have rows.
+        :param worksheet: Name of the worksheet, if several have phone numbers.
         :type worksheet: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip.
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2540,6 +2563,7 @@ class BatchesApi:
             batch=batch,
             file=file,
             worksheet=worksheet,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2576,7 +2600,8 @@ class BatchesApi:
         self,
         batch: Annotated[Any, Field(description="The batch as JSON, as in `POST /batches`.")],
         file: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="The list, in any format that an upload accepts.")],
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows.")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers.")] = None,
+        hidden_rows: Annotated[Optional[Any], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip.")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2598,8 +2623,10 @@ class BatchesApi:
         :type batch: NewBatch
         :param file: The list, in any format that an upload accepts. (required)
         :type file: bytes
-        :param worksheet: Name of the worksheet, if several in the workbook have rows.
+        :param worksheet: Name of the worksheet, if several have phone numbers.
         :type worksheet: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip.
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2626,6 +2653,7 @@ class BatchesApi:
             batch=batch,
             file=file,
             worksheet=worksheet,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2662,7 +2690,8 @@ class BatchesApi:
         self,
         batch: Annotated[Any, Field(description="The batch as JSON, as in `POST /batches`.")],
         file: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="The list, in any format that an upload accepts.")],
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows.")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers.")] = None,
+        hidden_rows: Annotated[Optional[Any], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip.")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2684,8 +2713,10 @@ class BatchesApi:
         :type batch: NewBatch
         :param file: The list, in any format that an upload accepts. (required)
         :type file: bytes
-        :param worksheet: Name of the worksheet, if several in the workbook have rows.
+        :param worksheet: Name of the worksheet, if several have phone numbers.
         :type worksheet: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip.
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -2712,6 +2743,7 @@ class BatchesApi:
             batch=batch,
             file=file,
             worksheet=worksheet,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -2744,6 +2776,7 @@ class BatchesApi:
         batch,
         file,
         worksheet,
+        hidden_rows,
         _request_auth,
         _content_type,
         _headers,
@@ -2774,6 +2807,8 @@ class BatchesApi:
             _files['file'] = file
         if worksheet is not None:
             _form_params.append(('worksheet', worksheet))
+        if hidden_rows is not None:
+            _form_params.append(('hidden_rows', hidden_rows))
         # process the body parameter
 
 
@@ -2807,6 +2842,343 @@ class BatchesApi:
         return self.api_client.param_serialize(
             method='POST',
             resource_path='/batches/preview',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def preview_batch_retry(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: NewRetry,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RetryPreviewResponse:
+        """Shows how many rows a retry would take.
+
+        Nothing is stored or sent.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: NewRetry
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_batch_retry_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "RetryPreviewResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def preview_batch_retry_with_http_info(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: NewRetry,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[RetryPreviewResponse]:
+        """Shows how many rows a retry would take.
+
+        Nothing is stored or sent.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: NewRetry
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_batch_retry_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "RetryPreviewResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def preview_batch_retry_without_preload_content(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: NewRetry,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Shows how many rows a retry would take.
+
+        Nothing is stored or sent.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: NewRetry
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_batch_retry_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "RetryPreviewResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _preview_batch_retry_serialize(
+        self,
+        id,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/batches/{id}/retry/preview',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,
@@ -3107,6 +3479,343 @@ class BatchesApi:
         return self.api_client.param_serialize(
             method='POST',
             resource_path='/batches/{id}/resume',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def retry_batch(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: NewRetry,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> BatchDetailResponse:
+        """Makes a new draft of the rows that can be sent again.
+
+        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: NewRetry
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._retry_batch_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def retry_batch_with_http_info(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: NewRetry,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[BatchDetailResponse]:
+        """Makes a new draft of the rows that can be sent again.
+
+        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: NewRetry
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._retry_batch_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def retry_batch_without_preload_content(
+        self,
+        id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
+        body: NewRetry,
+        idempotency_key: Annotated[Optional[Annotated[str, Field(min_length=1, strict=True, max_length=255)]], Field(description="If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Makes a new draft of the rows that can be sent again.
+
+        The batch must have ended. Start the draft to send its rows. No row is taken twice, and none that the person may have got. If the request is interrupted, repeat it.
+
+        :param id: The id of the batch (required)
+        :type id: int
+        :param body: (required)
+        :type body: NewRetry
+        :param idempotency_key: If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+        :type idempotency_key: str
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._retry_batch_serialize(
+            id=id,
+            body=body,
+            idempotency_key=idempotency_key,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '201': "BatchDetailResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _retry_batch_serialize(
+        self,
+        id,
+        body,
+        idempotency_key,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        if idempotency_key is not None:
+            _header_params['Idempotency-Key'] = idempotency_key
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/batches/{id}/retry',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,
@@ -3735,8 +4444,9 @@ class BatchesApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         from_row: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Number of the first row in the body, from 0")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the batch's column, else the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the batch's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3762,10 +4472,12 @@ class BatchesApi:
         :type from_row: int
         :param recipient_column: Column with the phone numbers. Default: the batch's column, else the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the batch's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3795,6 +4507,7 @@ class BatchesApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3833,8 +4546,9 @@ class BatchesApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         from_row: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Number of the first row in the body, from 0")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the batch's column, else the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the batch's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3860,10 +4574,12 @@ class BatchesApi:
         :type from_row: int
         :param recipient_column: Column with the phone numbers. Default: the batch's column, else the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the batch's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3893,6 +4609,7 @@ class BatchesApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -3931,8 +4648,9 @@ class BatchesApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         from_row: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Number of the first row in the body, from 0")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the batch's column, else the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the batch's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -3958,10 +4676,12 @@ class BatchesApi:
         :type from_row: int
         :param recipient_column: Column with the phone numbers. Default: the batch's column, else the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the batch's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -3991,6 +4711,7 @@ class BatchesApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -4026,6 +4747,7 @@ class BatchesApi:
         recipient_column,
         worksheet,
         country,
+        hidden_rows,
         _request_auth,
         _content_type,
         _headers,
@@ -4065,6 +4787,10 @@ class BatchesApi:
         if country is not None:
             
             _query_params.append(('country', country))
+            
+        if hidden_rows is not None:
+            
+            _query_params.append(('hidden_rows', hidden_rows.value))
             
         # process the header parameters
         # process the form parameters

@@ -13,6 +13,7 @@ from zajil.generated.models.contact_change import ContactChange
 from zajil.generated.models.contact_page_response import ContactPageResponse
 from zajil.generated.models.contact_response import ContactResponse
 from zajil.generated.models.done import Done
+from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.imported_response import ImportedResponse
 from zajil.generated.models.new_contact import NewContact
 
@@ -926,8 +927,9 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -951,10 +953,12 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -983,6 +987,7 @@ class ContactsApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1020,8 +1025,9 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1045,10 +1051,12 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1077,6 +1085,7 @@ class ContactsApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1114,8 +1123,9 @@ class ContactsApi:
         body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
         group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1139,10 +1149,12 @@ class ContactsApi:
         :type group_id: int
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1171,6 +1183,7 @@ class ContactsApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1205,6 +1218,7 @@ class ContactsApi:
         recipient_column,
         worksheet,
         country,
+        hidden_rows,
         _request_auth,
         _content_type,
         _headers,
@@ -1242,6 +1256,10 @@ class ContactsApi:
         if country is not None:
             
             _query_params.append(('country', country))
+            
+        if hidden_rows is not None:
+            
+            _query_params.append(('hidden_rows', hidden_rows.value))
             
         # process the header parameters
         # process the form parameters

@@ -10,6 +10,7 @@ from pydantic import Field, StrictBytes, StrictStr
 from typing import Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.done import Done
+from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.imported_response import ImportedResponse
 from zajil.generated.models.new_suppression import NewSuppression
 from zajil.generated.models.opt_out_scope import OptOutScope
@@ -668,8 +669,9 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -695,10 +697,12 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -728,6 +732,7 @@ class SuppressionsApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -767,8 +772,9 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -794,10 +800,12 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -827,6 +835,7 @@ class SuppressionsApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -866,8 +875,9 @@ class SuppressionsApi:
         scope: Annotated[Optional[OptOutScope], Field(description="What the recipients opt out of. Default: all")] = None,
         reason: Annotated[Optional[StrictStr], Field(description="Reason for the opt-outs, for your records")] = None,
         recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
-        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several in the workbook have rows")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: include")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -893,10 +903,12 @@ class SuppressionsApi:
         :type reason: str
         :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
         :type recipient_column: str
-        :param worksheet: Name of the worksheet, if several in the workbook have rows
+        :param worksheet: Name of the worksheet, if several have phone numbers
         :type worksheet: str
         :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
         :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: include
+        :type hidden_rows: HiddenRows
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -926,6 +938,7 @@ class SuppressionsApi:
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,
+            hidden_rows=hidden_rows,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -962,6 +975,7 @@ class SuppressionsApi:
         recipient_column,
         worksheet,
         country,
+        hidden_rows,
         _request_auth,
         _content_type,
         _headers,
@@ -1003,6 +1017,10 @@ class SuppressionsApi:
         if country is not None:
             
             _query_params.append(('country', country))
+            
+        if hidden_rows is not None:
+            
+            _query_params.append(('hidden_rows', hidden_rows.value))
             
         # process the header parameters
         # process the form parameters

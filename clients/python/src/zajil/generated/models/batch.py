@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.instance_name import InstanceName
@@ -24,6 +25,7 @@ class Batch(BaseModel):
     """
     A batch in a list.
     """ # noqa: E501
+    auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
@@ -32,15 +34,17 @@ class Batch(BaseModel):
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     name: StrictStr = Field(description="Name of the batch.")
+    not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
+    retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch whose rows this one sends again.")
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["country", "created_at", "deadline", "duplicates", "ended_at", "id", "instances", "name", "on_ambiguous", "recipient_column", "sealed", "start_at", "started_at", "state", "ttl"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "recipient_column", "retry_of", "sealed", "start_at", "started_at", "state", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -84,6 +88,9 @@ class Batch(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of auto_pause
+        if self.auto_pause:
+            _dict['auto_pause'] = self.auto_pause.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in instances (list)
         _items = []
         if self.instances:
@@ -94,6 +101,11 @@ class Batch(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if auto_pause (nullable) is None
+        # and model_fields_set contains the field
+        if self.auto_pause is None and "auto_pause" in self.model_fields_set:
+            _dict['auto_pause'] = None
 
         # set to None if country (nullable) is None
         # and model_fields_set contains the field
@@ -110,10 +122,20 @@ class Batch(BaseModel):
         if self.ended_at is None and "ended_at" in self.model_fields_set:
             _dict['ended_at'] = None
 
+        # set to None if not_before (nullable) is None
+        # and model_fields_set contains the field
+        if self.not_before is None and "not_before" in self.model_fields_set:
+            _dict['not_before'] = None
+
         # set to None if recipient_column (nullable) is None
         # and model_fields_set contains the field
         if self.recipient_column is None and "recipient_column" in self.model_fields_set:
             _dict['recipient_column'] = None
+
+        # set to None if retry_of (nullable) is None
+        # and model_fields_set contains the field
+        if self.retry_of is None and "retry_of" in self.model_fields_set:
+            _dict['retry_of'] = None
 
         # set to None if start_at (nullable) is None
         # and model_fields_set contains the field
@@ -137,6 +159,7 @@ class Batch(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
             "deadline": obj.get("deadline"),
@@ -145,8 +168,10 @@ class Batch(BaseModel):
             "id": obj.get("id"),
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "name": obj.get("name"),
+            "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "recipient_column": obj.get("recipient_column"),
+            "retry_of": obj.get("retry_of"),
             "sealed": obj.get("sealed"),
             "start_at": obj.get("start_at"),
             "started_at": obj.get("started_at"),

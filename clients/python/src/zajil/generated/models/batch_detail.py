@@ -12,8 +12,12 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictFloat, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional, Union
 from typing_extensions import Annotated
+from zajil.generated.models.auto_pause import AutoPause
+from zajil.generated.models.batch_pause import BatchPause
 from zajil.generated.models.batch_state import BatchState
+from zajil.generated.models.batch_wait import BatchWait
 from zajil.generated.models.duplicates import Duplicates
+from zajil.generated.models.failed_rows import FailedRows
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.instance_stats import InstanceStats
 from zajil.generated.models.on_ambiguous import OnAmbiguous
@@ -25,6 +29,7 @@ class BatchDetail(BaseModel):
     """
     A batch with its progress.
     """ # noqa: E501
+    auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     country: Optional[StrictStr] = Field(default=None, description="Country of phone numbers without a country code.")
     created_at: datetime = Field(description="Time at which the batch was created.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
@@ -33,8 +38,10 @@ class BatchDetail(BaseModel):
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     name: StrictStr = Field(description="Name of the batch.")
+    not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
+    retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch whose rows this one sends again.")
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
@@ -42,16 +49,21 @@ class BatchDetail(BaseModel):
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
     duplicate_rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were skipped because their recipient has an earlier row.")
-    eta: Optional[datetime] = Field(default=None, description="Estimated completion time.")
+    eta: Optional[datetime] = Field(default=None, description="Estimated completion time. `null` while the batch is paused, or rows wait for something whose end is not known.")
+    failures: Optional[List[FailedRows]] = Field(default=None, description="Failed rows by reason and error code, the most frequent first.")
+    held_back: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.")
     missing: Optional[List[StrictStr]] = Field(default=None, description="With status 202: the instances that have not confirmed the change yet.")
+    pause: Optional[BatchPause] = Field(default=None, description="Why the batch is paused.")
     per_instance: List[InstanceStats] = Field(description="The same numbers for each instance that has messages.")
     rate_now: Union[StrictFloat, StrictInt] = Field(description="Messages per second that were sent lately.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
+    retries: Optional[List[Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Ids of the batches that send its rows again, oldest first.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
+    waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["country", "created_at", "deadline", "duplicates", "ended_at", "id", "instances", "name", "on_ambiguous", "recipient_column", "sealed", "start_at", "started_at", "state", "ttl", "by_status", "duplicate_rows", "eta", "missing", "per_instance", "rate_now", "refused", "rows_received", "suppressed", "taken"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "recipient_column", "retry_of", "sealed", "start_at", "started_at", "state", "ttl", "by_status", "duplicate_rows", "eta", "failures", "held_back", "missing", "pause", "per_instance", "rate_now", "refused", "retries", "rows_received", "suppressed", "taken", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -95,22 +107,45 @@ class BatchDetail(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of auto_pause
+        if self.auto_pause:
+            _dict['auto_pause'] = self.auto_pause.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in instances (list)
         _items = []
         if self.instances:
             for _item_instances in self.instances:
                 _items.append(_item_instances.to_dict() if _item_instances is not None else None)
             _dict['instances'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in failures (list)
+        _items = []
+        if self.failures:
+            for _item_failures in self.failures:
+                _items.append(_item_failures.to_dict() if _item_failures is not None else None)
+            _dict['failures'] = _items
+        # override the default output from pydantic by calling `to_dict()` of pause
+        if self.pause:
+            _dict['pause'] = self.pause.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in per_instance (list)
         _items = []
         if self.per_instance:
             for _item_per_instance in self.per_instance:
                 _items.append(_item_per_instance.to_dict() if _item_per_instance is not None else None)
             _dict['per_instance'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in waiting (list)
+        _items = []
+        if self.waiting:
+            for _item_waiting in self.waiting:
+                _items.append(_item_waiting.to_dict() if _item_waiting is not None else None)
+            _dict['waiting'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if auto_pause (nullable) is None
+        # and model_fields_set contains the field
+        if self.auto_pause is None and "auto_pause" in self.model_fields_set:
+            _dict['auto_pause'] = None
 
         # set to None if country (nullable) is None
         # and model_fields_set contains the field
@@ -127,10 +162,20 @@ class BatchDetail(BaseModel):
         if self.ended_at is None and "ended_at" in self.model_fields_set:
             _dict['ended_at'] = None
 
+        # set to None if not_before (nullable) is None
+        # and model_fields_set contains the field
+        if self.not_before is None and "not_before" in self.model_fields_set:
+            _dict['not_before'] = None
+
         # set to None if recipient_column (nullable) is None
         # and model_fields_set contains the field
         if self.recipient_column is None and "recipient_column" in self.model_fields_set:
             _dict['recipient_column'] = None
+
+        # set to None if retry_of (nullable) is None
+        # and model_fields_set contains the field
+        if self.retry_of is None and "retry_of" in self.model_fields_set:
+            _dict['retry_of'] = None
 
         # set to None if start_at (nullable) is None
         # and model_fields_set contains the field
@@ -147,6 +192,11 @@ class BatchDetail(BaseModel):
         if self.eta is None and "eta" in self.model_fields_set:
             _dict['eta'] = None
 
+        # set to None if pause (nullable) is None
+        # and model_fields_set contains the field
+        if self.pause is None and "pause" in self.model_fields_set:
+            _dict['pause'] = None
+
         return _dict
 
     @classmethod
@@ -159,6 +209,7 @@ class BatchDetail(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "country": obj.get("country"),
             "created_at": obj.get("created_at"),
             "deadline": obj.get("deadline"),
@@ -167,8 +218,10 @@ class BatchDetail(BaseModel):
             "id": obj.get("id"),
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "name": obj.get("name"),
+            "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "recipient_column": obj.get("recipient_column"),
+            "retry_of": obj.get("retry_of"),
             "sealed": obj.get("sealed"),
             "start_at": obj.get("start_at"),
             "started_at": obj.get("started_at"),
@@ -177,13 +230,18 @@ class BatchDetail(BaseModel):
             "by_status": obj.get("by_status"),
             "duplicate_rows": obj.get("duplicate_rows"),
             "eta": obj.get("eta"),
+            "failures": [FailedRows.from_dict(_item) for _item in obj["failures"]] if obj.get("failures") is not None else None,
+            "held_back": obj.get("held_back"),
             "missing": obj.get("missing"),
+            "pause": BatchPause.from_dict(obj["pause"]) if obj.get("pause") is not None else None,
             "per_instance": [InstanceStats.from_dict(_item) for _item in obj["per_instance"]] if obj.get("per_instance") is not None else None,
             "rate_now": obj.get("rate_now"),
             "refused": obj.get("refused"),
+            "retries": obj.get("retries"),
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),
-            "taken": obj.get("taken")
+            "taken": obj.get("taken"),
+            "waiting": [BatchWait.from_dict(_item) for _item in obj["waiting"]] if obj.get("waiting") is not None else None
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

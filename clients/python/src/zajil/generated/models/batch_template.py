@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing import Optional, Set
 from typing_extensions import Self
@@ -21,8 +21,9 @@ class BatchTemplate(BaseModel):
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.", json_schema_extra={"examples": ["en_US"]})
     name: StrictStr = Field(description="Name of the template.", json_schema_extra={"examples": ["order_update"]})
     parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values by the names of the template variables. `{{column}}` inserts the value of a column. A variable without a value here takes the column of its own name.")
+    replace_line_breaks: Optional[StrictBool] = Field(default=None, description="Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp allows none in templates, so by default such a row is refused.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["language", "name", "parameters"]
+    __properties: ClassVar[List[str]] = ["language", "name", "parameters", "replace_line_breaks"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -81,6 +82,11 @@ class BatchTemplate(BaseModel):
         if self.parameters is None and "parameters" in self.model_fields_set:
             _dict['parameters'] = None
 
+        # set to None if replace_line_breaks (nullable) is None
+        # and model_fields_set contains the field
+        if self.replace_line_breaks is None and "replace_line_breaks" in self.model_fields_set:
+            _dict['replace_line_breaks'] = None
+
         return _dict
 
     @classmethod
@@ -95,7 +101,8 @@ class BatchTemplate(BaseModel):
         _obj = cls.model_validate({
             "language": obj.get("language"),
             "name": obj.get("name"),
-            "parameters": obj.get("parameters")
+            "parameters": obj.get("parameters"),
+            "replace_line_breaks": obj.get("replace_line_breaks")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

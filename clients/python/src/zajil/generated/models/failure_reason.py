@@ -21,6 +21,10 @@ class FailureReason(str, Enum):
     NO_OPEN_WINDOW = 'no_open_window'
     TEMPLATE_UNAVAILABLE = 'template_unavailable'
     RESTRICTED = 'restricted'
+    INVALID_TOKEN = 'invalid_token'
+    MISSING_PERMISSION = 'missing_permission'
+    PAYMENT_REQUIRED = 'payment_required'
+    DROPPED = 'dropped'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -23,12 +23,14 @@ class Hold(BaseModel):
     A restriction: messages that the channel does not accept for a while.
     """ # noqa: E501
     channel_code: Annotated[int, Field(strict=True, ge=0)] = Field(description="Error code of the channel. 0 if no refused message caused the restriction.")
+    detail: Optional[StrictStr] = Field(default=None, description="The channel's own explanation.")
     reason: FailureReason = Field(description="Stable code of the reason.")
     scope: HoldScope = Field(description="Which messages are affected: `account`, `instance`, `template`, `first_contacts` or `marketing`.")
     template: Optional[StrictStr] = Field(default=None, description="Name and language of the template, if `scope` is `template`.")
+    trace_id: Optional[StrictStr] = Field(default=None, description="The id of the refused request, which the channel's support asks for.")
     until: datetime = Field(description="Time at which sending is tried again.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_code", "reason", "scope", "template", "until"]
+    __properties: ClassVar[List[str]] = ["channel_code", "detail", "reason", "scope", "template", "trace_id", "until"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -77,10 +79,20 @@ class Hold(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if detail (nullable) is None
+        # and model_fields_set contains the field
+        if self.detail is None and "detail" in self.model_fields_set:
+            _dict['detail'] = None
+
         # set to None if template (nullable) is None
         # and model_fields_set contains the field
         if self.template is None and "template" in self.model_fields_set:
             _dict['template'] = None
+
+        # set to None if trace_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.trace_id is None and "trace_id" in self.model_fields_set:
+            _dict['trace_id'] = None
 
         return _dict
 
@@ -95,9 +107,11 @@ class Hold(BaseModel):
 
         _obj = cls.model_validate({
             "channel_code": obj.get("channel_code"),
+            "detail": obj.get("detail"),
             "reason": obj.get("reason"),
             "scope": obj.get("scope"),
             "template": obj.get("template"),
+            "trace_id": obj.get("trace_id"),
             "until": obj.get("until")
         })
         # store additional fields in additional_properties

@@ -23,11 +23,12 @@ class Imported(BaseModel):
     added: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that added an entry.")
     existing: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose entry existed already.")
     first_refusals: List[RefusedRow] = Field(description="The first refused rows, at most 100.")
+    hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that were left out. They are not among `rows`.")
     missing: Optional[List[StrictStr]] = Field(default=None, description="With status 202: the instances and nodes that have not confirmed the import yet.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows of the list.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["added", "existing", "first_refusals", "missing", "refused", "rows"]
+    __properties: ClassVar[List[str]] = ["added", "existing", "first_refusals", "hidden", "missing", "refused", "rows"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -97,6 +98,7 @@ class Imported(BaseModel):
             "added": obj.get("added"),
             "existing": obj.get("existing"),
             "first_refusals": [RefusedRow.from_dict(_item) for _item in obj["first_refusals"]] if obj.get("first_refusals") is not None else None,
+            "hidden": obj.get("hidden"),
             "missing": obj.get("missing"),
             "refused": obj.get("refused"),
             "rows": obj.get("rows")

@@ -25,19 +25,23 @@ class Inbound(BaseModel):
     """
     A message that a person wrote to an instance.
     """ # noqa: E501
+    channel_object: Optional[Dict[str, Any]] = Field(default=None, description="The message as the channel reported it. `null` if it is larger than 32 KiB.")
     content: Optional[StrictStr] = Field(default=None, description="Text, caption, emoji or label.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message.")
     instance: InstanceName = Field(description="Instance that received the message.")
     media: Optional[InboundFile] = Field(default=None, description="File that came with the message.")
     message_key: MessageKey = Field(description="Key of the message, for `reply_to` and for reactions.")
     message_type: StrictStr = Field(description="Type as the channel names it, such as `text`, `image` or `button`.")
+    order: Optional[Dict[str, Any]] = Field(default=None, description="The catalogue and the items of an order, as in `channel_object`.")
     received_at: datetime = Field(description="Time at which the message was received.")
+    referral: Optional[Dict[str, Any]] = Field(default=None, description="The advertisement or post that led the person to write, as in `channel_object`.")
+    referred_product: Optional[Dict[str, Any]] = Field(default=None, description="The product that the person asks about, as in `channel_object`.")
     reply_to: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of your message that this one replies to.")
     selected: Optional[InboundChoice] = Field(default=None, description="Button or list row that the person chose.")
     sender: InboundSender = Field(description="The person who wrote the message.")
-    written_at: datetime = Field(description="Time at which the person sent the message, in whole seconds. After an outage, messages arrive late and in another order.")
+    written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent the message, in whole seconds. After an outage, messages arrive late and in another order.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["content", "id", "instance", "media", "message_key", "message_type", "received_at", "reply_to", "selected", "sender", "written_at"]
+    __properties: ClassVar[List[str]] = ["channel_object", "content", "id", "instance", "media", "message_key", "message_type", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -101,6 +105,11 @@ class Inbound(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if channel_object (nullable) is None
+        # and model_fields_set contains the field
+        if self.channel_object is None and "channel_object" in self.model_fields_set:
+            _dict['channel_object'] = None
+
         # set to None if content (nullable) is None
         # and model_fields_set contains the field
         if self.content is None and "content" in self.model_fields_set:
@@ -110,6 +119,21 @@ class Inbound(BaseModel):
         # and model_fields_set contains the field
         if self.media is None and "media" in self.model_fields_set:
             _dict['media'] = None
+
+        # set to None if order (nullable) is None
+        # and model_fields_set contains the field
+        if self.order is None and "order" in self.model_fields_set:
+            _dict['order'] = None
+
+        # set to None if referral (nullable) is None
+        # and model_fields_set contains the field
+        if self.referral is None and "referral" in self.model_fields_set:
+            _dict['referral'] = None
+
+        # set to None if referred_product (nullable) is None
+        # and model_fields_set contains the field
+        if self.referred_product is None and "referred_product" in self.model_fields_set:
+            _dict['referred_product'] = None
 
         # set to None if reply_to (nullable) is None
         # and model_fields_set contains the field
@@ -133,13 +157,17 @@ class Inbound(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "channel_object": obj.get("channel_object"),
             "content": obj.get("content"),
             "id": obj.get("id"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "media": InboundFile.from_dict(obj["media"]) if obj.get("media") is not None else None,
             "message_key": MessageKey.from_dict(obj["message_key"]) if obj.get("message_key") is not None else None,
             "message_type": obj.get("message_type"),
+            "order": obj.get("order"),
             "received_at": obj.get("received_at"),
+            "referral": obj.get("referral"),
+            "referred_product": obj.get("referred_product"),
             "reply_to": obj.get("reply_to"),
             "selected": InboundChoice.from_dict(obj["selected"]) if obj.get("selected") is not None else None,
             "sender": InboundSender.from_dict(obj["sender"]) if obj.get("sender") is not None else None,

@@ -18,6 +18,7 @@ from zajil.generated.models.hold import Hold
 from zajil.generated.models.pacing import Pacing
 from zajil.generated.models.queue_depth import QueueDepth
 from zajil.generated.models.transport_settings import TransportSettings
+from zajil.generated.models.wait import Wait
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -46,9 +47,10 @@ class InstanceDetail(BaseModel):
     restricted_until: Optional[datetime] = Field(default=None, description="End of the restriction, if the channel accepts no messages of the instance at all.")
     transport: StrictStr = Field(description="Channel of the instance: `simulator` or `cloud`.")
     transport_settings: TransportSettings = Field(description="Settings of the channel. Those that are not set are `null`.")
+    waiting: Optional[Wait] = Field(default=None, description="What keeps the instance from sending any message.")
     webhook_url: Optional[StrictStr] = Field(default=None, description="URL to which the channel must send its events.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["connection_status", "created_at", "depth", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "transport", "transport_settings", "webhook_url"]
+    __properties: ClassVar[List[str]] = ["connection_status", "created_at", "depth", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "transport", "transport_settings", "waiting", "webhook_url"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -107,6 +109,9 @@ class InstanceDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of transport_settings
         if self.transport_settings:
             _dict['transport_settings'] = self.transport_settings.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of waiting
+        if self.waiting:
+            _dict['waiting'] = self.waiting.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -136,6 +141,11 @@ class InstanceDetail(BaseModel):
         # and model_fields_set contains the field
         if self.restricted_until is None and "restricted_until" in self.model_fields_set:
             _dict['restricted_until'] = None
+
+        # set to None if waiting (nullable) is None
+        # and model_fields_set contains the field
+        if self.waiting is None and "waiting" in self.model_fields_set:
+            _dict['waiting'] = None
 
         # set to None if webhook_url (nullable) is None
         # and model_fields_set contains the field
@@ -174,6 +184,7 @@ class InstanceDetail(BaseModel):
             "restricted_until": obj.get("restricted_until"),
             "transport": obj.get("transport"),
             "transport_settings": TransportSettings.from_dict(obj["transport_settings"]) if obj.get("transport_settings") is not None else None,
+            "waiting": Wait.from_dict(obj["waiting"]) if obj.get("waiting") is not None else None,
             "webhook_url": obj.get("webhook_url")
         })
         # store additional fields in additional_properties

@@ -18,7 +18,7 @@ from pydantic_core import to_jsonable_python
 
 class MediaChoice(BaseModel):
     """
-    A file for all messages of the request. Their text becomes its caption.
+    A file for all messages of the request. Their text becomes its caption, or the file fills the header of their template.
     """ # noqa: E501
     filename: Optional[Annotated[str, Field(strict=True, max_length=255)]] = Field(default=None, description="Name that recipients of a document see. Default: the name of the file.")
     link: Optional[StrictStr] = Field(default=None, description="URL of a file. Zajil downloads it before it responds.", json_schema_extra={"examples": ["https://shop.example/menu.pdf"]})

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.instance_name import InstanceName
@@ -31,9 +31,11 @@ class MessageDetail(BaseModel):
     """ # noqa: E501
     attempts: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of attempts to send the message.")
     batch_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Batch or bulk request to which the message belongs.")
+    channel_message_id: Optional[StrictStr] = Field(default=None, description="The channel's own id of the message, such as Meta's `wamid.…`. It is kept for eight days.")
     client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for the message.")
     created_at: datetime = Field(description="Time at which the message was accepted.")
     error: Optional[MessageFailure] = Field(default=None, description="Reason for a failure.")
+    held_back: Optional[StrictBool] = Field(default=None, description="`true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It then delivers the message or drops it.")
     history: List[StatusStep] = Field(description="Statuses that the message has had, with their times.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message.")
     instance: InstanceName = Field(description="Instance that sends the message.")
@@ -49,8 +51,9 @@ class MessageDetail(BaseModel):
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live in seconds.")
     waiting_detail: Optional[StrictStr] = Field(default=None, description="A sentence that says more about the wait, if there is more to say.")
     waiting_for: Optional[WaitReason] = Field(default=None, description="What the message waits for: `pace`, `order`, `offline`, `cap`, `schedule`, `paused` or `restricted`. `null` if the message is being sent, if its status is final, or if its node does not respond.")
+    waiting_remedy: Optional[StrictStr] = Field(default=None, description="What you can do, if the wait does not end by itself.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["attempts", "batch_id", "client_ref", "created_at", "error", "history", "id", "instance", "message_key", "message_type", "next_attempt_at", "on_ambiguous", "payload", "priority", "recipient_number", "send_at", "status", "ttl", "waiting_detail", "waiting_for"]
+    __properties: ClassVar[List[str]] = ["attempts", "batch_id", "channel_message_id", "client_ref", "created_at", "error", "held_back", "history", "id", "instance", "message_key", "message_type", "next_attempt_at", "on_ambiguous", "payload", "priority", "recipient_number", "send_at", "status", "ttl", "waiting_detail", "waiting_for", "waiting_remedy"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -119,6 +122,11 @@ class MessageDetail(BaseModel):
         if self.batch_id is None and "batch_id" in self.model_fields_set:
             _dict['batch_id'] = None
 
+        # set to None if channel_message_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.channel_message_id is None and "channel_message_id" in self.model_fields_set:
+            _dict['channel_message_id'] = None
+
         # set to None if client_ref (nullable) is None
         # and model_fields_set contains the field
         if self.client_ref is None and "client_ref" in self.model_fields_set:
@@ -154,6 +162,11 @@ class MessageDetail(BaseModel):
         if self.waiting_for is None and "waiting_for" in self.model_fields_set:
             _dict['waiting_for'] = None
 
+        # set to None if waiting_remedy (nullable) is None
+        # and model_fields_set contains the field
+        if self.waiting_remedy is None and "waiting_remedy" in self.model_fields_set:
+            _dict['waiting_remedy'] = None
+
         return _dict
 
     @classmethod
@@ -168,9 +181,11 @@ class MessageDetail(BaseModel):
         _obj = cls.model_validate({
             "attempts": obj.get("attempts"),
             "batch_id": obj.get("batch_id"),
+            "channel_message_id": obj.get("channel_message_id"),
             "client_ref": obj.get("client_ref"),
             "created_at": obj.get("created_at"),
             "error": MessageFailure.from_dict(obj["error"]) if obj.get("error") is not None else None,
+            "held_back": obj.get("held_back"),
             "history": [StatusStep.from_dict(_item) for _item in obj["history"]] if obj.get("history") is not None else None,
             "id": obj.get("id"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
@@ -185,7 +200,8 @@ class MessageDetail(BaseModel):
             "status": obj.get("status"),
             "ttl": obj.get("ttl"),
             "waiting_detail": obj.get("waiting_detail"),
-            "waiting_for": obj.get("waiting_for")
+            "waiting_for": obj.get("waiting_for"),
+            "waiting_remedy": obj.get("waiting_remedy")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

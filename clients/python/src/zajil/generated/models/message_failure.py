@@ -22,9 +22,12 @@ class MessageFailure(BaseModel):
     """ # noqa: E501
     channel_code: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Error code of the channel, if it gave one.")
     code: FailureReason = Field(description="Stable code of the reason.")
+    detail: Optional[StrictStr] = Field(default=None, description="The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.")
     message: StrictStr = Field(description="Reason as a sentence for people.")
+    remedy: Optional[StrictStr] = Field(default=None, description="What you can do.")
+    trace_id: Optional[StrictStr] = Field(default=None, description="The id of the refused request, which the channel's support asks for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_code", "code", "message"]
+    __properties: ClassVar[List[str]] = ["channel_code", "code", "detail", "message", "remedy", "trace_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -78,6 +81,21 @@ class MessageFailure(BaseModel):
         if self.channel_code is None and "channel_code" in self.model_fields_set:
             _dict['channel_code'] = None
 
+        # set to None if detail (nullable) is None
+        # and model_fields_set contains the field
+        if self.detail is None and "detail" in self.model_fields_set:
+            _dict['detail'] = None
+
+        # set to None if remedy (nullable) is None
+        # and model_fields_set contains the field
+        if self.remedy is None and "remedy" in self.model_fields_set:
+            _dict['remedy'] = None
+
+        # set to None if trace_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.trace_id is None and "trace_id" in self.model_fields_set:
+            _dict['trace_id'] = None
+
         return _dict
 
     @classmethod
@@ -92,7 +110,10 @@ class MessageFailure(BaseModel):
         _obj = cls.model_validate({
             "channel_code": obj.get("channel_code"),
             "code": obj.get("code"),
-            "message": obj.get("message")
+            "detail": obj.get("detail"),
+            "message": obj.get("message"),
+            "remedy": obj.get("remedy"),
+            "trace_id": obj.get("trace_id")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.message_failure import MessageFailure
@@ -27,6 +27,7 @@ class MessageStatus(BaseModel):
     delivered_at: Optional[datetime] = Field(default=None, description="Time at which the message reached the phone.")
     error: Optional[MessageFailure] = Field(default=None, description="Reason for a failure.")
     failed_at: Optional[datetime] = Field(default=None, description="Time at which the message failed.")
+    held_back: Optional[StrictBool] = Field(default=None, description="`true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It then delivers the message or drops it.")
     message_id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message.")
     message_key: MessageKey = Field(description="WhatsApp's key of the message, for replies and reactions.")
     read_at: Optional[datetime] = Field(default=None, description="Time at which the recipient read the message.")
@@ -34,7 +35,7 @@ class MessageStatus(BaseModel):
     sent_at: Optional[datetime] = Field(default=None, description="Time at which WhatsApp confirmed the message.")
     status: Status = Field(description="Status of the message.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "delivered_at", "error", "failed_at", "message_id", "message_key", "read_at", "recipient", "sent_at", "status"]
+    __properties: ClassVar[List[str]] = ["client_ref", "delivered_at", "error", "failed_at", "held_back", "message_id", "message_key", "read_at", "recipient", "sent_at", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -135,6 +136,7 @@ class MessageStatus(BaseModel):
             "delivered_at": obj.get("delivered_at"),
             "error": MessageFailure.from_dict(obj["error"]) if obj.get("error") is not None else None,
             "failed_at": obj.get("failed_at"),
+            "held_back": obj.get("held_back"),
             "message_id": obj.get("message_id"),
             "message_key": MessageKey.from_dict(obj["message_key"]) if obj.get("message_key") is not None else None,
             "read_at": obj.get("read_at"),

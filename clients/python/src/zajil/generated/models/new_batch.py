@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_template import BatchTemplate
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.media_choice import MediaChoice
@@ -25,6 +26,7 @@ class NewBatch(BaseModel):
     """
     A batch: messages for all rows of the lists that are uploaded to it.
     """ # noqa: E501
+    auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, in place of `content`. Every instance must have it.")
     content: Optional[StrictStr] = Field(default=None, description="Default text for rows that have no `content` of their own.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of recipients without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
@@ -32,7 +34,7 @@ class NewBatch(BaseModel):
     duplicates: Optional[Duplicates] = Field(default=None, description="What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.")
     instance: Optional[StrictStr] = Field(default=None, description="Id or name of the instance that sends the messages. For several, use `instances`.")
     instances: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Ids or names of 1 to 100 instances that share the recipients.")
-    media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out.")
+    media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out. With `channel_template`, the file fills its header.")
     name: StrictStr = Field(description="Name for your reference.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate. Default: the account's setting.")
     purpose: Optional[Purpose] = Field(default=None, description="What the messages are for: `marketing` (default) or `service`. For a `channel_template`, its category decides.")
@@ -42,7 +44,7 @@ class NewBatch(BaseModel):
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_template", "content", "country", "deadline", "duplicates", "instance", "instances", "media", "name", "on_ambiguous", "purpose", "recipient_column", "start_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "instance", "instances", "media", "name", "on_ambiguous", "purpose", "recipient_column", "start_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -86,6 +88,9 @@ class NewBatch(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of auto_pause
+        if self.auto_pause:
+            _dict['auto_pause'] = self.auto_pause.to_dict()
         # override the default output from pydantic by calling `to_dict()` of channel_template
         if self.channel_template:
             _dict['channel_template'] = self.channel_template.to_dict()
@@ -96,6 +101,11 @@ class NewBatch(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if auto_pause (nullable) is None
+        # and model_fields_set contains the field
+        if self.auto_pause is None and "auto_pause" in self.model_fields_set:
+            _dict['auto_pause'] = None
 
         # set to None if channel_template (nullable) is None
         # and model_fields_set contains the field
@@ -184,6 +194,7 @@ class NewBatch(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "channel_template": BatchTemplate.from_dict(obj["channel_template"]) if obj.get("channel_template") is not None else None,
             "content": obj.get("content"),
             "country": obj.get("country"),

@@ -25,9 +25,10 @@ class Pacing(BaseModel):
     follows_channel: Optional[StrictBool] = Field(default=None, description="Whether to use the rate that the channel states for the number. Setting `rate` turns this off.")
     jitter: Union[StrictFloat, StrictInt] = Field(description="Random variation of the time between messages, as a fraction of it: 0 to 0.5.")
     rate: Rate = Field(description="Average rate.")
+    singles_percent: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Percent of the channel's daily limit of people that batches leave to single messages: 0 (default) to 90.")
     time_zone: Optional[StrictStr] = Field(default=None, description="IANA time zone in which a day begins. Default: UTC.", json_schema_extra={"examples": ["Asia/Riyadh"]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["burst", "daily_cap", "follows_channel", "jitter", "rate", "time_zone"]
+    __properties: ClassVar[List[str]] = ["burst", "daily_cap", "follows_channel", "jitter", "rate", "singles_percent", "time_zone"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -111,6 +112,7 @@ class Pacing(BaseModel):
             "follows_channel": obj.get("follows_channel"),
             "jitter": obj.get("jitter"),
             "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
+            "singles_percent": obj.get("singles_percent"),
             "time_zone": obj.get("time_zone")
         })
         # store additional fields in additional_properties

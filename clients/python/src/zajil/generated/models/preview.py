@@ -28,6 +28,7 @@ class Preview(BaseModel):
     delimiter: Optional[StrictStr] = Field(default=None, description="Character between the cells of a CSV file.")
     encoding: Optional[StrictStr] = Field(default=None, description="Encoding of a text file, such as `UTF-8`.")
     format: ListFormat = Field(description="Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls` or `ods`.")
+    hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that would be left out. They are not among `rows`.")
     recipient_column: StrictStr = Field(description="Name of the column with the phone numbers.")
     recipient_column_reason: StrictStr = Field(description="Reason why this column was chosen.")
     refused: List[RefusedRow] = Field(description="The first rows that would be refused, at most 100.")
@@ -35,7 +36,7 @@ class Preview(BaseModel):
     samples: List[Sample] = Field(description="The first messages that would be sent, at most 10.")
     worksheet: Optional[StrictStr] = Field(default=None, description="Name of the worksheet that was read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["columns", "counts", "delimiter", "encoding", "format", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "worksheet"]
+    __properties: ClassVar[List[str]] = ["columns", "counts", "delimiter", "encoding", "format", "hidden", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "worksheet"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -131,6 +132,7 @@ class Preview(BaseModel):
             "delimiter": obj.get("delimiter"),
             "encoding": obj.get("encoding"),
             "format": obj.get("format"),
+            "hidden": obj.get("hidden"),
             "recipient_column": obj.get("recipient_column"),
             "recipient_column_reason": obj.get("recipient_column_reason"),
             "refused": [RefusedRow.from_dict(_item) for _item in obj["refused"]] if obj.get("refused") is not None else None,

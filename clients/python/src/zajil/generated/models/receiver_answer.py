@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from typing import Optional, Set
@@ -19,12 +19,13 @@ class ReceiverAnswer(BaseModel):
     """
     How the URL of a webhook answered a post.
     """ # noqa: E501
+    accepted: Optional[StrictBool] = Field(default=None, description="Whether the URL accepted the event.")
     duration_ms: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time until the response, in milliseconds.")
     error: Optional[StrictStr] = Field(default=None, description="Why there was no response.")
     response: Optional[StrictStr] = Field(default=None, description="Beginning of the response. The log of deliveries has it for failures only.")
-    status: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="HTTP status. Only 2xx means that the event was accepted. `null` if there was no response.")
+    status: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="HTTP status. `null` if there was no response.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["duration_ms", "error", "response", "status"]
+    __properties: ClassVar[List[str]] = ["accepted", "duration_ms", "error", "response", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -100,6 +101,7 @@ class ReceiverAnswer(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "accepted": obj.get("accepted"),
             "duration_ms": obj.get("duration_ms"),
             "error": obj.get("error"),
             "response": obj.get("response"),

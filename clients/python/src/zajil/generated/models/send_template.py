@@ -30,7 +30,7 @@ class SendTemplate(BaseModel):
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.", json_schema_extra={"examples": ["en_US"]})
     name: StrictStr = Field(description="Name of the template.", json_schema_extra={"examples": ["order_update"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
-    parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values of the template variables. Keys: `1`, `2` … or a name for a variable of the body, `header` for that of the header, `button.0` for the URL or code of the first button.")
+    parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values of the template variables. Keys: `1`, `2` … or a name for a variable of the body, `header` for that of the header, or for its file: the id of a stored one, or a URL. `header.filename` names a document. `button.0` is the URL, code or payload of the first button.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id. Set either `recipient` or `contact_id`.", json_schema_extra={"examples": ["+966501234567"]})
     reply_to: Optional[StrictStr] = Field(default=None, description="The `message_key` of the message to quote, or the `id` in it.")

@@ -20,11 +20,12 @@ class TransportSettings(BaseModel):
     """ # noqa: E501
     address: Optional[StrictStr] = Field(default=None, description="Address (`host:port`) of a simulator process. Default: the simulator in the node.")
     app_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the app.")
+    appsecret_proof: Optional[StrictStr] = Field(default=None, description="`true` if the Meta app requires a proof of its secret in each request.")
     phone_number_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the phone number.")
     script: Optional[StrictStr] = Field(default=None, description="Script for the simulator in the node, as JSON text.")
     waba_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the WhatsApp Business account.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["address", "app_id", "phone_number_id", "script", "waba_id"]
+    __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "phone_number_id", "script", "waba_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -83,6 +84,11 @@ class TransportSettings(BaseModel):
         if self.app_id is None and "app_id" in self.model_fields_set:
             _dict['app_id'] = None
 
+        # set to None if appsecret_proof (nullable) is None
+        # and model_fields_set contains the field
+        if self.appsecret_proof is None and "appsecret_proof" in self.model_fields_set:
+            _dict['appsecret_proof'] = None
+
         # set to None if phone_number_id (nullable) is None
         # and model_fields_set contains the field
         if self.phone_number_id is None and "phone_number_id" in self.model_fields_set:
@@ -112,6 +118,7 @@ class TransportSettings(BaseModel):
         _obj = cls.model_validate({
             "address": obj.get("address"),
             "app_id": obj.get("app_id"),
+            "appsecret_proof": obj.get("appsecret_proof"),
             "phone_number_id": obj.get("phone_number_id"),
             "script": obj.get("script"),
             "waba_id": obj.get("waba_id")

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.refused_row import RefusedRow
 from typing import Optional, Set
@@ -21,13 +21,15 @@ class UploadResult(BaseModel):
     Progress of a batch after an upload. The numbers include earlier uploads.
     """ # noqa: E501
     duplicates: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were skipped because their recipient has an earlier row.")
+    empty_values: Optional[Dict[str, Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Rows of this upload in which a placeholder gets an empty value, by column.")
     first_refusals: List[RefusedRow] = Field(description="The first rows that this upload refused, at most 100.")
+    hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that this upload left out. They are not among `rows_received`.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["duplicates", "first_refusals", "refused", "rows_received", "suppressed", "taken"]
+    __properties: ClassVar[List[str]] = ["duplicates", "empty_values", "first_refusals", "hidden", "refused", "rows_received", "suppressed", "taken"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -95,7 +97,9 @@ class UploadResult(BaseModel):
 
         _obj = cls.model_validate({
             "duplicates": obj.get("duplicates"),
+            "empty_values": obj.get("empty_values"),
             "first_refusals": [RefusedRow.from_dict(_item) for _item in obj["first_refusals"]] if obj.get("first_refusals") is not None else None,
+            "hidden": obj.get("hidden"),
             "refused": obj.get("refused"),
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),

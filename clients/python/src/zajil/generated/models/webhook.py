@@ -25,13 +25,14 @@ class Webhook(BaseModel):
     """
     A URL that gets the events of the account.
     """ # noqa: E501
-    behind_seconds: Annotated[int, Field(strict=True, ge=0)] = Field(description="Age in seconds of the oldest event that waits for its first answer. 0 if there is none.")
+    accept_redirects: Optional[StrictBool] = Field(default=None, description="Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.")
+    behind_seconds: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Age in seconds of the oldest event that waits for its first answer. 0 if there is none.")
     concurrency: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of posts that the URL may get at the same time now. It follows the response time. `null` if the webhook is not running.")
     created_at: datetime = Field(description="Time at which the webhook was created.")
     disabled_reason: Optional[DisabledReason] = Field(default=None, description="Why the webhook is disabled: `requested`, `gone` (the URL answered with status 410) or `failing` (nothing arrived for five days).")
     enabled: StrictBool = Field(description="Whether events are sent now.")
     events: List[EventType] = Field(description="Types of the events that the URL gets. Empty means all.")
-    events_per_post: Annotated[int, Field(strict=True, ge=0)] = Field(description="Maximum number of events in a post.")
+    events_per_post: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Maximum number of events in a post.")
     failing_since: Optional[datetime] = Field(default=None, description="Time of the first failure since the last success.")
     headers: Dict[str, StrictStr] = Field(description="Your own headers. Their values are secret, so they are shown as asterisks.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the webhook.")
@@ -47,7 +48,7 @@ class Webhook(BaseModel):
     url: StrictStr = Field(description="URL to which events are posted.")
     waiting: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of events that failed and wait to be sent again.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["behind_seconds", "concurrency", "created_at", "disabled_reason", "enabled", "events", "events_per_post", "failing_since", "headers", "id", "instances", "last_failure", "last_gap", "next_attempt_at", "oldest_undelivered_at", "secret", "statuses", "undelivered", "undelivered_capped", "url", "waiting"]
+    __properties: ClassVar[List[str]] = ["accept_redirects", "behind_seconds", "concurrency", "created_at", "disabled_reason", "enabled", "events", "events_per_post", "failing_since", "headers", "id", "instances", "last_failure", "last_gap", "next_attempt_at", "oldest_undelivered_at", "secret", "statuses", "undelivered", "undelivered_capped", "url", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -154,6 +155,7 @@ class Webhook(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "accept_redirects": obj.get("accept_redirects"),
             "behind_seconds": obj.get("behind_seconds"),
             "concurrency": obj.get("concurrency"),
             "created_at": obj.get("created_at"),

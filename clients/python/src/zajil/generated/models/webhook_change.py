@@ -21,6 +21,7 @@ class WebhookChange(BaseModel):
     """
     Fields of a webhook to change.
     """ # noqa: E501
+    accept_redirects: Optional[StrictBool] = Field(default=None, description="Whether 302 and 303 count as delivered, as Google Apps Script answers. They are not followed.")
     enabled: Optional[StrictBool] = Field(default=None, description="`false` stops the events. `true` sends what has happened meanwhile, up to 7 days, and all later events.")
     events: Optional[List[EventType]] = Field(default=None, description="Types of the events. An empty list means all.")
     events_per_post: Optional[Annotated[int, Field(le=100, strict=True, ge=1)]] = Field(default=None, description="Maximum number of events in a post, from 1 to 100. With more than 1, every body has the type `events`, and `data.events` is a list of events.")
@@ -29,7 +30,7 @@ class WebhookChange(BaseModel):
     statuses: Optional[StatusEvents] = Field(default=None, description="Statuses of messages that are sent: `each`, `final` (all but `sent`) or `none`.")
     url: Optional[StrictStr] = Field(default=None, description="URL to which events are posted.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["enabled", "events", "events_per_post", "headers", "instances", "statuses", "url"]
+    __properties: ClassVar[List[str]] = ["accept_redirects", "enabled", "events", "events_per_post", "headers", "instances", "statuses", "url"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -78,6 +79,11 @@ class WebhookChange(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if accept_redirects (nullable) is None
+        # and model_fields_set contains the field
+        if self.accept_redirects is None and "accept_redirects" in self.model_fields_set:
+            _dict['accept_redirects'] = None
+
         # set to None if enabled (nullable) is None
         # and model_fields_set contains the field
         if self.enabled is None and "enabled" in self.model_fields_set:
@@ -125,6 +131,7 @@ class WebhookChange(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "accept_redirects": obj.get("accept_redirects"),
             "enabled": obj.get("enabled"),
             "events": obj.get("events"),
             "events_per_post": obj.get("events_per_post"),

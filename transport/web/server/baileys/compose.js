@@ -1,0 +1,97 @@
+// From what a person wants to write to a protobuf message.
+
+import { hkdfSync, randomBytes } from 'node:crypto';
+import { deflateSync } from 'node:zlib';
+import { aesEncryptGCM, proto, sha256 } from '@whiskeysockets/baileys';
+import { upload } from './files.js';
+
+/**
+ * @typedef {{ port: number, id: string, author: string, reader: string, group: string?,
+ *   body: import('./describe.js').Body, quoted: string? }} Draft
+ * @typedef {object} Memory
+ * @property {Map<string, Uint8Array>} secrets Of received messages, by id.
+ * @property {Set<string>} written Ids of the phones' own messages.
+ */
+
+const { HISTORY_SYNC_NOTIFICATION, MESSAGE_EDIT, REVOKE } = proto.Message.ProtocolMessage.Type;
+
+/** @param {Draft} draft @param {Memory} memory @returns {Promise<proto.IMessage>} */
+export async function compose(draft, memory) {
+  const { body, quoted, author, reader, group } = draft;
+  /** @param {string} id */
+  const authorOf = (id) => (memory.written.has(id) ? author : reader);
+  /** @param {string} id */
+  const key = (id) => ({
+    id,
+    remoteJid: group ?? reader,
+    fromMe: memory.written.has(id),
+    participant: group && authorOf(id),
+  });
+  const contextInfo = quoted ? { stanzaId: quoted, participant: authorOf(quoted) } : null;
+
+  switch (body.type) {
+    case 'text':
+      if (!contextInfo) return { conversation: body.text };
+      return { extendedTextMessage: { text: body.text, contextInfo } };
+    case 'file': {
+      const { kind, caption, mime_type: mimetype, file_name: fileName } = body;
+      const file = await upload(Buffer.from(body.data, 'base64'), kind, draft.port);
+      return { [`${kind}Message`]: { ...file, mimetype, caption, fileName, contextInfo } };
+    }
+    case 'location': {
+      const { latitude: degreesLatitude, longitude: degreesLongitude, name } = body;
+      return { locationMessage: { degreesLatitude, degreesLongitude, name, contextInfo } };
+    }
+    case 'contact':
+      return { contactMessage: { displayName: body.name, vcard: body.vcard, contextInfo } };
+    case 'poll': {
+      const options = body.options.map((optionName) => ({ optionName }));
+      return {
+        pollCreationMessage: { name: body.name, options, selectableOptionsCount: body.selectable },
+        messageContextInfo: { messageSecret: randomBytes(32) },
+      };
+    }
+    case 'vote':
+      return {
+        pollUpdateMessage: {
+          pollCreationMessageKey: key(body.poll),
+          vote: encryptVote(body, draft, memory),
+          senderTimestampMs: Date.now(),
+        },
+      };
+    case 'reaction':
+      return { reactionMessage: { key: key(body.target), text: body.emoji } };
+    case 'edit': {
+      const editedMessage = { conversation: body.text };
+      const protocolMessage = { type: MESSAGE_EDIT, key: key(body.target), editedMessage };
+      return { editedMessage: { message: { protocolMessage } } };
+    }
+    case 'delete':
+      return { protocolMessage: { type: REVOKE, key: key(body.target) } };
+    case 'raw':
+      if (body.message.historySync) return packHistory(body.message.historySync);
+      return proto.Message.fromObject(body.message);
+  }
+}
+
+/** @param {{ poll: string, options: string[] }} vote @param {Draft} draft @param {Memory} memory */
+function encryptVote({ poll, options }, { author, reader }, { secrets }) {
+  const secret = secrets.get(poll);
+  if (!secret) throw new Error(`no phone has received the poll ${poll} with its secret`);
+  const key = Buffer.from(hkdfSync('sha256', secret, '', `${poll}${reader}${author}Poll Vote`, 32));
+  const selectedOptions = options.map((option) => sha256(Buffer.from(option)));
+  const plain = proto.Message.PollVoteMessage.encode({ selectedOptions }).finish();
+  const encIv = randomBytes(12);
+  return { encIv, encPayload: aesEncryptGCM(plain, key, encIv, Buffer.from(`${poll}\0${author}`)) };
+}
+
+/** @param {Record<string, unknown>} fields */
+function packHistory(fields) {
+  const syncType = 'INITIAL_BOOTSTRAP';
+  const history = proto.HistorySync.fromObject({ ...fields, syncType });
+  const packed = deflateSync(proto.HistorySync.encode(history).finish());
+  const historySyncNotification = { syncType, initialHistBootstrapInlinePayload: packed };
+  return proto.Message.fromObject({
+    protocolMessage: { type: HISTORY_SYNC_NOTIFICATION, historySyncNotification },
+  });
+}

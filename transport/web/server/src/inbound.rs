@@ -101,8 +101,14 @@ pub(crate) fn history(number: &str, people: &[String]) -> Incoming {
     let (chats, links): (Vec<_>, Vec<_>) = people
         .iter()
         .map(|person| {
-            let (plain, hidden) = (Jid::pn(person.as_str()).to_string(), hidden_jid(person).to_string());
-            let chat = json!({ "id": hidden, "pnJid": plain, "tcToken": random_id(), "tcTokenTimestamp": now() });
+            let plain = Jid::pn(person.as_str()).to_string();
+            let hidden = hidden_jid(person).to_string();
+            let chat = json!({
+                "id": hidden,
+                "pnJid": plain,
+                "tcToken": random_id(),
+                "tcTokenTimestamp": now(),
+            });
             (chat, json!({ "pnJid": plain, "lidJid": hidden }))
         })
         .unzip();

@@ -156,7 +156,8 @@ impl State {
         message: &Node,
         parts: &[&Node],
     ) -> Option<()> {
-        let chat = message.jid("to")?;
+        // Baileys encrypts its sender key for itself too.
+        let chat = message.jid("to").filter(|_| to != sender)?;
         let stanza = match self.groups.get(&name_of(&chat)) {
             Some(group) => node("message").attr("from", chat).attr(
                 "participant",

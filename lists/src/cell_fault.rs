@@ -35,11 +35,11 @@ pub enum CellFault {
     NoResult,
     /// The calendar of a date is not known, or not the same on every computer.
     #[error(
-        "has a date in an unknown calendar: format it as Gregorian or Umm al-Qura, or save the \
-         list as `CSV UTF-8`"
+        "has a date in a calendar that is unknown or differs between programs: format it as \
+         Gregorian, save it as Umm al-Qura with Excel, or save the list as `CSV UTF-8`"
     )]
     Calendar,
-    /// The number format is not understood, or does not fit the value.
+    /// The number format is not understood, does not fit the value, or may hide its minus sign.
     #[error(
         "cannot be shown in its number format: choose another one, or save the list as `CSV UTF-8`"
     )]

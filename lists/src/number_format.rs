@@ -8,14 +8,17 @@ use crate::cell_fault::CellFault;
 use crate::limits::MAX_ROW_BYTES;
 
 mod calendar;
+mod clock;
 mod code;
 mod date;
 mod locale;
 mod number;
+mod writer;
 
 pub(crate) use calendar::Epoch;
 use code::{Section, Token};
 pub(crate) use number::plain_number;
+pub(crate) use writer::Writer;
 
 /// Maximum number of characters in a code, as in Excel. Each cell takes time for all of them.
 const MAX_CODE: usize = 255;
@@ -41,17 +44,21 @@ impl NumberFormat {
         (numbers.len() <= NUMBER_SECTIONS).then_some(Self { numbers, text })
     }
 
-    pub(crate) fn number(&self, value: f64, epoch: Epoch) -> Result<String, CellFault> {
-        let Some((section, has_sign)) = self.section(value) else {
-            let plain = plain_number(value);
-            let framed = self.text(&plain).filter(|_| self.numbers.is_empty());
-            return Ok(framed.unwrap_or(plain));
+    pub(crate) fn number(
+        &self,
+        value: f64,
+        epoch: Epoch,
+        writer: Writer,
+    ) -> Result<String, CellFault> {
+        let Some((section, has_sign)) = self.section(value, writer) else {
+            return self.with_certain_sign(self.without_section(value, writer), value, writer);
         };
         let text = if section.is_date() {
-            date::show(section, value, epoch)?
+            date::show(section, value, epoch, writer)?
         } else {
             let value = if has_sign { value } else { value.abs() };
-            number::show(section, value).ok_or(CellFault::Format)?
+            let text = number::show(section, value, writer).ok_or(CellFault::Format)?;
+            self.with_certain_sign(text, value, writer)?
         };
         Ok(section.locale.with_own_digits(text))
     }
@@ -69,9 +76,34 @@ impl NumberFormat {
         Some(shown)
     }
 
+    /// LibreOffice drops the minus sign of a number that fails the first condition.
+    fn with_certain_sign(
+        &self,
+        text: String,
+        value: f64,
+        writer: Writer,
+    ) -> Result<String, CellFault> {
+        let first = self.numbers.first().and_then(|section| section.condition);
+        let is_dropped = writer != Writer::Excel && first.is_some_and(|it| !it.holds(value));
+        if is_dropped && value < 0.0 && text.starts_with('-') {
+            return Err(CellFault::Format);
+        }
+        Ok(text)
+    }
+
+    /// Only Excel applies a format for texts, such as `"No. "@`, to a number. A calling code stays
+    /// in any case: without it, the phone number could be that of a stranger.
+    fn without_section(&self, value: f64, writer: Writer) -> String {
+        let plain = plain_number(value);
+        let is_of_phone = |it: char| it == '+' || it.is_ascii_digit();
+        let has_code = || self.text("").is_some_and(|it| it.contains(is_of_phone));
+        let applies = self.numbers.is_empty() && (writer == Writer::Excel || has_code());
+        self.text(&plain).filter(|_| applies).unwrap_or(plain)
+    }
+
     /// Returns the section for a value, and whether it needs a minus sign. A section that is only
     /// for negative numbers has its own, or brackets.
-    fn section(&self, value: f64) -> Option<(&Section, bool)> {
+    fn section(&self, value: f64, writer: Writer) -> Option<(&Section, bool)> {
         let count = self.numbers.len();
         let fits = |(index, section): &(usize, &Section)| match (section.condition, index, count) {
             (Some(condition), ..) => condition.holds(value),
@@ -82,6 +114,7 @@ impl NumberFormat {
         };
         let (index, section) = self.numbers.iter().enumerate().find(fits)?;
         let is_for_negatives = match (section.condition, self.numbers[0].condition) {
+            (Some(own), _) if writer != Writer::Excel && index == 0 && own.bound < 0.0 => false,
             (Some(own), _) => own.bound <= 0.0 && !(own.accepts)(Ordering::Greater),
             (None, Some(first)) if count == 2 => first.bound == 0.0 && first.holds(1.0),
             (None, _) => index == 1,

@@ -1,8 +1,10 @@
 //! Shows dates, times and durations.
 
 use super::calendar::{BUDDHIST_YEARS, Calendar, DAY_SECONDS, Day, Epoch};
+use super::clock;
 use super::code::{Section, Token};
 use super::locale::Names;
+use super::writer::Writer;
 use crate::cell_fault::CellFault;
 
 /// Number of the first day of the year 10000. Spreadsheets show no date from there on.
@@ -11,14 +13,22 @@ const END_OF_DAYS: f64 = 2_958_466.0;
 /// Spreadsheets show no finer times than milliseconds.
 const MAX_DECIMALS: usize = 3;
 
-pub(super) fn show(section: &Section, value: f64, epoch: Epoch) -> Result<String, CellFault> {
+pub(super) fn show(
+    section: &Section,
+    value: f64,
+    epoch: Epoch,
+    writer: Writer,
+) -> Result<String, CellFault> {
     let tokens = &section.tokens[..];
     let decimals = tokens.iter().filter(|token| token.is_digit()).count();
     if !(0.0..END_OF_DAYS).contains(&value) || decimals > MAX_DECIMALS {
         return Err(CellFault::Format);
     }
+    if has_doubtful_calendar(section, writer) {
+        return Err(CellFault::Calendar);
+    }
     let ticks_a_second = 10_i64.pow(decimals as u32);
-    let ticks = (value * (DAY_SECONDS * ticks_a_second) as f64).round() as i64;
+    let ticks = clock::ticks(value, ticks_a_second, tokens, writer);
     let seconds = ticks / ticks_a_second;
     let day = section.locale.calendar.day(seconds / DAY_SECONDS, epoch);
     let moment = Moment {
@@ -122,6 +132,16 @@ impl Moment<'_> {
     const fn clock(&self) -> (i64, i64) {
         (self.seconds / 3_600 % 24, self.seconds / 60 % 60)
     }
+}
+
+/// For Umm al-Qura, LibreOffice shows a Hijri calendar with other days. Excel's letters for
+/// calendars become text when LibreOffice saves them.
+fn has_doubtful_calendar(Section { tokens, locale, .. }: &Section, writer: Writer) -> bool {
+    let has_letters = matches!(
+        tokens[..],
+        [Token::Literal('B'), Token::Literal('1' | '2'), ..]
+    ) || tokens.windows(4).any(|it| it == [Token::Literal('b'); 4]);
+    has_letters || (writer != Writer::Excel && locale.calendar == Calendar::UmmAlQura)
 }
 
 fn year_text(year: i32, letters: u8) -> String {

@@ -2,6 +2,7 @@
 
 use super::code::{Section, Token};
 use super::locale::Locale;
+use super::writer::Writer;
 
 /// Decimals behind the first digit: spreadsheets work with 15 digits.
 const PRECISION: usize = 14;
@@ -16,18 +17,19 @@ const COMMA: Token = Token::Symbol(',');
 /// Formats a number with the 15 digits that Excel shows: 0.3 instead of 0.30000000000000004.
 pub(crate) fn plain_number(number: f64) -> String {
     let rounded = format!("{number:.PRECISION$e}").parse().unwrap_or(number);
-    format!("{rounded}")
+    // The largest numbers are rounded to infinity.
+    rounded.clamp(f64::MIN, f64::MAX).to_string()
 }
 
-pub(super) fn show(section: &Section, value: f64) -> Option<String> {
+pub(super) fn show(section: &Section, value: f64, writer: Writer) -> Option<String> {
     let Section { tokens, locale, .. } = section;
-    let text = unsigned(tokens, value.abs(), locale)?;
+    let text = unsigned(tokens, value.abs(), locale, writer)?;
     // What is rounded to zero has no sign.
-    let has_sign = value < 0.0 && text != unsigned(tokens, 0.0, locale)?;
+    let has_sign = value < 0.0 && text != unsigned(tokens, 0.0, locale, writer)?;
     Some(if has_sign { format!("-{text}") } else { text })
 }
 
-fn unsigned(tokens: &[Token], size: f64, locale: &Locale) -> Option<String> {
+fn unsigned(tokens: &[Token], size: f64, locale: &Locale, writer: Writer) -> Option<String> {
     let is_bar = |pair: &[Token]| pair[0].is_digit() && pair[1] == Token::Symbol('/');
     Some(if !tokens.iter().any(Token::is_digit) {
         let piece = |token: &Token| match token.character() {
@@ -43,12 +45,18 @@ fn unsigned(tokens: &[Token], size: f64, locale: &Locale) -> Option<String> {
     } else if let Some(at) = tokens.windows(2).position(is_bar) {
         fraction(&tokens[..=at], &tokens[at + 2..], size, locale)?
     } else {
-        decimal(tokens, size, 0, locale)?
+        decimal(tokens, size, 0, locale, writer)?
     })
 }
 
 /// Shows `size` times ten to the power of `shift`.
-fn decimal(tokens: &[Token], size: f64, mut shift: i32, locale: &Locale) -> Option<String> {
+fn decimal(
+    tokens: &[Token],
+    size: f64,
+    mut shift: i32,
+    locale: &Locale,
+    writer: Writer,
+) -> Option<String> {
     let (mut pattern, mut is_grouped) = (Vec::with_capacity(tokens.len()), false);
     for (at, &token) in tokens.iter().enumerate() {
         if token != COMMA || !pattern.last().is_some_and(Token::is_digit) {
@@ -71,7 +79,12 @@ fn decimal(tokens: &[Token], size: f64, mut shift: i32, locale: &Locale) -> Opti
         return None;
     }
     let places = places(behind);
-    let digits = format!("{:0>places$}", rounded(size, shift + places as i32)?);
+    let digits = match writer {
+        Writer::Excel => rounded(size, shift + places as i32)?,
+        _ if shift < 0 => rounded_once(size / 10_f64.powi(-shift), places as i32)?,
+        _ => rounded_once(size * 10_f64.powi(shift), places as i32)?,
+    };
+    let digits = format!("{digits:0>places$}");
     let (whole, decimals) = digits.split_at(digits.len() - places);
     let mut text = integer(before, whole, is_grouped.then_some(locale));
     let decimals = left_aligned(behind, decimals.trim_end_matches('0'));
@@ -137,7 +150,7 @@ fn scientific(tokens: &[Token], at: usize, size: f64, locale: &Locale) -> Option
     let exponent = integer(&tokens[at + 1..], &power.abs().to_string(), None);
     Some(format!(
         "{}E{sign}{exponent}",
-        decimal(mantissa, size, -power, locale)?
+        decimal(mantissa, size, -power, locale, Writer::Excel)?
     ))
 }
 
@@ -163,10 +176,11 @@ fn fraction(above: &[Token], below: &[Token], size: f64, locale: &Locale) -> Opt
         .min_by(|a, b| error(a).total_cmp(&error(b)))?;
     let (parts, unit) = ((size * by).round(), left_aligned(&below[length..], ""));
     let (whole, parts) = match places(before) {
+        _ if parts.is_infinite() => return None,
         0 => (0.0, parts),
         _ => (parts.div_euclid(by), parts % by),
     };
-    let start = decimal(before, whole, 0, locale)?;
+    let start = decimal(before, whole, 0, locale, Writer::Excel)?;
     Some(if parts > 0.0 || places(before) == 0 {
         let parts = integer(numerator, &parts.to_string(), None);
         let parts = if parts.trim().is_empty() { "0" } else { &parts };
@@ -191,6 +205,18 @@ fn rounded(size: f64, shift: i32) -> Option<String> {
         unit.map_or(0, |unit| (digits + unit / 2) / unit)
             .to_string(),
     )
+}
+
+/// Like [`rounded`], but without rounding to 15 digits first: in LibreOffice, 4.714999999999999
+/// becomes 4.71.
+fn rounded_once(size: f64, shift: i32) -> Option<String> {
+    let text = format!("{size:e}");
+    let (digits, power) = text.split_once('e')?;
+    let shows_all_digits = power.parse::<i32>().ok()? + shift >= PRECISION as i32;
+    match digits.get(.."0.".len() + PRECISION) {
+        Some(cut) if !shows_all_digits => rounded(format!("{cut}e{power}").parse().ok()?, shift),
+        _ => rounded(size, shift),
+    }
 }
 
 /// Returns the 15 digits of a number, and the power of ten of the first one.

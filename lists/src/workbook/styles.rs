@@ -6,7 +6,7 @@ use super::cell::Cell;
 use crate::cell_fault::CellFault;
 use crate::error::ListError;
 use crate::limits::MAX_NUMBER_FORMATS;
-use crate::number_format::{Epoch, NumberFormat, plain_number};
+use crate::number_format::{Epoch, NumberFormat, Writer, plain_number};
 
 /// Formats with lower ids need no code in the workbook.
 const BUILT_IN: u16 = 82;
@@ -18,6 +18,7 @@ pub(super) struct Styles {
     /// The id of each style's format.
     styles: Vec<u16>,
     pub(super) epoch: Epoch,
+    pub(super) writer: Writer,
 }
 
 impl Default for Styles {
@@ -27,6 +28,7 @@ impl Default for Styles {
             formats: (1..BUILT_IN).map(format).collect(),
             styles: Vec::new(),
             epoch: Epoch::default(),
+            writer: Writer::default(),
         }
     }
 }
@@ -52,7 +54,7 @@ impl Styles {
             _ if !value.is_finite() => Err(CellFault::ErrorValue),
             None => return Cell::text(plain_number(value)),
             Some(None) => Err(CellFault::Format),
-            Some(Some(format)) => format.number(value, self.epoch),
+            Some(Some(format)) => format.number(value, self.epoch, self.writer),
         };
         text.map_or_else(Cell::fault, |text| Cell {
             text,

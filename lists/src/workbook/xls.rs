@@ -11,7 +11,7 @@ use super::shared_texts::SharedTexts;
 use super::sheet::{Sheet, SheetReceiver, Workbook};
 use super::styles::Styles;
 use crate::error::ListError;
-use crate::number_format::Epoch;
+use crate::number_format::{Epoch, Writer};
 
 mod records;
 mod worksheet;
@@ -22,6 +22,7 @@ use records::{BEGIN, END, Record, records};
 const EPOCH: u16 = 0x0022;
 const PASSWORD: u16 = 0x002F;
 const CODE_PAGE: u16 = 0x0042;
+const SAVED_BY: u16 = 0x005C;
 const SHEET: u16 = 0x0085;
 const STYLE: u16 = 0x00E0;
 const SHARED_TEXTS: u16 = 0x00FC;
@@ -63,6 +64,8 @@ impl Xls {
             }
             PASSWORD => return Err(damaged(PROTECTED)),
             EPOCH if record.data == [1, 0] => self.styles.epoch = Epoch::Year1904,
+            // Some libraries leave out the length of this text.
+            SAVED_BY => self.styles.writer = Writer::named(&record.text(None).unwrap_or_default()),
             CALCULATED_BY => self.is_calculated = true,
             STYLE => self.styles.add_style(record.skip(2)?.short()?),
             NUMBER_FORMAT => {

@@ -6,7 +6,7 @@ use super::sheet::{Sheet, SheetReceiver, Workbook};
 use super::styles::Styles;
 use super::xml::{Node, each_node};
 use crate::error::ListError;
-use crate::number_format::Epoch;
+use crate::number_format::{Epoch, Writer};
 
 mod links;
 mod text;
@@ -25,8 +25,6 @@ pub(super) struct Xlsx<'a> {
     sheets: Vec<(Sheet, String)>,
     texts: SharedTexts,
     styles: Styles,
-    /// Whether the workbook asks to be calculated when it is opened, as libraries write it.
-    is_uncalculated: bool,
 }
 
 impl<'a> Xlsx<'a> {
@@ -42,7 +40,6 @@ impl<'a> Xlsx<'a> {
             sheets: Vec::new(),
             texts: SharedTexts::default(),
             styles: Styles::default(),
-            is_uncalculated: false,
         };
         workbook.load_sheets(archive.open(&main, memory)?, &mut links)?;
         if workbook.sheets.is_empty() {
@@ -65,7 +62,13 @@ impl<'a> Xlsx<'a> {
                 Node::Start("workbookPr", tag) if tag.is_true("date1904") => {
                     self.styles.epoch = Epoch::Year1904
                 }
-                Node::Start("calcPr", tag) => self.is_uncalculated = tag.is_true("fullCalcOnLoad"),
+                Node::Start("fileVersion", tag) => {
+                    self.styles.writer = Writer::named(&tag.text("appName").unwrap_or_default());
+                }
+                // Libraries ask for the workbook to be calculated when it is opened.
+                Node::Start("calcPr", tag) if tag.is_true("fullCalcOnLoad") => {
+                    self.styles.writer = Writer::Library;
+                }
                 Node::Start("sheet", tag) => {
                     let name = tag.text("name").unwrap_or_default();
                     let is_visible = tag.text("state").is_none_or(|state| state == "visible");

@@ -16,3 +16,4 @@ mod support;
 mod workbook_limits;
 mod workbook_properties;
 mod workbooks;
+mod writers;

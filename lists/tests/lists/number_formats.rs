@@ -6,12 +6,17 @@ use crate::support::{file, rows};
 use crate::workbooks::xlsx;
 
 /// 5 March 2027.
-const FRIDAY: f64 = 46_451.0;
+pub(crate) const FRIDAY: f64 = 46_451.0;
 
 /// Returns how each value is read as a recipient and as a variable.
 pub(crate) fn read_as(code: &str, values: &[f64]) -> Vec<(String, String)> {
+    recipients_and_variables(&formatted(code, values))
+}
+
+/// Returns a workbook of a library, with a row for each value.
+pub(crate) fn formatted(code: &str, values: &[f64]) -> Vec<u8> {
     let format = Format::new().set_num_format(code);
-    let rows = rows(xlsx(|book| {
+    xlsx(|book| {
         let sheet = book.add_worksheet();
         sheet.write_row(0, 0, ["phone", "v", "", "x"]).unwrap();
         for (row, value) in (1..).zip(values) {
@@ -20,13 +25,16 @@ pub(crate) fn read_as(code: &str, values: &[f64]) -> Vec<(String, String)> {
                 .unwrap();
             sheet.write(row, 2, "not blank").unwrap();
         }
-    }));
+    })
+}
+
+pub(crate) fn recipients_and_variables(workbook: &[u8]) -> Vec<(String, String)> {
     let split = |row: &String| {
         let row = row.replace(" x=", "");
         let (recipient, variable) = row.split_once(" v=").unwrap();
         (recipient.to_owned(), variable.to_owned())
     };
-    rows.iter().map(split).collect()
+    rows(workbook).iter().map(split).collect()
 }
 
 /// Each line has a code, and then values with their texts in the CSV export of LibreOffice 7.4.
@@ -48,8 +56,11 @@ fn texts_are_those_of_libreoffice() {
 #[test]
 fn dates_follow_language_and_calendar_or_are_refused() {
     for (code, text) in [
-        ("[$-1170401]B2dd/mm/yyyy;@", "26/09/1448"),
-        ("[$-ar-SA,117]d mmmm yyyy", "26 رمضان 1448"),
+        ("B1dd/mm/yyyy", "05/03/2027"),
+        ("d/m/bbbb", "5/3/2570"),
+        ("[$-420]mmmm", "مارچ"),
+        ("[$-F400]h:mm:ss AM/PM", "12:00:00 AM"),
+        ("[$-x-sysdate]dddd, mmmm dd, yyyy", "2027-03-05"),
         ("[$-es-ES]d mmmm", "5 marzo"),
         ("[$-45E]d mmmm yyyy", "2027-03-05"),
         ("[$-F800]dddd, mmmm dd, yyyy", "2027-03-05"),
@@ -62,6 +73,14 @@ fn dates_follow_language_and_calendar_or_are_refused() {
     ] {
         assert_eq!(read_as(code, &[FRIDAY])[0].1, text, "{code}");
     }
+}
+
+#[test]
+fn largest_number_is_never_shown_as_infinity() {
+    let text = |code| read_as(code, &[f64::MAX]).remove(0).1;
+
+    assert_eq!(text("General").parse(), Ok(f64::MAX));
+    assert_eq!(text("?/8"), "#FORMAT!");
 }
 
 #[test]

@@ -37,7 +37,7 @@ impl StoredCell {
             Some(_) => Cell::fault(CellFault::Format),
         };
         Self {
-            number: tag.number("value"),
+            number: tag.number("value").filter(|it: &f64| it.is_finite()),
             fallback,
             is_date: tag.text("date-value").is_some(),
             is_error: tag.text("calcext:value-type").as_deref() == Some("error"),
@@ -67,8 +67,7 @@ impl StoredCell {
         match number {
             _ if self.is_error => Cell::error(&text),
             _ if self.paragraphs == 0 => self.fallback,
-            // LibreOffice prints the code with which Excel selects the Hijri calendar.
-            _ if self.is_date && text.starts_with("B2") => Cell::fault(CellFault::Calendar),
+            _ if self.is_date && has_calendar_letters(&text) => Cell::fault(CellFault::Calendar),
             Some(_) if text.starts_with("###") => Cell::fault(CellFault::Format),
             Some(long) if long >= LONG_NUMBER && text.contains("E+") => {
                 Cell::text(plain_number(long))
@@ -97,4 +96,9 @@ impl StoredCell {
             self.text += &text.repeat(times);
         }
     }
+}
+
+/// LibreOffice prints the letters with which Excel selects a calendar.
+fn has_calendar_letters(date: &str) -> bool {
+    date.starts_with("B1") || date.starts_with("B2") || date.contains("bbbb")
 }

@@ -5,6 +5,7 @@ use super::text::CellText;
 use crate::cell_fault::CellFault;
 use crate::error::ListError;
 use crate::limits::MAX_COLUMNS;
+use crate::number_format::Writer;
 use crate::workbook::archive::Part;
 use crate::workbook::cell::Cell;
 use crate::workbook::damaged;
@@ -111,9 +112,10 @@ impl StoredCell {
 
     /// Libraries write no result, an empty one, or 0.
     fn lacks_result(&self, value: &str, workbook: &Xlsx<'_>) -> bool {
+        let is_uncalculated = workbook.styles.writer == Writer::Library;
         match (self.kind.as_str(), value) {
-            ("str" | "inlineStr", "") if self.value.is_present => workbook.is_uncalculated,
-            ("n" | "str", "0") => workbook.is_uncalculated,
+            ("str" | "inlineStr", "") if self.value.is_present => is_uncalculated,
+            ("n" | "str", "0") => is_uncalculated,
             _ => value.is_empty(),
         }
     }

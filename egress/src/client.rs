@@ -1,17 +1,22 @@
-//! HTTP client with time and size limits: posts to webhook receivers, and downloads.
+//! HTTP client with time and size limits: posts to webhook receivers, uploads and downloads.
 
 use std::error::Error;
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use futures_util::stream::{BoxStream, TryStreamExt};
 use http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HOST, TE, TRANSFER_ENCODING, UPGRADE};
 use http::{HeaderMap, Method, Request, Response, StatusCode};
-use http_body_util::{BodyExt, Full};
-use hyper::body::Incoming;
+use http_body_util::combinators::UnsyncBoxBody;
+use http_body_util::{BodyExt, Either, Full, StreamBody};
+use hyper::body::{Frame, Incoming};
 use hyper_util::client::legacy::{self, Client};
-use hyper_util::rt::{TokioExecutor, TokioTimer};
+use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::{Instant, timeout_at};
+use tower_service::Service;
 
 use crate::connect::Connector;
 use crate::download::Download;
@@ -38,10 +43,18 @@ const MAX_HEADERS: usize = 64 << 10;
 /// a new connection is cheaper.
 const MAX_IGNORED: usize = 64 << 10;
 
+type Body = Either<Full<Bytes>, UnsyncBoxBody<Bytes, io::Error>>;
+
+/// A TCP connection with `TCP_NODELAY`, and with TLS if its URL asks for it.
+pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
+
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Connection for T {}
+
 /// Sends requests to URLs of customers. Clones share their connections.
 #[derive(Clone, Debug)]
 pub struct Egress {
-    client: Client<Connector, Full<Bytes>>,
+    client: Client<Connector, Body>,
+    connector: Connector,
     hosts: Arc<HostCheck>,
 }
 
@@ -79,8 +92,12 @@ impl Egress {
             .pool_idle_timeout(IDLE_TIMEOUT)
             .pool_max_idle_per_host(MAX_IDLE)
             .http1_max_buf_size(MAX_HEADERS)
-            .build(connector);
-        Ok(Self { client, hosts })
+            .build(connector.clone());
+        Ok(Self {
+            client,
+            connector,
+            hosts,
+        })
     }
 
     /// Resolves the host and checks all of its addresses, without connecting.
@@ -103,14 +120,29 @@ impl Egress {
         body: Bytes,
         limits: Limits,
     ) -> Result<PostResponse, EgressError> {
-        let deadline = Instant::now() + limits.timeout;
-        let request = request(Method::POST, target, headers, body);
-        let (head, body) = self.send(request, deadline).await?.into_parts();
-        Ok(PostResponse {
-            status: head.status,
-            headers: head.headers,
-            body: read_beginning(body, limits.max_response_bytes, deadline).await,
-        })
+        let request = request(Method::POST, target, headers, Either::Left(body.into()));
+        self.exchange(request, limits).await
+    }
+
+    /// Like [`Self::post`], for a body of exactly `length` bytes that is not in memory.
+    pub async fn upload(
+        &self,
+        target: &Target,
+        headers: HeaderMap,
+        length: u64,
+        parts: BoxStream<'static, io::Result<Bytes>>,
+        limits: Limits,
+    ) -> Result<PostResponse, EgressError> {
+        let body = StreamBody::new(parts.map_ok(Frame::data)).boxed_unsync();
+        let mut request = request(Method::POST, target, headers, Either::Right(body));
+        request.headers_mut().insert(CONTENT_LENGTH, length.into());
+        self.exchange(request, limits).await
+    }
+
+    /// Connects to the checked host of a URL, for a protocol such as WebSocket.
+    pub async fn connect(&self, target: &Target) -> Result<Box<dyn Connection>, EgressError> {
+        let stream = self.connector.clone().call(target.uri().clone()).await?;
+        Ok(Box::new(TokioIo::new(stream)))
     }
 
     /// Starts a download. Returns every response, whatever its status.
@@ -124,14 +156,28 @@ impl Egress {
         limits: Limits,
     ) -> Result<Download, EgressError> {
         let deadline = Instant::now() + limits.timeout;
-        let request = request(Method::GET, target, headers, Bytes::new());
+        let request = request(Method::GET, target, headers, Either::Left(Full::default()));
         let response = self.send(request, deadline).await?;
         Ok(Download::new(response, limits.max_response_bytes, deadline))
     }
 
+    async fn exchange(
+        &self,
+        request: Request<Body>,
+        limits: Limits,
+    ) -> Result<PostResponse, EgressError> {
+        let deadline = Instant::now() + limits.timeout;
+        let (head, body) = self.send(request, deadline).await?.into_parts();
+        Ok(PostResponse {
+            status: head.status,
+            headers: head.headers,
+            body: read_beginning(body, limits.max_response_bytes, deadline).await,
+        })
+    }
+
     async fn send(
         &self,
-        request: Request<Full<Bytes>>,
+        request: Request<Body>,
         deadline: Instant,
     ) -> Result<Response<Incoming>, EgressError> {
         let is_plain = request.uri().scheme_str() == Some("http");
@@ -141,12 +187,7 @@ impl Egress {
     }
 }
 
-fn request(
-    method: Method,
-    target: &Target,
-    mut headers: HeaderMap,
-    body: Bytes,
-) -> Request<Full<Bytes>> {
+fn request(method: Method, target: &Target, mut headers: HeaderMap, body: Body) -> Request<Body> {
     // Customers also choose headers. Remove those that only the client may set: a wrong length
     // could hide a second request in the body, and a wrong host could reach another site at the
     // same address.
@@ -161,7 +202,7 @@ fn request(
     ] {
         headers.remove(name);
     }
-    let mut request = Request::new(Full::new(body));
+    let mut request = Request::new(body);
     *request.method_mut() = method;
     *request.uri_mut() = target.uri().clone();
     *request.headers_mut() = headers;

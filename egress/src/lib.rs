@@ -17,7 +17,7 @@ mod public_addresses;
 mod resolver;
 mod target;
 
-pub use client::{Egress, Limits, PostResponse};
+pub use client::{Connection, Egress, Limits, PostResponse};
 pub use download::Download;
 pub use error::{EgressError, TlsError};
 pub use policy::EgressConfig;

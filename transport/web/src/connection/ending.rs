@@ -1,0 +1,116 @@
+//! Why a connection has ended: the meaning of stream errors and refused logins.
+
+use std::time::Duration;
+
+use whatsapp_rust::wacore::xml::DisplayableNodeRef;
+use whatsapp_rust::wacore_binary::NodeRef;
+use zajil_model::instance::Ban;
+use zajil_model::time::Timestamp;
+use zajil_transport::SessionEvent;
+use zajil_transport::device::DeviceError;
+
+/// Characters that are kept of each text of a ban. A notice with its token has a few hundred.
+const MAX_NOTICE: usize = 4_096;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Ending {
+    /// The engine has stopped the transport or closed its device.
+    Stopped,
+    /// The server asks for a new connection.
+    Restart,
+    /// A fault that may pass, as a sentence for the operator.
+    Lost(String),
+    RateLimited,
+    VersionRefused,
+    /// The session reports this and connects no more.
+    Final(SessionEvent),
+}
+
+impl Ending {
+    pub(crate) const LOGGED_OUT: Self = Self::Final(SessionEvent::LoggedOut);
+
+    pub(crate) fn without_lease() -> Self {
+        Self::Lost("The node has lost its lease.".to_owned())
+    }
+
+    /// `None` for a notice, after which the stream continues.
+    pub(super) fn of_stream_error(error: &NodeRef<'_>) -> Option<Self> {
+        let conflict = error.get_optional_child("conflict");
+        let conflict = conflict.and_then(|it| text(it, "type"));
+        Some(match (conflict.as_deref(), number(error, "code")) {
+            (Some("replaced"), _) | (None, Some(409)) => Self::Final(SessionEvent::Replaced),
+            (Some(_), _) | (None, Some(401 | 516)) => Self::LOGGED_OUT,
+            (None, Some(515)) => Self::Restart,
+            (None, Some(429)) => Self::RateLimited,
+            (None, Some(503)) => Self::server_fault(503),
+            (None, _) => {
+                error.get_optional_child("xml-not-well-formed")?;
+                Self::Lost(
+                    "WhatsApp could not read a request. If this recurs, update Zajil.".into(),
+                )
+            }
+        })
+    }
+
+    pub(super) fn of_refused_login(failure: &NodeRef<'_>, now: Timestamp) -> Self {
+        match number(failure, "reason").unwrap_or(0) {
+            401 | 406 => Self::LOGGED_OUT,
+            code @ (402 | 403) => Self::Final(SessionEvent::DeviceBanned(ban(failure, code, now))),
+            405 | 409 => Self::VersionRefused,
+            429 => Self::RateLimited,
+            code @ (400 | 500 | 503) => Self::server_fault(code),
+            code => Self::Final(SessionEvent::LoginRefused(format!(
+                "WhatsApp refuses the login with code {code}. The keys are kept: connect the \
+                 instance again later. If the refusal stays, update Zajil, or log out and pair again."
+            ))),
+        }
+    }
+
+    fn server_fault(code: u32) -> Self {
+        Self::Lost(format!("WhatsApp's server has a fault (code {code})."))
+    }
+}
+
+impl From<DeviceError> for Ending {
+    fn from(error: DeviceError) -> Self {
+        match error {
+            DeviceError::Closed => Self::Stopped,
+            DeviceError::Store(cause) => Self::Lost(format!("Zajil's store has failed: {cause}.")),
+        }
+    }
+}
+
+pub(super) fn number(node: &NodeRef<'_>, attribute: &str) -> Option<u32> {
+    node.get_attr(attribute)?.as_str().parse().ok()
+}
+
+fn text(node: &NodeRef<'_>, attribute: &str) -> Option<Box<str>> {
+    Some(cut(&node.get_attr(attribute)?.as_str())).filter(|it| !it.is_empty())
+}
+
+fn cut(text: &str) -> Box<str> {
+    text.chars().take(MAX_NOTICE).collect()
+}
+
+fn ban(failure: &NodeRef<'_>, reason: u32, now: Timestamp) -> Box<Ban> {
+    let is_temporary = reason == 402;
+    let detail = |name| number(failure, name).filter(|it| is_temporary && *it > 0);
+    let code = detail("code").unwrap_or(reason);
+    let cause = match code {
+        101 => "The number wrote to too many people who do not have it in their contacts.",
+        102 => "Too many people have blocked the number.",
+        103 => "The number created too many groups with people who do not know it.",
+        104 => "The number sent the same message to too many people.",
+        106 => "The number sent too many messages to a broadcast list.",
+        403 => "WhatsApp has locked the account. Open WhatsApp on the phone to ask for a review.",
+        _ => "WhatsApp has banned the number for a while. The phone may show why.",
+    };
+    Box::new(Ban {
+        is_temporary,
+        code,
+        cause: cause.into(),
+        until: detail("expire").map(|seconds| now + Duration::from_secs(seconds.into())),
+        url: text(failure, "url"),
+        notice: Some(cut(&DisplayableNodeRef(failure).to_string())),
+    })
+}

@@ -1,0 +1,187 @@
+//! Receives the library's events, without waiting: acks, receipts, and the end of the stream.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rustc_hash::FxHashMap;
+use tokio::sync::{mpsc, oneshot};
+use whatsapp_rust::wacore::types::events::{
+    Event, EventHandler, EventInterest, EventKind, Receipt,
+};
+use whatsapp_rust::wacore::types::presence::ReceiptType;
+use whatsapp_rust::wacore_binary::NodeRef;
+use zajil_model::time::Timestamp;
+use zajil_model::wa_id::WaId;
+use zajil_transport::{SessionEvent, TransportEvent};
+
+use super::ending::number;
+use super::{Ending, Notices, Scope};
+use crate::metrics;
+use crate::person::Person;
+use crate::session::Session;
+use crate::version::{Verdict, Version};
+
+/// Above the 200 messages that the library asks the phone for at a time. Other notices are rare.
+const MAX_NOTICES: usize = 1_024;
+
+/// An error has the server's code.
+type Ack = Result<(), u32>;
+
+pub(crate) struct Listener {
+    session: Arc<Session>,
+    scope: Arc<Scope>,
+    version: Version,
+    own: Person,
+    notices: mpsc::Sender<Arc<Event>>,
+    awaited_acks: Mutex<FxHashMap<WaId, oneshot::Sender<Ack>>>,
+}
+
+impl Listener {
+    pub(super) fn new(
+        session: Arc<Session>,
+        scope: Arc<Scope>,
+        version: Version,
+        own: Person,
+    ) -> (Arc<Self>, Notices) {
+        let (notices, receiver) = mpsc::channel(MAX_NOTICES);
+        let listener = Self {
+            session,
+            scope,
+            version,
+            own,
+            notices,
+            awaited_acks: Mutex::default(),
+        };
+        (Arc::new(listener), receiver)
+    }
+
+    pub(crate) fn expect_ack(&self, id: WaId) -> oneshot::Receiver<Ack> {
+        let (sender, receiver) = oneshot::channel();
+        self.awaited_acks.lock().insert(id, sender);
+        receiver
+    }
+
+    pub(crate) fn forget_ack(&self, id: WaId) {
+        self.awaited_acks.lock().remove(&id);
+    }
+
+    /// The library has no event for some of these stanzas, and drops details of others.
+    fn on_stanza(&self, stanza: &NodeRef<'_>) {
+        match &*stanza.tag {
+            "ack" => self.on_ack(stanza),
+            "success" => self.scope.logged_in.cancel(),
+            "failure" => self.end(Ending::of_refused_login(stanza, self.session.now())),
+            "stream:error" => match Ending::of_stream_error(stanza) {
+                Some(ending) => self.end(ending),
+                None => {
+                    let (instance, code) = (self.session.instance, number(stanza, "code"));
+                    tracing::info!(%instance, code, "WhatsApp sent an unknown stream error");
+                }
+            },
+            "ib" => {
+                let notice = stanza.get_optional_child("client_expiration");
+                if let Some(at) = notice.and_then(|it| number(it, "t")) {
+                    self.on_expiration(Timestamp::from_seconds(at.into()));
+                }
+            }
+            _ => {}
+        }
+    }
+
+    fn end(&self, mut ending: Ending) {
+        match ending {
+            Ending::VersionRefused => self.judge_version(Verdict::Refused),
+            // The other client is probably the next owner.
+            Ending::Final(SessionEvent::Replaced) if !self.session.store.device.has_lease() => {
+                ending = Ending::without_lease();
+            }
+            _ => {}
+        }
+        self.scope.end(ending);
+    }
+
+    fn on_ack(&self, ack: &NodeRef<'_>) {
+        let text = |name| ack.get_attr(name).map(|it| it.as_str());
+        if text("class").as_deref() == Some("message")
+            && let Some(id) = text("id").and_then(|id| id.parse::<WaId>().ok())
+            && let Some(waiting) = self.awaited_acks.lock().remove(&id)
+        {
+            let code = text("error").map(|code| code.parse().unwrap_or(0));
+            waiting.send(code.map_or(Ok(()), Err)).ok();
+        }
+    }
+
+    fn on_receipt(&self, receipt: &Receipt) {
+        // The own phone also confirms its copy of a message to a group.
+        if self.own.has(&receipt.source.sender) && !self.own.has(&receipt.source.chat) {
+            return;
+        }
+        // The server's time has whole seconds, and could lie before that of the ack.
+        let mut at = self.session.now();
+        if receipt.offline {
+            at = at.min(Timestamp::from_seconds(receipt.timestamp.timestamp()));
+        }
+        let ids = receipt.message_ids.iter().filter_map(|id| id.parse().ok());
+        let events = ids.filter_map(|wa_id| match receipt.r#type {
+            ReceiptType::Delivered | ReceiptType::Inactive => {
+                Some(TransportEvent::Received { wa_id, at })
+            }
+            ReceiptType::Read => Some(TransportEvent::Read { wa_id, at }),
+            ReceiptType::Played => Some(TransportEvent::Played { wa_id, at }),
+            _ => None,
+        });
+        self.session.report_all(events.collect());
+    }
+
+    fn on_expiration(&self, at: Timestamp) {
+        self.judge_version(Verdict::Expiring);
+        self.session.report(SessionEvent::Warning(format!(
+            "WhatsApp accepts this client version only until {at}. Set web.client_version to \
+             `auto` or to a current number, or update Zajil."
+        )));
+    }
+
+    fn judge_version(&self, verdict: Verdict) {
+        self.session.shared.versions.judge(self.version, verdict);
+    }
+}
+
+impl EventHandler for Listener {
+    fn handle_event(&self, event: Arc<Event>) {
+        match &*event {
+            Event::RawNode(stanza) => self.on_stanza(stanza.get()),
+            Event::Receipt(receipt) => self.on_receipt(receipt),
+            Event::UndecryptableMessage(message) if message.is_unavailable => {}
+            Event::UndecryptableMessage(_) => metrics::undecryptable(),
+            Event::Messages(batch)
+                if batch
+                    .iter()
+                    .all(|it| it.info.unavailable_request_id.is_none()) => {}
+            _ => {
+                if let Err(mpsc::error::TrySendError::Full(_)) = self.notices.try_send(event) {
+                    let reason = "WhatsApp sends notices faster than Zajil can store them.";
+                    self.scope.end(Ending::Lost(reason.to_owned()));
+                }
+            }
+        }
+    }
+
+    fn interest(&self) -> EventInterest {
+        EventInterest::of(&[
+            EventKind::RawNode,
+            EventKind::Receipt,
+            EventKind::UndecryptableMessage,
+            EventKind::Messages,
+            EventKind::OfflineSyncCompleted,
+            EventKind::Connected,
+            EventKind::SelfPushNameUpdated,
+            EventKind::MexNotification,
+            EventKind::PairingQrCode,
+            EventKind::PairingQrCodesExhausted,
+            EventKind::PairSuccess,
+            EventKind::PairError,
+            EventKind::PairPasskeyRequest,
+            EventKind::PairPasskeyError,
+        ])
+    }
+}

@@ -1,0 +1,94 @@
+//! The lifetime of a connection, which none of its tasks outlives, not even those of the library.
+
+use std::sync::OnceLock;
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use whatsapp_rust::TokioRuntime;
+use whatsapp_rust::wacore::runtime::{AbortHandle, Runtime};
+
+use super::Ending;
+
+type Task = BoxFuture<'static, ()>;
+
+pub(crate) struct Scope {
+    /// Fires when the server accepts the login.
+    pub(crate) logged_in: CancellationToken,
+    /// Fires when the connection takes no more work. It may still write its keys.
+    pub(crate) ended: CancellationToken,
+    /// Drops all tasks, and with them the socket, and ends the access to the store.
+    pub(crate) cut: CancellationToken,
+    ending: OnceLock<Ending>,
+    tasks: TaskTracker,
+}
+
+impl Scope {
+    pub(super) fn new(cut: CancellationToken) -> Self {
+        Self {
+            logged_in: CancellationToken::new(),
+            ended: cut.child_token(),
+            cut,
+            ending: OnceLock::new(),
+            tasks: TaskTracker::new(),
+        }
+    }
+
+    pub(crate) fn start(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.start_boxed(Box::pin(task));
+    }
+
+    /// The first reason counts.
+    pub(crate) fn end(&self, ending: Ending) {
+        if !self.ended.is_cancelled() {
+            self.ending.get_or_init(|| ending);
+            self.ended.cancel();
+        }
+    }
+
+    pub(crate) fn ending(&self) -> Option<Ending> {
+        self.ending.get().cloned()
+    }
+
+    pub(super) async fn close(&self) {
+        self.cut.cancel();
+        self.tasks.close();
+        self.tasks.wait().await;
+    }
+
+    fn start_boxed(&self, task: Task) -> JoinHandle<()> {
+        let cut = self.cut.clone();
+        self.tasks.spawn(async move {
+            tokio::select! {
+                biased;
+                () = cut.cancelled() => {}
+                () = task => {}
+            }
+        })
+    }
+}
+
+impl Runtime for Scope {
+    fn spawn(&self, task: Task) -> AbortHandle {
+        let handle = self.start_boxed(task);
+        AbortHandle::new(move || handle.abort())
+    }
+
+    fn spawn_detached(&self, task: Task) {
+        self.start_boxed(task);
+    }
+
+    fn sleep(&self, duration: Duration) -> Task {
+        TokioRuntime.sleep(duration)
+    }
+
+    fn spawn_blocking(&self, work: Box<dyn FnOnce() + Send>) -> Task {
+        TokioRuntime.spawn_blocking(work)
+    }
+
+    fn yield_now(&self) -> Option<Task> {
+        None
+    }
+}

@@ -1,0 +1,132 @@
+//! Factory for the transports of linked phones, and what they share on a node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio_util::task::TaskTracker;
+use zajil_model::advice::Advice;
+use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_model::message::Message;
+use zajil_model::pace::PaceSpec;
+use zajil_model::refusal::Failure;
+use zajil_model::time::Clock;
+use zajil_transport::metrics::TransportMetrics;
+use zajil_transport::{
+    Capabilities, EventSink, Field, FieldFault, ManagementError, MediaBytes, OpenError, Secrets,
+    Transport, TransportFactory, TransportSpec, Unfit,
+};
+
+use crate::config::{WebConfig, WebConfigError};
+use crate::network::Network;
+use crate::session::Session;
+use crate::transport::WebTransport;
+use crate::version::Versions;
+use crate::{advice, fields, media, metrics, outbound};
+
+pub const KIND: TransportKind = TransportKind::new("web");
+
+/// Messages per second: enough for conversations, which is what the channel is for.
+const DEFAULT_RATE: f64 = 1.0;
+
+/// Lets an answer of a few messages go out at once.
+const DEFAULT_BURST: u32 = 5;
+
+/// An attempt reports its own timeout. The engine waits this much longer, in case it hangs.
+const ANSWER_MARGIN: Duration = Duration::from_secs(5);
+
+#[derive(Debug)]
+pub struct WebFactory {
+    shared: Arc<Shared>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Shared {
+    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) tasks: TaskTracker,
+    pub(crate) network: Arc<Network>,
+    pub(crate) versions: Versions,
+    pub(crate) metrics: TransportMetrics,
+}
+
+impl WebFactory {
+    /// Creates a factory whose sessions run on `tasks`. It contacts nobody until one is opened.
+    pub fn new(
+        config: WebConfig,
+        clock: Arc<dyn Clock>,
+        tasks: TaskTracker,
+    ) -> Result<Self, WebConfigError> {
+        let WebConfig {
+            client_version,
+            url,
+        } = config;
+        metrics::describe();
+        let shared = Arc::new(Shared {
+            network: Arc::new(Network::new(url.as_deref())?),
+            versions: Versions::new(client_version, clock.clone()),
+            metrics: TransportMetrics::new("web"),
+            clock,
+            tasks,
+        });
+        Ok(Self { shared })
+    }
+}
+
+#[async_trait]
+impl TransportFactory for WebFactory {
+    fn kind(&self) -> TransportKind {
+        KIND
+    }
+
+    fn capabilities(&self, settings: &TransportSettings) -> Capabilities {
+        Capabilities {
+            answer_timeout: outbound::ATTEMPT_TIMEOUT + ANSWER_MARGIN,
+            is_device: true,
+            first_contacts: Some(fields::budget(settings)),
+            ..Capabilities::new(Some(true))
+        }
+    }
+
+    fn default_pace(&self) -> PaceSpec {
+        PaceSpec {
+            burst: Some(DEFAULT_BURST),
+            ..PaceSpec::per_second(DEFAULT_RATE)
+        }
+    }
+
+    fn advice(&self, failure: Failure) -> Advice {
+        advice::of(failure)
+    }
+
+    fn fields(&self) -> &'static [Field] {
+        fields::FIELDS
+    }
+
+    fn check(&self, settings: &TransportSettings, _secrets: &Secrets) -> Vec<FieldFault> {
+        fields::check(settings)
+    }
+
+    fn accepts(&self, message: &Message) -> Result<(), Unfit> {
+        outbound::limits::check(message)
+    }
+
+    fn warning(&self, message: &Message) -> Option<&'static str> {
+        outbound::plain_text::warning(&message.payload)
+    }
+
+    async fn download_for_device(&self, id: &str) -> Result<MediaBytes, ManagementError> {
+        media::download(&self.shared.network, id).await
+    }
+
+    async fn open(
+        &self,
+        spec: TransportSpec,
+        events: EventSink,
+    ) -> Result<Arc<dyn Transport>, OpenError> {
+        let usable = self.shared.network.check_build();
+        usable.map_err(|error| OpenError::Settings(error.to_string()))?;
+        let device = spec.device.clone().ok_or(OpenError::Unpaired)?;
+        let session = Session::new(self.shared.clone(), &spec, device, events);
+        Ok(Arc::new(WebTransport::start(session)))
+    }
+}

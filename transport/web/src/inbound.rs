@@ -1,0 +1,111 @@
+//! Receiving: messages are durable in the engine before the library tells the server.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::time::sleep;
+use whatsapp_rust::wacore::store::error::Result;
+use whatsapp_rust::wacore::types::events::InboundMessage as Decrypted;
+use whatsapp_rust::wacore_binary::JidExt;
+use whatsapp_rust::{Client, InboundDurabilityHook, anyhow};
+use zajil_transport::TransportEvent;
+use zajil_transport::device::DeviceError;
+use zajil_transport::metrics::TransportMetrics;
+
+use crate::connection::own_addresses;
+use crate::person::Person;
+use crate::session::Session;
+use crate::store::Store;
+
+mod content;
+mod envelope;
+
+/// Waits before further tries. A longer fault ends the connection, because the server repeats
+/// messages only at a login.
+const STORE_RETRIES: [Duration; 2] = [Duration::from_millis(200), Duration::from_secs(1)];
+
+/// Short, because an opt-out may wait for a link.
+const LINK_GATHER_TIME: Duration = Duration::from_millis(100);
+
+/// The history of a phone brings thousands of links, and each costs the engine some reads.
+const LINKS_PER_REPORT: usize = 128;
+
+pub(crate) struct Inbox {
+    store: Arc<Store>,
+    receives_groups: bool,
+    metrics: TransportMetrics,
+}
+
+impl Inbox {
+    pub(crate) fn new(session: &Session, store: Arc<Store>) -> Self {
+        Self {
+            store,
+            receives_groups: session.receives_groups,
+            metrics: session.shared.metrics.clone(),
+        }
+    }
+
+    pub(crate) async fn receive(&self, client: &Client, batch: &[Decrypted]) -> Result<()> {
+        let own = own_addresses(client);
+        let mut events = Vec::new();
+        for decrypted in batch {
+            if self.wants(decrypted)
+                && let Some(message) = envelope::open(&self.store, &own, decrypted).await?
+            {
+                events.push(TransportEvent::Inbound(Box::new(message)));
+            }
+        }
+        self.store_events(&events).await?;
+        self.metrics.count_events(&events);
+        Ok(())
+    }
+
+    /// Passes new links between hidden ids and numbers to the engine, until the store fails.
+    pub(crate) async fn report_links(&self, own: &Person) -> Result<()> {
+        loop {
+            let people = self.store.unreported_links(LINKS_PER_REPORT).await?;
+            if !people.is_empty() {
+                let others = people.iter().filter(|it| *it != own).map(Person::sender);
+                let events: Vec<_> = others
+                    .filter(|it| it.phone.is_some() && it.user.is_some())
+                    .map(TransportEvent::Linked)
+                    .collect();
+                self.store_events(&events).await?;
+                self.store.on_links_reported(people.len()).await?;
+            }
+            if people.len() < LINKS_PER_REPORT {
+                self.store.until_new_link().await;
+                sleep(LINK_GATHER_TIME).await;
+            }
+        }
+    }
+
+    fn wants(&self, decrypted: &Decrypted) -> bool {
+        let source = &decrypted.info.source;
+        let is_feed = source.chat.is_status_broadcast() || source.chat.is_newsletter();
+        !source.is_from_me && !is_feed && (self.receives_groups || !source.chat.is_group())
+    }
+
+    async fn store_events(&self, events: &[TransportEvent]) -> Result<()> {
+        if events.is_empty() {
+            return Ok(());
+        }
+        let mut waits = STORE_RETRIES.into_iter();
+        loop {
+            let stored = self.store.device.store_events(events.to_vec()).await;
+            match (stored, waits.next()) {
+                (Ok(()), _) => return Ok(()),
+                (Err(DeviceError::Store(_)), Some(wait)) => sleep(wait).await,
+                (Err(error), _) => return Err(self.store.fail(error)),
+            }
+        }
+    }
+}
+
+#[async_trait]
+impl InboundDurabilityHook for Inbox {
+    async fn on_messages(&self, client: Arc<Client>, batch: &[Decrypted]) -> anyhow::Result<()> {
+        Ok(self.receive(&client, batch).await?)
+    }
+}

@@ -1,0 +1,69 @@
+//! Prometheus metrics of linked phones: connects, refusals, unreadable messages, client version.
+
+use std::time::Duration;
+
+use ::metrics::{Unit, counter, describe_counter, describe_gauge, gauge};
+
+const CONNECTS: &str = "zajil_web_connects_total";
+const UNDECRYPTABLE: &str = "zajil_web_undecryptable_total";
+const VERSION_AGE: &str = "zajil_web_client_version_age_seconds";
+const EXPIRING: &str = "zajil_web_client_expiring";
+const REFUSALS: &str = "zajil_web_refusals_total";
+
+/// The server chooses the codes, so only these get a series of their own.
+const CODES: [&str; 10] = [
+    "400", "403", "404", "421", "429", "463", "475", "479", "500", "503",
+];
+const OTHER_CODE: &str = "other";
+
+pub(crate) fn describe() {
+    describe_counter!(
+        CONNECTS,
+        "Logins of linked phones, by result: `ok` or `failed`."
+    );
+    describe_counter!(
+        UNDECRYPTABLE,
+        "Messages to linked phones that could not be decrypted at the first try."
+    );
+    describe_gauge!(
+        VERSION_AGE,
+        Unit::Seconds,
+        "Time since the client version of linked phones last changed; 0 without such phones."
+    );
+    describe_gauge!(
+        EXPIRING,
+        "1 if WhatsApp has announced the end of the client version, or refuses it."
+    );
+    describe_counter!(
+        REFUSALS,
+        "Messages of linked phones that WhatsApp refused, by its code or `other`."
+    );
+    // Create all series at the start: otherwise `increase` in Prometheus misses their first event.
+    for result in ["ok", "failed"] {
+        drop(counter!(CONNECTS, "result" => result));
+    }
+    for code in CODES.into_iter().chain([OTHER_CODE]) {
+        drop(counter!(REFUSALS, "code" => code));
+    }
+    drop(counter!(UNDECRYPTABLE));
+    client_version(Duration::ZERO, false);
+}
+
+pub(crate) fn connect(is_ok: bool) {
+    let result = if is_ok { "ok" } else { "failed" };
+    counter!(CONNECTS, "result" => result).increment(1);
+}
+
+pub(crate) fn undecryptable() {
+    counter!(UNDECRYPTABLE).increment(1);
+}
+
+pub(crate) fn client_version(age: Duration, is_expiring: bool) {
+    gauge!(VERSION_AGE).set(age.as_secs_f64());
+    gauge!(EXPIRING).set(u8::from(is_expiring));
+}
+
+pub(crate) fn refusal(code: u32) {
+    let known = CODES.into_iter().find(|it| it.parse() == Ok(code));
+    counter!(REFUSALS, "code" => known.unwrap_or(OTHER_CODE)).increment(1);
+}

@@ -1,0 +1,111 @@
+//! The round trips before a message: who the recipient is, their devices, and keys for those.
+//!
+//! The library would make them itself, but one message after the other. It would also take a
+//! message for sent that it has encrypted for nobody.
+
+use std::slice;
+
+use whatsapp_rust::wacore::types::message::AddressingMode;
+use whatsapp_rust::{ErrorChainExt, Freshness, Jid, SignalError};
+use zajil_model::address::Address;
+use zajil_model::refusal::Reason;
+
+use super::outcome::{NOT_FOUND, Outcome};
+use crate::calls::person_of_answer;
+use crate::connection::Connection;
+use crate::person::jid_of;
+
+pub(super) struct Chat {
+    pub(super) jid: Jid,
+    pub(super) is_group: bool,
+    /// Whether messages in it name people by their hidden ids.
+    pub(super) uses_hidden_ids: bool,
+}
+
+pub(super) async fn prepare(
+    connection: &Connection,
+    recipient: &Address,
+    is_first: bool,
+    freshness: Freshness,
+) -> Result<Chat, Outcome> {
+    let mut jid = jid_of(recipient).ok_or_else(not_on_whatsapp)?;
+    if recipient.is_group() {
+        return Box::pin(prepare_group(connection, jid, freshness)).await;
+    }
+    if is_first && jid.is_pn() {
+        Box::pin(check_number(connection, &jid)).await?;
+    }
+    jid = connection.store.registered(jid).await?;
+    Box::pin(fetch_keys(connection, &jid)).await?;
+    Ok(Chat {
+        uses_hidden_ids: jid.is_lid() || connection.client.is_lid_migrated().await,
+        is_group: false,
+        jid,
+    })
+}
+
+async fn prepare_group(
+    connection: &Connection,
+    jid: Jid,
+    freshness: Freshness,
+) -> Result<Chat, Outcome> {
+    let groups = connection.client.groups();
+    let group = groups.query_info_with_freshness(&jid, freshness).await;
+    let group = group.map_err(|error| match error.server_rejection().map(|it| it.code) {
+        Some(code @ (401 | 403 | 404)) => Outcome::of_ack(code.into(), true),
+        _ => Outcome::of_error(&error),
+    })?;
+    Ok(Chat {
+        jid,
+        is_group: true,
+        uses_hidden_ids: group.addressing_mode == AddressingMode::Lid,
+    })
+}
+
+async fn check_number(connection: &Connection, jid: &Jid) -> Result<(), Outcome> {
+    let contacts = connection.client.contacts();
+    let answers = contacts.is_on_whatsapp(slice::from_ref(jid)).await;
+    let answers = answers.map_err(|error| Outcome::of_error(&error))?;
+    let answer = answers.first().ok_or_else(not_on_whatsapp)?;
+    if answer.contact_error.is_some() {
+        return Err(Outcome::temporary(
+            "WhatsApp did not say whether it knows the number.",
+        ));
+    }
+    if !answer.is_registered {
+        return Err(not_on_whatsapp());
+    }
+    if let Some(registered) = person_of_answer(answer).number {
+        connection.store.note_registered(jid, &registered).await?;
+    }
+    Ok(())
+}
+
+async fn fetch_keys(connection: &Connection, jid: &Jid) -> Result<(), Outcome> {
+    let signal = connection.client.signal();
+    let failed = |error: SignalError| Outcome::of_error(&error);
+    let devices = signal.get_user_devices(slice::from_ref(jid)).await;
+    let devices = devices.map_err(failed)?;
+    let phone = devices.iter().find(|it| it.device == 0);
+    let phone = phone.ok_or_else(not_on_whatsapp)?;
+    if signal.validate_session(phone).await.map_err(failed)? {
+        return Ok(());
+    }
+    Box::pin(signal.assert_sessions(&devices))
+        .await
+        .map_err(failed)?;
+    if signal.validate_session(phone).await.map_err(failed)? {
+        return Ok(());
+    }
+    Err(Outcome::temporary(
+        "WhatsApp has no keys of the recipient's phone.",
+    ))
+}
+
+fn not_on_whatsapp() -> Outcome {
+    Outcome::permanent(
+        Reason::NoSuchRecipient,
+        NOT_FOUND,
+        "The recipient is not on WhatsApp.",
+    )
+}

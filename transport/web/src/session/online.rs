@@ -1,0 +1,90 @@
+//! What a session does between a login and the end of its connection.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+use whatsapp_rust::wacore::types::events::Event;
+use zajil_transport::SessionEvent;
+
+use crate::connection::{Connection, Notices, own_addresses};
+use crate::inbound::Inbox;
+use crate::new_chats;
+
+/// The first messages wait no longer for the server's settings.
+const SETTINGS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The phone also uses up the quota of new chats, and the server does not always announce that.
+const REFRESH_INTERVAL: Duration = Duration::from_secs(3_600);
+
+/// After the event of a new name, the library announces "online" from another task.
+const ANNOUNCEMENT_WAIT: Duration = Duration::from_secs(1);
+
+/// Returns only if the store has failed.
+pub(super) async fn serve(connection: &Arc<Connection>, notices: Notices) {
+    let inbox = Inbox::new(&connection.session, connection.store.clone());
+    let has_caught_up = Notify::new();
+    let own = own_addresses(&connection.client);
+    let online = async {
+        has_caught_up.notified().await;
+        Box::pin(go_online(connection)).await;
+        loop {
+            sleep(REFRESH_INTERVAL).await;
+            connection.store.clear_cache();
+            Box::pin(new_chats::refresh(connection)).await;
+        }
+    };
+    tokio::select! {
+        () = online => {}
+        () = read_notices(connection, notices, &inbox, &has_caught_up) => {}
+        _ = inbox.report_links(&own) => {}
+    }
+}
+
+async fn read_notices(
+    connection: &Connection,
+    mut notices: Notices,
+    inbox: &Inbox,
+    has_caught_up: &Notify,
+) {
+    while let Some(notice) = notices.recv().await {
+        match &*notice {
+            // `Connected` also waits for the phone's settings, which may take minutes.
+            Event::OfflineSyncCompleted(_) => has_caught_up.notify_one(),
+            Event::Connected(_) => withdraw_presence(connection, Duration::ZERO),
+            Event::SelfPushNameUpdated(_) => withdraw_presence(connection, ANNOUNCEMENT_WAIT),
+            Event::MexNotification(notice) => new_chats::on_notice(connection, &notice.payload),
+            // Messages that the library has recovered from the phone do not pass its hook.
+            Event::Messages(batch) => {
+                let stored = Box::pin(inbox.receive(&connection.client, &batch.messages)).await;
+                if stored.is_err() {
+                    return;
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+async fn go_online(connection: &Arc<Connection>) {
+    let session = &connection.session;
+    new_chats::report_known(session);
+    new_chats::refresh(connection).await;
+    // The library adds no privacy token to a message before it has these settings.
+    let settings = Box::pin(connection.client.fetch_props());
+    timeout(SETTINGS_TIMEOUT, settings).await.ok();
+    *session.online.lock() = Arc::downgrade(connection);
+    let phone = own_addresses(&connection.client).phone();
+    session.report(SessionEvent::Online { phone });
+}
+
+/// The library announces the account as "online", and then the phone shows no notifications.
+fn withdraw_presence(connection: &Connection, wait: Duration) {
+    let client = connection.client.clone();
+    connection.scope.start(async move {
+        sleep(wait).await;
+        // Fails only without a name or a connection, and then the account is not online.
+        client.presence().set_unavailable().await.ok();
+    });
+}

@@ -1,0 +1,131 @@
+//! What the device remembers about a person: an earlier chat, and their privacy token.
+
+use serde::{Deserialize, Serialize};
+use whatsapp_rust::Jid;
+use whatsapp_rust::wacore::store::error::Result;
+use whatsapp_rust::wacore::store::traits::TcTokenEntry;
+use zajil_model::address::Address;
+
+use super::{Blob, Store, Table};
+use crate::person::{Person, jid_of};
+
+#[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+struct Contact {
+    has_chat: bool,
+    /// They wrote before their hidden id was known.
+    is_named_by_number: bool,
+    /// The number as WhatsApp spells it, if that differs, as in Brazil and Mexico.
+    registered_as: Option<String>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct PrivacyToken {
+    token: Blob,
+    at: i64,
+    own_sent_at: Option<i64>,
+}
+
+impl Store {
+    pub(crate) async fn knows(&self, address: &Address) -> Result<bool> {
+        let Some(jid) = jid_of(address) else {
+            return Ok(false);
+        };
+        if address.is_group() || self.contact(&jid).await?.has_chat {
+            return Ok(true);
+        }
+        let person = Person::of(&[Some(&self.registered(jid).await?)]);
+        for jid in self.complete(person).await?.jids() {
+            if self.contact(jid).await?.has_chat {
+                return Ok(true);
+            }
+            let token = self.privacy_token(&jid.user).await?;
+            if token.is_some_and(|it| !it.token.is_empty()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    pub(crate) async fn note_chat(&self, jid: &Jid) -> Result<()> {
+        self.change_contact(jid, |it| it.has_chat = true).await
+    }
+
+    /// Returns the address as WhatsApp spells it.
+    pub(crate) async fn registered(&self, jid: Jid) -> Result<Jid> {
+        Ok(self.contact(&jid).await?.registered_as.map_or(jid, Jid::pn))
+    }
+
+    pub(crate) async fn note_registered(&self, jid: &Jid, registered: &Jid) -> Result<()> {
+        let other = (jid != registered).then(|| registered.user.to_string());
+        self.change_contact(jid, |it| it.registered_as.clone_from(&other))
+            .await
+    }
+
+    /// Returns the address in the names of a person's messages. It stays the same when their other
+    /// address becomes known.
+    pub(crate) async fn author(&self, person: &Person) -> Result<Option<Jid>> {
+        let Some(number) = &person.number else {
+            return Ok(person.hidden.clone());
+        };
+        if person.hidden.is_some() && !self.contact(number).await?.is_named_by_number {
+            return Ok(person.hidden.clone());
+        }
+        self.change_contact(number, |it| it.is_named_by_number = true)
+            .await?;
+        Ok(Some(number.clone()))
+    }
+
+    pub(super) async fn privacy_token(&self, user: &str) -> Result<Option<TcTokenEntry>> {
+        let stored: Option<PrivacyToken> = self.read(Table::PrivacyTokens, user).await?;
+        Ok(stored.map(|it| TcTokenEntry {
+            token: it.token.0,
+            token_timestamp: it.at,
+            sender_timestamp: it.own_sent_at,
+        }))
+    }
+
+    /// A missing token begins empty, with the time `at`.
+    pub(super) async fn change_privacy_token(
+        &self,
+        user: &str,
+        at: i64,
+        change: impl FnOnce(&mut TcTokenEntry),
+    ) -> Result<()> {
+        let _changing = self.common.changing.lock().await;
+        let mut entry = self.privacy_token(user).await?.unwrap_or(TcTokenEntry {
+            token: Vec::new(),
+            token_timestamp: at,
+            sender_timestamp: None,
+        });
+        change(&mut entry);
+        let token = PrivacyToken {
+            token: Blob(entry.token),
+            at: entry.token_timestamp,
+            own_sent_at: entry.sender_timestamp,
+        };
+        self.put(Table::PrivacyTokens, user, &token)
+    }
+
+    async fn contact(&self, jid: &Jid) -> Result<Contact> {
+        let contact = self.read(Table::Contacts, jid.to_string()).await?;
+        Ok(contact.unwrap_or_default())
+    }
+
+    async fn change_contact(&self, jid: &Jid, change: impl Fn(&mut Contact)) -> Result<()> {
+        let changed = |before: Contact| {
+            let mut after = before.clone();
+            change(&mut after);
+            (after != before).then_some(after)
+        };
+        // Most calls change nothing, and need not wait for the lock.
+        if changed(self.contact(jid).await?).is_none() {
+            return Ok(());
+        }
+        let _changing = self.common.changing.lock().await;
+        match changed(self.contact(jid).await?) {
+            Some(contact) => self.put(Table::Contacts, jid.to_string(), &contact),
+            None => Ok(()),
+        }
+    }
+}

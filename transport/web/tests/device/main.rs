@@ -1,0 +1,11 @@
+//! Tests of the transport against the test server, whose phones are played by Baileys.
+
+#![expect(clippy::unwrap_used, reason = "a failed step fails the test")]
+
+mod calls;
+mod connecting;
+mod memory;
+mod receiving;
+mod refusals;
+mod sending;
+mod support;

@@ -29,6 +29,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream) -> Result<()> 
     let router = Router::new()
         .route("/command", post(command))
         .route("/mms/{kind}/{hash}", post(upload))
+        .route("/en_US/{name}", get(download))
         .route("/v/{name}", get(download).put(store))
         .layer(DefaultBodyLimit::max(MAX_BODY))
         .with_state(shared);

@@ -107,6 +107,13 @@ impl TestServer {
         self.shared.state.lock().minimum_version = version;
     }
 
+    /// Serves the script from which clients read the current version. Until then it is missing.
+    pub fn publish_version(&self, version: u32) {
+        let script = format!(r#"__d("JSSDKRuntimeConfig",[],{{"revision":"{version}"}});"#);
+        let files = &mut self.shared.state.lock().files;
+        files.insert("sdk.js".to_owned(), script.into());
+    }
+
     pub fn set_limits(&self, number: &str, limits: Limits) {
         self.shared.state.lock().account(number).set_limits(limits);
     }

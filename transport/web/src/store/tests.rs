@@ -159,3 +159,20 @@ async fn connection_writes_nothing_after_its_first_fault() {
     store.put_session("a", &[1]).await.unwrap_err();
     assert_eq!(store.get_session("a").await.unwrap(), None);
 }
+
+#[tokio::test]
+async fn link_is_queued_once_and_across_owners() -> Result<()> {
+    let memory = Arc::<Memory>::default();
+    Store::new(memory.clone())
+        .put_link("1", "2", 5, "usync")
+        .await?;
+    let store = Store::new(memory);
+    assert_eq!(
+        store.unreported_links(9).await?[0].hidden,
+        Some(Jid::lid("1"))
+    );
+    store.on_links_reported(1).await?;
+    store.put_link("1", "2", 6, "other").await?;
+    assert_eq!(store.unreported_links(9).await?, []);
+    Ok(())
+}

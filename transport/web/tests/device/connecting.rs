@@ -1,5 +1,6 @@
 //! Pairing, stream errors, refused logins and faults of the store.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use zajil_model::pairing::{Pairing::Failed, PairingFailure};
@@ -7,7 +8,7 @@ use zajil_model::time::Clock;
 use zajil_transport::SessionEvent::{
     self, ClientOutdated, DeviceBanned, LoggedOut, LoginRefused, Replaced, Throttled, Warning,
 };
-use zajil_web_server::{AccountKind, ConnectFailure, Fault};
+use zajil_web_server::{AccountKind, Body, ConnectFailure, Fault, Incoming};
 
 use crate::support::{ALI, OWN, Rig, text};
 
@@ -174,4 +175,29 @@ async fn session_works_again_after_a_store_fault() {
     rig.device.0.lock().fails_flushes = false;
     rig.online().await;
     assert_eq!(rig.deliver(text(ALI)).await.to, ALI);
+}
+
+#[tokio::test]
+async fn fetched_version_ends_a_refusal_and_never_falls() {
+    let mut rig = Rig::without_phones().await;
+    assert_eq!(refused_login(&mut rig, 409).await, ClientOutdated);
+    for published in [2_000_000_000, 7, 8] {
+        rig.server.publish_version(published);
+        *rig.clock.0.lock() += Duration::from_secs(86_400);
+        rig.reopen().await;
+        assert_eq!(rig.server.report(OWN).client_version, Some(2_000_000_000));
+    }
+}
+
+#[tokio::test]
+async fn dropped_transport_leaves_nothing_behind() {
+    let mut rig = Rig::with_phones().await;
+    rig.deliver(text(ALI)).await;
+    rig.receive(Incoming::new(ALI, OWN, Body::text("Hi"))).await;
+    rig.transport = None;
+    let is_released = || Arc::strong_count(&rig.device) == 1;
+    rig.server
+        .until(OWN, |it| !it.connected && is_released())
+        .await
+        .unwrap();
 }

@@ -6,7 +6,7 @@ use zajil_transport::TransportEvent::{Read, Received};
 use zajil_web_server::{Body, Receipt};
 
 use crate::memory::{file_content, sha256};
-use crate::support::{ALI, GROUP, OWN, Rig, hidden, message, stranger, take, text};
+use crate::support::{ALI, GROUP, OWN, Rig, address, hidden, message, stranger, take, text};
 
 #[tokio::test]
 async fn phone_reads_every_kind() {
@@ -93,6 +93,7 @@ async fn receipts_are_handled_after_a_move() {
     let id = rig.deliver(text(ALI)).await.id;
     assert_eq!(take!(rig, Received { wa_id, .. } => wa_id.to_string()), id);
     rig.reopen().await;
+    assert!(rig.transport().knows(&address(&hidden(ALI))).await);
     rig.server.receipt(ALI, &id, Receipt::Retry).unwrap();
     rig.server.until(OWN, |it| it.messages == 2).await.unwrap();
     assert_eq!(rig.server.ledger().await.delivered[1].id, id);
@@ -113,6 +114,9 @@ async fn group_is_read_again_when_its_addressing_changes() {
 #[tokio::test(flavor = "multi_thread")]
 async fn crashes_reuse_no_key() {
     let mut rig = Rig::with_phones().await;
+    // Only a session that was stored can be taken up again at a used key.
+    rig.deliver(text(&stranger(4))).await;
+    rig.reopen().await;
     for round in 0..5 {
         let ids = [0, 1, 2, 3, 4].map(|it| rig.submit(text(&stranger(round + it))));
         rig.acked(ids[1]).await;

@@ -75,3 +75,11 @@ install_cluster_tools() {
     install_missing mvn=maven && tests/cql/server install
   ) || [ -z "${ZAJIL_TEST_REQUIRE_CQL:-}" ] || fail "no CQL server can be installed here"
 }
+
+# Installs Baileys into its folder: FOLDER
+install_web_tools() {
+  install_missing node=nodejs npm=npm
+  node -e 'process.exit(Number(parseInt(process.versions.node) < 20))' ||
+    fail "Baileys needs Node 20 or later"
+  [ "$1/node_modules" -nt "$1/package-lock.json" ] || npm ci --ignore-scripts --silent --prefix "$1"
+}

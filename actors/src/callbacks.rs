@@ -33,6 +33,7 @@ use crate::runtime::context::NodeContext;
 use intake::Intakes;
 use report::ReportEvents;
 
+mod answered;
 mod confirmation;
 mod group;
 mod intake;

@@ -3,10 +3,13 @@
 use std::fmt;
 use std::sync::Arc;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use rand::TryRngCore;
 use rand::rngs::OsRng;
 use rustc_hash::FxHashMap;
 use zajil_model::advice::Advice;
+use zajil_model::id::InstanceId;
 use zajil_model::instance::{Instance, SealedSecrets, TransportKind};
 use zajil_model::refusal::Failure;
 use zajil_transport::secrets::{KeyId, SecretKeys};
@@ -85,8 +88,43 @@ impl Channels {
         self.0.keys.seal(owner, secrets, nonce)
     }
 
+    /// Encrypts one text for an instance. The result is text, too.
+    pub(crate) fn seal_text(
+        &self,
+        owner: InstanceId,
+        text: &str,
+    ) -> Result<Box<str>, SecretsError> {
+        let mut secrets = Secrets::default();
+        secrets.set("", text);
+        Ok(STANDARD
+            .encode(self.seal(owner.get(), &secrets)?.as_bytes())
+            .into())
+    }
+
+    pub(crate) fn open_text(
+        &self,
+        owner: InstanceId,
+        sealed: &str,
+    ) -> Result<String, SecretsError> {
+        let sealed = STANDARD.decode(sealed).map_err(|_| SecretsError::Damaged)?;
+        let secrets = self.open(owner.get(), &SealedSecrets::new(sealed))?;
+        secrets
+            .get("")
+            .map(str::to_owned)
+            .ok_or(SecretsError::Damaged)
+    }
+
+    /// Whether an instance is a linked device of a phone, paired or not.
+    pub fn is_device(&self, instance: &Instance) -> bool {
+        let channel = self.get(instance.transport);
+        channel.is_some_and(|channel| channel.capabilities(&instance.settings).is_device)
+    }
+
     /// Returns the id that the channel uses for the phone number of the instance.
     pub(crate) fn number_of(&self, instance: &Instance) -> Option<Box<str>> {
+        if let Some(phone) = instance.phone.filter(|_| self.is_device(instance)) {
+            return Some(phone.to_string().into());
+        }
         self.get(instance.transport)?.number(&instance.settings)
     }
 

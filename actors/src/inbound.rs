@@ -14,6 +14,7 @@ mod earlier;
 mod list;
 mod retention;
 mod tables;
+mod votes;
 mod window;
 mod write;
 
@@ -21,6 +22,7 @@ pub use by_person::of_person;
 pub(crate) use earlier::{index_earlier, is_indexed};
 pub use list::{InboundQuery, count, list};
 pub(crate) use retention::{delete_old_indexes, delete_old_messages};
+pub use votes::votes;
 pub use window::last_written;
 pub(crate) use write::{DayCount, NewMessages};
 

@@ -46,8 +46,10 @@ pub use actor::handle::SessionStatus;
 pub use changes::{ChangeError, ChangedInstance, CreatedInstance};
 pub(crate) use commands::call_actor;
 pub use commands::cancel::CancelError;
+pub use commands::device_call::DeviceCallError;
+pub use commands::pairing::{PairingAction, PairingRefusal, PairingView};
 pub use particulars::Particulars;
-pub use views::{InstanceFigures, InstanceView};
+pub use views::{DeviceView, InstanceFigures, InstanceView};
 
 /// Interval at which a drain checks whether all instance actors have stopped.
 const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -110,6 +112,7 @@ impl Instances {
             tokio::time::sleep(DRAIN_POLL_INTERVAL).await;
             running = self.drain_instances();
         }
+        self.context.devices.wait_stopped(|_| true).await;
         running
     }
 

@@ -24,6 +24,7 @@ pub mod callbacks;
 pub mod channel;
 pub mod channel_management;
 pub mod channel_templates;
+mod devices;
 pub mod directory;
 pub mod engine;
 pub mod feed;

@@ -18,6 +18,7 @@ use zajil_actors::runtime::EngineError;
 use zajil_transport::ManagementError;
 
 use crate::envelope;
+use crate::integration::linked_phones;
 use crate::validate::FieldErrors;
 
 /// `Retry-After` of errors that usually end soon: overload, a stopping node, or data that is moving
@@ -91,6 +92,8 @@ pub(crate) enum ApiError {
     IdempotencyMismatch,
     /// Seconds after which the client may repeat the request.
     RateLimited(u64),
+    /// Like `RateLimited`, with a sentence that names the limit.
+    LimitReached(String, u64),
     /// Nothing was done: the request may be repeated.
     Unavailable {
         /// Reason as part of a sentence, such as `the disk is full`.
@@ -148,7 +151,7 @@ impl ApiError {
             | Self::IdempotencyMismatch
             | Self::UnsupportedByChannel(_)
             | Self::NoOpenWindow => StatusCode::UNPROCESSABLE_ENTITY,
-            Self::RateLimited(_) => StatusCode::TOO_MANY_REQUESTS,
+            Self::RateLimited(_) | Self::LimitReached(..) => StatusCode::TOO_MANY_REQUESTS,
             Self::Unavailable { .. } | Self::OutcomeUnknown => StatusCode::SERVICE_UNAVAILABLE,
             Self::Internal => StatusCode::INTERNAL_SERVER_ERROR,
         }
@@ -177,7 +180,7 @@ impl ApiError {
             Self::WrongState(_) => "wrong_state",
             Self::Invalid(_) => "validation",
             Self::IdempotencyMismatch => "idempotency_mismatch",
-            Self::RateLimited(_) => "rate_limited",
+            Self::RateLimited(_) | Self::LimitReached(..) => "rate_limited",
             Self::Unavailable { .. } => "unavailable",
             Self::OutcomeUnknown => "outcome_unknown",
             Self::Internal => "internal",
@@ -187,6 +190,7 @@ impl ApiError {
     fn message(&self) -> Cow<'static, str> {
         match self {
             Self::Malformed(message)
+| Self::LimitReached(message, _)
             | Self::InstanceUnavailable(message)
             | Self::UnsupportedByChannel(message) => message.clone().into(),
             Self::NoOpenWindow => {
@@ -234,6 +238,7 @@ impl ApiError {
     const fn retry_after(&self) -> Option<u64> {
         match self {
             Self::RateLimited(seconds)
+            | Self::LimitReached(_, seconds)
             | Self::Unavailable {
                 retry_after: seconds,
                 ..
@@ -393,10 +398,7 @@ impl From<ChangeError> for ApiError {
 impl From<AcceptError> for ApiError {
     fn from(error: AcceptError) -> Self {
         match error {
-            AcceptError::InstanceUnavailable(reason) => Self::InstanceUnavailable(format!(
-                "The instance is not available: {}.",
-                reason.label().replace('_', " ")
-            )),
+            AcceptError::InstanceUnavailable(reason) => linked_phones::unavailable(reason),
             AcceptError::AccountOverloaded => {
                 Self::unavailable("too many requests of this account wait to be stored")
             }

@@ -6,11 +6,12 @@ use std::collections::BTreeMap;
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 use crate::auth::AuthScheme;
-use crate::dashboard::instances::channel as instance_channel;
+use crate::dashboard::instances::{channel as instance_channel, pairing};
 use crate::dashboard::{api_keys, audit, instances as own_instances, login, pacing};
 use crate::integration::batches::{create, preview, retry};
 use crate::integration::contacts::import as contact_import;
 use crate::integration::instances::commands as instance_commands;
+use crate::integration::linked_phones::{groups, numbers, typing};
 use crate::integration::media::{self, content, upload as media_upload};
 use crate::integration::people;
 use crate::integration::sends::{media as send_media, rich, template};
@@ -21,7 +22,7 @@ use crate::integration::webhooks::{
 };
 use crate::integration::{
     batches, bulk, changes, channel_templates, contacts, inbound, instances, me, message_statuses,
-    messages, sends, stats, suppressions, templates, webhooks,
+    messages, sends, stats, suppressions, templates, votes, webhooks,
 };
 use crate::middleware::RouteClass::{self, AcceptsMessages, NoTimeout};
 use crate::openapi::{self, ApiSide};
@@ -113,6 +114,11 @@ fn dashboard_routes(classes: &mut RouteClasses) -> OpenApiRouter<ApiState> {
         route!(own_instances::logout_instance),
         route!(instance_channel::check_instance),
         route!(instance_channel::register_instance),
+        route!(
+            pairing::start_pairing,
+            pairing::get_pairing,
+            pairing::cancel_pairing
+        ),
         route!(pacing::get_pacing, pacing::set_pacing),
         route!(audit::list_audit),
     ];
@@ -142,6 +148,9 @@ fn shared_routes() -> Vec<Route> {
         route!(messages::get_message_status),
         route!(message_statuses::get_message_statuses),
         route!(messages::cancel_message),
+        route!(sends::corrections::edit_message).class(AcceptsMessages),
+        route!(sends::corrections::delete_message).class(AcceptsMessages),
+        route!(votes::get_message_votes),
     ];
     let instances = vec![
         route!(instances::list_instances),
@@ -150,6 +159,10 @@ fn shared_routes() -> Vec<Route> {
         route!(instance_commands::pause_instance),
         route!(instance_commands::resume_instance),
         route!(instance_commands::purge_instance),
+        route!(groups::list_groups),
+        route!(groups::get_group),
+        route!(numbers::check_numbers),
+        route!(typing::send_typing),
     ];
     let contacts = vec![
         route!(contacts::list_contacts, contacts::create_contact),

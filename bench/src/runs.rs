@@ -26,6 +26,7 @@ mod hop;
 mod idle;
 mod join;
 mod latency;
+mod linked_phones;
 mod media_batch;
 mod overload;
 mod paced;
@@ -56,7 +57,9 @@ impl Benchmark {
 }
 
 pub(crate) fn all() -> impl Iterator<Item = &'static Benchmark> {
-    OF_SINGLE_NODES.iter().chain(OF_CLUSTERS)
+    let can_run =
+        |it: &&Benchmark| cfg!(feature = "web-test-server") || !it.name.starts_with("web_");
+    OF_SINGLE_NODES.iter().chain(OF_CLUSTERS).filter(can_run)
 }
 
 const OF_SINGLE_NODES: &[Benchmark] = &[
@@ -201,6 +204,16 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(send_template::run(run)),
     },
     Benchmark {
+        name: "web_send",
+        what: "texts of a linked phone to new and known contacts: CPU beside Baileys",
+        run: |run| Box::pin(linked_phones::send(run)),
+    },
+    Benchmark {
+        name: "web_idle",
+        what: "memory of 2,000 connected, idle linked phones",
+        run: |run| Box::pin(linked_phones::idle(run)),
+    },
+    Benchmark {
         name: "overload",
         what: "overload for a minute: responses, memory, recovery",
         run: |run| Box::pin(overload::run(run)),
@@ -242,6 +255,11 @@ const OF_CLUSTERS: &[Benchmark] = &[
         name: "handoff",
         what: "stop a node under load: pauses, failed requests, unknown outcomes",
         run: |run| Box::pin(handoff::run(run)),
+    },
+    Benchmark {
+        name: "web_moves",
+        what: "drain a node with 300 linked phones, kill another: time until all are connected",
+        run: |run| Box::pin(linked_phones::moves(run)),
     },
     Benchmark {
         name: "join",

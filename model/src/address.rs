@@ -1,5 +1,5 @@
-//! Recipient addresses: phone numbers, or user ids that the messaging service assigns to people who
-//! hide their number.
+//! Recipient addresses: phone numbers, or ids that the channel assigns to people who hide their
+//! number, and to groups.
 //!
 //! Message order, opt-outs and deduplication compare addresses. A phone number is stored as an
 //! integer and a user id as text, so that data from versions without user ids remains readable.
@@ -20,14 +20,23 @@ pub const MAX_USER_ID: usize = 128;
 /// Marks a user id that is the same for several linked business portfolios, as in `US.ENT.1`.
 const LINKED: &str = "ENT.";
 
+/// End of the hidden id under which a linked phone knows a person.
+const HIDDEN: &str = "@lid";
+
+const GROUP: &str = "@g.us";
+
+/// Maximum length of a hidden id or a group's id without its end. Those in use have up to 26.
+const MAX_CHAT_ID: usize = 40;
+
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Address {
     Phone(Phone),
     User(UserId),
 }
 
-/// Business-scoped user id: two letters of a country, a dot, then letters and digits, for example
-/// `US.13491208655302741918`.
+/// An id that a channel assigns. The Cloud API has business-scoped ones, such as
+/// `US.13491208655302741918`. Linked phones have hidden ids, such as `100000000000001@lid`, and ids
+/// of groups, such as `120363000000000001@g.us`; these two are stored from format 3 on.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct UserId(Arc<str>);
 
@@ -58,9 +67,27 @@ impl Address {
         Ok(Self::Phone(Phone::read(text, country)?))
     }
 
+    /// Like [`Self::read`], and also parses a hidden id or the id of a group.
+    pub fn read_chat(text: &str, country: Option<Country>) -> Result<Self, InvalidAddress> {
+        let id = text.trim_matches(|c: char| c.is_whitespace() || is_invisible(c));
+        if is_chat_id(id) {
+            return id.parse().map(Self::User);
+        }
+        Self::read(text, country)
+    }
+
+    pub fn is_group(&self) -> bool {
+        matches!(self, Self::User(id) if id.0.ends_with(GROUP))
+    }
+
+    /// Whether this is a hidden id or a group.
+    pub fn needs_linked_phone(&self) -> bool {
+        matches!(self, Self::User(id) if !looks_like_user_id(&id.0))
+    }
+
     /// Parses a phone number in E.164, or a user id: the stored forms.
     pub fn parse(text: &str) -> Result<Self, InvalidAddress> {
-        if looks_like_user_id(text) {
+        if looks_like_user_id(text) || is_chat_id(text) {
             return text.parse().map(Self::User);
         }
         Ok(Self::Phone(Phone::parse(text)?))
@@ -218,7 +245,7 @@ impl FromStr for UserId {
         let is_valid = id.is_some_and(|id| {
             (1..=MAX_USER_ID).contains(&id.len()) && id.bytes().all(|b| b.is_ascii_alphanumeric())
         });
-        is_valid
+        (is_valid || is_chat_id(text))
             .then(|| Self(text.into()))
             .ok_or(InvalidAddress::User)
     }
@@ -251,6 +278,16 @@ impl fmt::Debug for UserId {
 
 fn looks_like_user_id(text: &str) -> bool {
     matches!(text.as_bytes(), [a, b, b'.', ..] if a.is_ascii_uppercase() && b.is_ascii_uppercase())
+}
+
+/// The id of an old group has a hyphen between its digits.
+fn is_chat_id(text: &str) -> bool {
+    let is_digits = |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_digit());
+    let is_valid = |end: &str, parts: usize| {
+        let id = text.strip_suffix(end);
+        id.is_some_and(|id| id.len() <= MAX_CHAT_ID && id.splitn(parts, '-').all(is_digits))
+    };
+    is_valid(HIDDEN, 1) || is_valid(GROUP, 2)
 }
 
 /// 64-bit FNV-1a. Implemented here because a library may change its hash function.

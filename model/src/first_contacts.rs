@@ -36,6 +36,33 @@ pub const UNLIMITED: u32 = u32::MAX;
 /// before the channel has stated it. If it never does, counting all would be wasted.
 const COUNTED_WITHOUT_LIMIT: usize = 256;
 
+/// First contacts that the operator allows a linked phone. WhatsApp publishes no limit, and bans
+/// numbers that write to many strangers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Budget {
+    pub per_minute: u32,
+    pub per_day: u32,
+}
+
+impl Budget {
+    /// About what a busy person does by hand.
+    pub const DEFAULT: Self = Self {
+        per_minute: 5,
+        per_day: 50,
+    };
+
+    /// Highest value of both fields. It bounds the memory of the count.
+    pub const MAX: u32 = 100_000;
+}
+
+/// WhatsApp's own quota of new chats for a linked phone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChatQuota {
+    pub limit: u32,
+    pub used: u32,
+    pub resets_at: Option<Timestamp>,
+}
+
 /// People to whom the instance wrote first in the last 24 hours, by a hash of their address. Each
 /// takes about 100 bytes, and Meta's highest limit is 100,000.
 #[derive(Clone, Debug, Default)]
@@ -129,6 +156,13 @@ impl FirstContacts {
             used: u32::try_from(self.people.len()).unwrap_or(u32::MAX),
             frees: (frees(self.order.front()), frees(self.order.back())),
         })
+    }
+
+    /// Returns until when no person may be added, if `per_minute` were added in the last minute.
+    pub fn minute_full_until(&self, per_minute: u32, now: Timestamp) -> Option<Timestamp> {
+        let oldest = self.order.len().checked_sub(per_minute as usize)?;
+        let (at, _) = self.order.get(oldest)?;
+        Some(*at + Duration::from_secs(60)).filter(|until| *until > now)
     }
 
     pub fn contains(&self, person: u64) -> bool {

@@ -212,6 +212,12 @@ impl Holds {
         all.max_by_key(|hold| hold.until)
     }
 
+    /// Returns the channel's hold of first contacts.
+    pub fn of_first_contacts(&self, now: Timestamp) -> Option<&Hold> {
+        let is_it = |hold: &&Hold| hold.scope == HoldScope::FirstContacts && !hold.is_own_limit();
+        self.active(now).find(is_it)
+    }
+
     pub fn active(&self, now: Timestamp) -> impl Iterator<Item = &Hold> {
         self.0.iter().filter(move |hold| hold.until > now)
     }

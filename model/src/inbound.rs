@@ -8,7 +8,7 @@ use crate::id::MediaId;
 use crate::phone::Phone;
 use crate::time::Timestamp;
 
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InboundMessage {
     /// Id of this message at the channel.
     pub channel_id: Box<str>,
@@ -24,7 +24,7 @@ pub struct InboundMessage {
     pub selected: Option<Selected>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub media: Option<InboundMedia>,
-    /// Channel id of the message that this one answers or reacts to.
+    /// Channel id of the message that this one answers, reacts to, votes in, edits or deletes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply_to: Option<Box<str>>,
     /// New addresses of the sender, if this is a notice that their number or user id changed.
@@ -33,6 +33,12 @@ pub struct InboundMessage {
     /// The message as the channel reported it, in JSON, if it has at most [`Self::MAX_OBJECT`] bytes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub channel_object: Option<Box<str>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub group: Option<UserId>,
+    /// The choices of a vote. A transport reports the SHA-256 of each, in lower-case hexadecimal.
+    /// The stored message has their names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub options: Vec<Box<str>>,
 }
 
 /// The person who wrote. The channel may hide the phone number, and older messages have no user id.
@@ -40,7 +46,7 @@ pub struct InboundMessage {
 pub struct Sender {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub phone: Option<Phone>,
-    /// Business-scoped user id.
+    /// Business-scoped user id, or hidden id.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub user: Option<UserId>,
     /// Display name that the person chose.
@@ -57,6 +63,14 @@ impl InboundMessage {
 
     /// Kind of a notice from the channel itself, for example about a changed phone number.
     pub const NOTICE: &str = "system";
+
+    pub const POLL_VOTE: &str = "poll_vote";
+
+    /// Kind of a message that has the new text of an earlier one.
+    pub const EDIT: &str = "edit";
+
+    /// Kind of a message that takes an earlier one back.
+    pub const DELETE: &str = "delete";
 
     /// Returns whether a person wrote the message. Only then does the channel allow free-form
     /// replies.

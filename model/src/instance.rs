@@ -92,16 +92,42 @@ pub enum CloseReason {
     Banned,
     /// The actor failed repeatedly and stays stopped until an operator reconnects the instance.
     Quarantined,
+    /// No phone is linked. This and the following reasons occur only with linked phones.
+    Unpaired,
+    /// See [`Ban`].
+    TemporarilyBanned,
+    /// WhatsApp refuses the client version. The instance connects again when that changes.
+    ClientOutdated,
+    /// WhatsApp refuses the login for another reason. The keys are kept.
+    LoginRefused,
+}
+
+/// What WhatsApp said when it banned the number of a linked phone.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ban {
+    pub is_temporary: bool,
+    pub code: u32,
+    /// The cause, as a sentence for the operator.
+    pub cause: Box<str>,
+    /// No connect is made before this time. `None`: a person decides.
+    pub until: Option<Timestamp>,
+    pub url: Option<Box<str>>,
+    /// The notice as WhatsApp sent it. It may have a token for an appeal, which is sent only once.
+    pub notice: Option<Box<str>>,
 }
 
 impl CloseReason {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 10] = [
         Self::Disconnected,
         Self::Offline,
         Self::Replaced,
         Self::LoggedOut,
         Self::Banned,
         Self::Quarantined,
+        Self::Unpaired,
+        Self::TemporarilyBanned,
+        Self::ClientOutdated,
+        Self::LoginRefused,
     ];
 
     /// Value in the API.
@@ -113,12 +139,16 @@ impl CloseReason {
             Self::LoggedOut => "logged_out",
             Self::Banned => "banned",
             Self::Quarantined => "quarantined",
+            Self::Unpaired => "unpaired",
+            Self::TemporarilyBanned => "temporarily_banned",
+            Self::ClientOutdated => "client_outdated",
+            Self::LoginRefused => "login_refused",
         }
     }
 
     /// Returns whether a person has to act. Until then, new messages are refused, unless
     /// `queue_while_disconnected` is set for the instance.
     pub const fn is_terminal(self) -> bool {
-        matches!(self, Self::LoggedOut | Self::Banned)
+        matches!(self, Self::LoggedOut | Self::Banned | Self::Unpaired)
     }
 }

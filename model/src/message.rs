@@ -18,8 +18,8 @@ mod text;
 
 pub use media::{MediaFile, MediaKind, MediaMessage};
 pub use payload::{
-    Button, Buttons, ContactCard, LinkButton, List, ListRow, Location, MessageKey, Payload, Poll,
-    Reaction, Section, TemplateMessage,
+    Button, Buttons, ContactCard, Edit, LinkButton, List, ListRow, Location, MessageKey, Payload,
+    Poll, Reaction, Section, TemplateMessage,
 };
 pub use text::{MessageText, share_texts};
 
@@ -97,9 +97,11 @@ pub enum Purpose {
     Marketing,
     /// Codes, receipts, replies. Default for other messages.
     Service,
-    /// The only message that a person's own opt-out does not stop. No client can choose this purpose.
-    /// It is stored from format 3 on.
+    /// A person's own opt-out does not stop it. No client can choose this purpose or the next. Both
+    /// are stored from format 3 on.
     OptOutConfirmation,
+    /// Takes a sent message back, so no opt-out stops it.
+    Deletion,
 }
 
 impl Purpose {
@@ -107,7 +109,7 @@ impl Purpose {
     pub const fn label(self) -> &'static str {
         match self {
             Self::Marketing => "marketing",
-            Self::Service | Self::OptOutConfirmation => "service",
+            Self::Service | Self::OptOutConfirmation | Self::Deletion => "service",
         }
     }
 

@@ -46,6 +46,10 @@ impl StopWords {
 
     /// Interprets a message as a stop word, a stop button or a start word.
     pub fn read_message(&self, message: &InboundMessage) -> Option<Wish> {
+        // In a group, a stop word may be meant for anybody. A vote is no text of the person.
+        if message.group.is_some() || *message.kind == *InboundMessage::POLL_VOTE {
+            return None;
+        }
         match (message.template_button(), &message.selected, &message.text) {
             (Some(label), ..) => self.read_button(label),
             (None, None, Some(text)) => self.read_text(text),

@@ -95,6 +95,7 @@ impl Suppressions {
         let suppresses = |scope: OptOutScope| scope.suppresses(purpose);
         let scope = |consent: Consent| match purpose {
             Purpose::OptOutConfirmation => consent.account.scope(),
+            Purpose::Deletion => None,
             Purpose::Marketing | Purpose::Service => consent.scope(),
         };
         !self.is_empty() && scope(self.consent(recipient)).is_some_and(suppresses)

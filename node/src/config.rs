@@ -78,6 +78,8 @@ pub struct Config {
     /// File with the keys that encrypt secrets, if configured.
     pub secret_keys: Option<PathBuf>,
     pub cloud: CloudConfig,
+    #[cfg(feature = "web")]
+    pub web: zajil_web::WebConfig,
     /// Networks that webhooks of customers may reach in addition to public addresses.
     pub webhook_networks: Vec<AddressRange>,
     /// Maximum number of concurrent posts to one webhook.
@@ -133,6 +135,13 @@ impl Config {
                 proxy: layers.optional("cloud.proxy"),
                 tls_ca: layers.optional("cloud.tls_ca").map(PathBuf::from),
             },
+            #[cfg(feature = "web")]
+            web: zajil_web::WebConfig {
+                client_version: text("web.client_version")
+                    .parse()
+                    .expect("the value was checked"),
+                url: layers.optional("web.url"),
+            },
             webhook_networks: networks(layers, "webhooks.allow_networks"),
             webhook_concurrency: count(layers, "webhooks.max_concurrency"),
             media_quota: size(layers, "media.account_quota"),
@@ -174,6 +183,17 @@ fn check_together(layers: &mut Layers) {
         layers.reject(
             "operations.listen",
             "another address than api.listen".to_owned(),
+        );
+    }
+    #[cfg(feature = "web")]
+    if layers
+        .text("web.client_version")
+        .parse::<zajil_web::ClientVersion>()
+        .is_err()
+    {
+        layers.reject(
+            "web.client_version",
+            "auto, or a version such as 2.3000.1040000000".to_owned(),
         );
     }
     shared::check(layers);

@@ -324,10 +324,17 @@ async fn start_engine(
         egress.clone(),
     );
     let cloud = cloud.context("cannot set up the client of the Cloud API")?;
+    #[cfg(feature = "web")]
+    let web = zajil_web::WebFactory::new(config.web.clone(), Arc::clone(clock), tasks.clone());
     let ports = EnginePorts {
         store: Arc::clone(store),
         clock: Arc::clone(clock),
-        transports: vec![Arc::new(simulator), Arc::new(cloud)],
+        transports: vec![
+            Arc::new(simulator),
+            Arc::new(cloud),
+            #[cfg(feature = "web")]
+            Arc::new(web.context("cannot set up the channel web")?),
+        ],
         secrets: secret_keys::load(config)?,
         cluster_access,
         seed,

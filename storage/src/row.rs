@@ -45,7 +45,7 @@ pub enum Table {
     /// Audit log: partition = account id, sort = time and a counter.
     Audit = 16,
     /// State of instances: partition = instance id, sort = name of the value. The sort key of the
-    /// checkpoint (pacing, quarantine, batch parts) is empty.
+    /// checkpoint (pacing, quarantine, batch parts) is empty. Also the linked devices of a shard.
     Checkpoints = 17,
     /// Account of a batch: partition = batch id, sort empty.
     BatchOwners = 18,
@@ -107,11 +107,13 @@ pub enum Table {
     /// Links between the addresses of people: partition = account id and address. Also requests to
     /// opt out and in, in partitions that begin with a name.
     People = 39,
+    /// Encrypted keys of linked devices, in partitions that begin with a name. Never exported.
+    DeviceRows = 40,
 }
 
 impl Table {
     /// All tables, ordered by number. [`from_number`](Self::from_number) relies on this order.
-    pub const ALL: [Self; 40] = [
+    pub const ALL: [Self; 41] = [
         Self::Meta,
         Self::Accounts,
         Self::Users,
@@ -152,6 +154,7 @@ impl Table {
         Self::ChannelMedia,
         Self::MediaDownloads,
         Self::People,
+        Self::DeviceRows,
     ];
 
     pub fn from_number(number: u8) -> Option<Self> {

@@ -6,9 +6,10 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, Shard};
+use zajil_model::time::Timestamp;
 
 use crate::FeedItem;
-use crate::row::{RowKey, Table};
+use crate::row::{RowKey, RowWrite, Table};
 
 mod check;
 mod error;
@@ -55,6 +56,18 @@ pub fn held_row_key() -> RowKey {
     meta("restored")
 }
 
+/// Returns the key of the row with the time of the last restore or import. It outlasts the hold. A
+/// device that was paired under another value has old keys, which must not be used again.
+pub fn last_restore_row_key() -> RowKey {
+    meta("last_restore")
+}
+
+/// Returns the writes that mark a store as restored: they discard its devices, and hold sending.
+pub fn restore_marks(now: Timestamp) -> Vec<RowWrite> {
+    let put = |key| RowWrite::put(key, now.as_micros().to_string().into_bytes());
+    vec![put(last_restore_row_key()), put(held_row_key())]
+}
+
 /// Returns the key of a row that exists during an import. If the row exists and no import is
 /// running, an import was interrupted: the store is incomplete and must not be served.
 pub fn unfinished_row_key() -> RowKey {
@@ -85,11 +98,12 @@ const fn shard_of(account: AccountId, item: &FeedItem) -> Shard {
 /// Whether an export contains the row. Rows that only concern one store or cluster are left out.
 fn is_exported(key: &RowKey) -> bool {
     match key.table {
-        Table::Members | Table::Leases | Table::ShardOwners => false,
+        Table::Members | Table::Leases | Table::ShardOwners | Table::DeviceRows => false,
         Table::Meta => {
             let own = [EPOCH, CEILING, STORE].map(meta);
             let is_feed_shard = key.partition.starts_with(FEED_SHARDS.as_bytes());
-            let is_marker = *key == held_row_key() || *key == unfinished_row_key();
+            let is_marker =
+                [held_row_key(), last_restore_row_key(), unfinished_row_key()].contains(key);
             !is_marker && !is_feed_shard && !own.contains(key)
         }
         _ => true,

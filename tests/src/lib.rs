@@ -18,6 +18,7 @@ pub mod fault_injection;
 pub mod http;
 pub mod interface;
 pub mod ledger;
+pub mod linked_phones;
 pub mod load;
 pub mod metrics_page;
 pub mod network;

@@ -10,22 +10,24 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use serde::{Deserialize, Serialize};
+use zajil_model::address::Address;
 use zajil_model::advice::Advice;
-use zajil_model::hold::{Hold, HoldScope};
+use zajil_model::first_contacts::Budget;
 use zajil_model::id::{AccountId, Epoch, InstanceId};
-use zajil_model::inbound::{InboundMessage, Sender};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::{Message, MessageRef};
 use zajil_model::pace::PaceSpec;
 use zajil_model::phone::Phone;
-use zajil_model::refusal::{ChannelError, Failure, Refusal};
+use zajil_model::refusal::Failure;
 use zajil_model::suppression::Cleared;
-use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
+use device::{CallError, Device, DeviceAnswer, DeviceCall};
+
 pub mod callback;
+pub mod device;
 pub mod event_queue;
+mod events;
 pub mod fields;
 pub mod management;
 pub mod media;
@@ -34,6 +36,7 @@ pub mod secrets;
 pub mod sink;
 
 pub use callback::{Callback, CallbackRoute, Notice, Verifier};
+pub use events::{Quality, SessionEvent, TransportEvent};
 pub use fields::{Field, FieldFault, Unfit};
 pub use management::{Check, Management, ManagementError};
 pub use media::{MediaBytes, MediaIdError, MediaIds, NoMedia, UploadedMedia};
@@ -77,6 +80,11 @@ pub struct Capabilities {
     /// Whether the channel assigns its own message ids. If so, replies and reactions refer to these
     /// ids.
     pub names_messages: bool,
+    /// Whether the instance is a linked device of a phone: it has to be paired, gets a [`Device`],
+    /// and stays connected while it is idle.
+    pub is_device: bool,
+    /// If set, each message to a person whom [`Transport::knows`] not is a first contact.
+    pub first_contacts: Option<Budget>,
 }
 
 impl Capabilities {
@@ -89,6 +97,8 @@ impl Capabilities {
             report_timeout: Duration::ZERO,
             reply_window: None,
             names_messages: false,
+            is_device: false,
+            first_contacts: None,
         }
     }
 }
@@ -112,6 +122,8 @@ pub struct TransportSpec {
     /// Source of the ids that files have at the channel. A message with a file must contain such an
     /// id.
     pub media: Arc<dyn MediaIds>,
+    /// Set if [`Capabilities::is_device`].
+    pub device: Option<Arc<dyn Device>>,
 }
 
 /// Whether to wait for answers when a transport stops.
@@ -136,156 +148,10 @@ pub enum OpenError {
     /// The secrets could not be decrypted.
     #[error("cannot decrypt the secrets of the instance: {0}")]
     Secrets(#[from] SecretsError),
-}
-
-/// Event that a transport reports to the owner of its instance.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum TransportEvent {
-    /// The channel's server confirmed the message. Only this event means `sent`.
-    Acked {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// Time of the ack, by the clock of this node.
-        at: Timestamp,
-    },
-    /// Instead of `Acked`: the channel accepted the message, but decides later whether to send it.
-    /// Then it reports `Acked` or `Refused`.
-    HeldBack {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// Time of the answer.
-        at: Timestamp,
-    },
-    /// The channel's own words about the refusal that follows.
-    Explained {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// Code, text and trace id.
-        error: Box<ChannelError>,
-    },
-    /// The server or the transport refused the message. It was certainly not delivered.
-    ///
-    /// After an ack, a permanent refusal fails the message. Any other leaves it as it is, and has
-    /// only its effect on other messages.
-    Refused {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// How to continue with the message and its instance.
-        refusal: Refusal,
-        /// The channel's error code; 0 if it has none.
-        code: u32,
-        /// Time of the refusal.
-        at: Timestamp,
-    },
-    /// The outcome is unknown: the message may have reached the server, and no answer will arrive.
-    Ambiguous {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// When the outcome became unknown.
-        at: Timestamp,
-    },
-    /// Receipt: the message was delivered to the phone.
-    Received {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// Time of the delivery.
-        at: Timestamp,
-    },
-    /// Receipt: the recipient opened the message.
-    Read {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// Time of the opening.
-        at: Timestamp,
-    },
-    /// Receipt: the recipient played the voice note or video. Implies `Read`.
-    Played {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// Time of the playing.
-        at: Timestamp,
-    },
-    /// The channel assigned its own id to a message. Replies from people refer to this id.
-    Named {
-        /// WhatsApp id of the message.
-        wa_id: WaId,
-        /// Id that the channel assigned.
-        channel_id: Box<str>,
-        /// Time at which the message was sent.
-        at: Timestamp,
-    },
-    /// A template may have changed, and has to be read again. The event does not say how, so its
-    /// order among others does not matter.
-    Template {
-        /// Name of the template, if the channel announced the change. `None` if a refusal suggests
-        /// one.
-        name: Option<Box<str>>,
-    },
-    /// A person wrote to the instance.
-    Inbound(Box<InboundMessage>),
-    /// A person opted out of marketing messages, or in again.
-    Preference {
-        /// The person.
-        sender: Sender,
-        /// `true` to opt out, `false` to opt in again.
-        stop_marketing: bool,
-        /// Time of the choice.
-        at: Timestamp,
-    },
-    /// The channel rated the number or changed its limits.
-    Quality(Quality),
-    /// The status of the session changed.
-    Session(SessionEvent),
-}
-
-/// Change of an instance's session.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum SessionEvent {
-    /// The instance can send.
-    Online {
-        /// Phone number of the instance, if the channel reports it.
-        phone: Option<Phone>,
-    },
-    /// The instance cannot send. The transport reconnects automatically.
-    Offline {
-        /// Reason, as text for people.
-        reason: String,
-    },
-    /// Another client took over the session. Do not reconnect: the two clients would displace each
-    /// other forever.
-    Replaced,
-    /// The phone ended the session. The number has to be paired again.
-    LoggedOut,
-    /// WhatsApp banned the number.
-    Banned,
-    /// The channel restricts what the instance may send, until a given time.
-    Restricted(Hold),
-    /// The channel lifted a restriction early.
-    Lifted {
-        /// Messages that may be sent again.
-        scope: HoldScope,
-        /// Name and language of the template, if the scope is a template.
-        template: Option<(Box<str>, Box<str>)>,
-    },
-}
-
-/// Rating and limits of a phone number. Unknown values are `None`.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Quality {
-    /// `high`, `medium` or `low`.
-    #[serde(default)]
-    pub rating: Option<Box<str>>,
-    /// Maximum number of people per day to whom the number may send the first message of a
-    /// conversation. The text is the channel's own, such as `TIER_2K`.
-    #[serde(default)]
-    pub messaging_limit: Option<Box<str>>,
-    /// Maximum number of messages per second.
-    #[serde(default)]
-    pub per_second: Option<u32>,
-    /// The limit in `messaging_limit` as a number. It applies to all numbers of the business
-    /// together, within 24 hours. [`u32::MAX`]: no limit.
-    #[serde(default)]
-    pub people_a_day: Option<u32>,
+    #[error("no phone is linked")]
+    Unpaired,
+    #[error(transparent)]
+    Device(#[from] device::DeviceError),
 }
 
 /// Open connection of one instance to its channel.
@@ -305,7 +171,18 @@ pub trait Transport: Send + Sync + fmt::Debug {
         true
     }
 
-    /// Stops the transport.
+    /// Whether the phone has a chat with a person already. In doubt, it has none.
+    async fn knows(&self, _person: &Address) -> bool {
+        false
+    }
+
+    /// Asks the channel over the session of a linked device. The caller sets the time limit.
+    async fn call(&self, _call: DeviceCall) -> Result<DeviceAnswer, CallError> {
+        Err(CallError::Unsupported)
+    }
+
+    /// Stops the transport. That of a linked device returns after its last write, with its connection
+    /// closed. Dropping it also closes the connection.
     async fn stop(&self, mode: StopMode);
 }
 
@@ -346,6 +223,16 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     /// [`Unfit`] lists the kinds that the channel can send, or the fields that exceed its limits.
     fn accepts(&self, _message: &Message) -> Result<(), Unfit> {
         Ok(())
+    }
+
+    /// Returns a sentence for the sender if the channel sends a message in another form.
+    fn warning(&self, _message: &Message) -> Option<&'static str> {
+        None
+    }
+
+    /// Downloads a file that a linked device has received. `id` is the one of its inbound message.
+    async fn download_for_device(&self, _id: &str) -> Result<MediaBytes, ManagementError> {
+        Err(management::no_media())
     }
 
     /// The channel's id of the instance's number. An account cannot connect the same number twice.

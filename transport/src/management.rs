@@ -107,7 +107,7 @@ pub trait Management: Send + Sync + fmt::Debug {
     }
 }
 
-fn no_media() -> ManagementError {
+pub(crate) fn no_media() -> ManagementError {
     ManagementError::Refused {
         code: 0,
         message: "the channel has no media".to_owned(),

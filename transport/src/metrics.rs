@@ -73,6 +73,7 @@ impl TransportMetrics {
                 TransportEvent::Quality(_) => 8,
                 // Comes with an ack or a refusal, which is already counted.
                 TransportEvent::Named { .. } | TransportEvent::Explained { .. } => continue,
+                TransportEvent::Linked(_) => continue,
                 // Comes with a refusal, which is already counted.
                 TransportEvent::Template { .. } => continue,
             };

@@ -109,24 +109,29 @@ impl Callbacks {
     async fn append_new(
         &self,
         (instance, epoch): (&Instance, Epoch),
-        replies: Vec<Reply>,
+        mut replies: Vec<Reply>,
         mut content: Content<'_>,
         count: Option<DayCount>,
     ) -> Result<Option<DayCount>, EngineError> {
         let (store, format) = (&*self.node.store, self.node.format());
         let answered = read_all(
             replies
-                .iter()
+                .iter_mut()
                 .map(|reply| self.answered(instance.id, reply)),
         );
         let answered = answered.await?;
         let first = self.issue_ids(instance, replies.len()).await?;
         let (mut group, mut records) = (RowGroup::default(), Vec::new());
+        let mut in_group = BTreeMap::new();
         for ((reply, reply_to), index) in replies.into_iter().zip(answered).zip(0..) {
             let id = first.plus(index);
             let channel_id = reply.channel_id(instance.id);
             channel_id.put_ours(id, format, &mut group);
             if let Reply::Message(message) = reply {
+                // After an outage, a message and its edit or deletion arrive together.
+                let quoted = message.reply_to.as_ref();
+                let reply_to = reply_to.or_else(|| in_group.get(quoted?).copied());
+                in_group.insert(message.channel_id.clone(), id);
                 records.push(self.record(instance, id, *message, reply_to));
             }
         }
@@ -219,34 +224,10 @@ impl Callbacks {
         Ok(rules)
     }
 
-    /// Returns our id of the message that a reply answers or reacts to.
-    async fn answered(
+    pub(super) async fn our_ids(
         &self,
-        instance: InstanceId,
-        reply: &Reply,
-    ) -> Result<Option<MessageId>, StoreError> {
-        let Reply::Message(message) = reply else {
-            return Ok(None);
-        };
-        let Some(text) = message.reply_to.as_deref() else {
-            return Ok(None);
-        };
-        for day in ids::kept_days(message.at.day()) {
-            let found = self
-                .our_ids(vec![ChannelId {
-                    instance,
-                    day,
-                    text,
-                }])
-                .await?;
-            if let [Some(id)] = found[..] {
-                return Ok(Some(id));
-            }
-        }
-        Ok(None)
-    }
-
-    async fn our_ids(&self, all: Vec<ChannelId<'_>>) -> Result<Vec<Option<MessageId>>, StoreError> {
+        all: Vec<ChannelId<'_>>,
+    ) -> Result<Vec<Option<MessageId>>, StoreError> {
         let mut has_earlier = BTreeMap::new();
         for key in all
             .iter()

@@ -11,10 +11,10 @@ use crate::channel::ids::ChannelId;
 #[derive(Debug)]
 pub(super) enum Reply {
     Message(Box<InboundMessage>),
-    /// A choice in the settings of the channel.
-    Preference {
+    /// The addresses of a person, perhaps with their choice in the settings of the channel.
+    Notice {
         sender: Sender,
-        wish: Wish,
+        wish: Option<Wish>,
         at: Timestamp,
         /// Stands in for an id, which the channel does not give it.
         key: String,
@@ -30,11 +30,21 @@ impl Reply {
         } else {
             Wish::Start(OptOutScope::Marketing)
         };
-        Self::Preference {
+        Self::Notice {
             sender,
-            wish,
+            wish: Some(wish),
             at,
             key,
+        }
+    }
+
+    pub(super) fn link(sender: Sender, at: Timestamp) -> Self {
+        let addresses: Vec<_> = sender.addresses().map(|one| one.to_string()).collect();
+        Self::Notice {
+            sender,
+            wish: None,
+            at,
+            key: addresses.join(" "),
         }
     }
 
@@ -42,7 +52,7 @@ impl Reply {
     pub(super) fn channel_id(&self, instance: InstanceId) -> ChannelId<'_> {
         let (at, text) = match self {
             Self::Message(message) => (message.at, &*message.channel_id),
-            Self::Preference { at, key, .. } => (*at, key.as_str()),
+            Self::Notice { at, key, .. } => (*at, key.as_str()),
         };
         let day = at.day();
         ChannelId {
@@ -58,16 +68,16 @@ impl Reply {
                 let wish = words.read_message(message)?;
                 OptOutRequest::of_person(&message.sender, wish, REPLY, message.at)
             }
-            Self::Preference {
+            Self::Notice {
                 sender, wish, at, ..
-            } => OptOutRequest::of_person(sender, *wish, CHANNEL, *at),
+            } => OptOutRequest::of_person(sender, (*wish)?, CHANNEL, *at),
         }
     }
 
     pub(super) fn links(&self) -> Vec<AddressLink> {
         match self {
             Self::Message(message) => AddressLink::of_message(message),
-            Self::Preference { sender, .. } => AddressLink::of_person(sender),
+            Self::Notice { sender, .. } => AddressLink::of_person(sender),
         }
     }
 

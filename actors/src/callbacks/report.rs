@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use futures_util::future::{join, try_join};
 use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::instance::Instance;
 use zajil_storage::StoredFormat;
@@ -16,6 +17,7 @@ use zajil_transport::TransportEvent;
 
 use super::reply::Reply;
 use super::{Callbacks, late_failures};
+use crate::devices::Received;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
@@ -71,7 +73,7 @@ impl Callbacks {
             callback.on_events(instance.account, &instance.settings, &events);
         }
         let templates = self.read_templates(instance, take_templates(&mut events));
-        let sorted = Self::sort(events);
+        let sorted = self.sort(events);
         let stored = try_join(
             self.store_replies(instance, sorted.replies),
             self.store_statuses(instance, sorted.for_actor),
@@ -104,7 +106,24 @@ impl Callbacks {
         stored?.and(templates)
     }
 
-    fn sort(events: Vec<TransportEvent>) -> Sorted {
+    /// Starts the task that stores what linked devices receive. Each waits for its answer, which
+    /// bounds the tasks.
+    pub(crate) fn store_received(&self, mut received: mpsc::Receiver<Received>) {
+        let (shared, stop) = (self.clone(), self.node.stop.clone());
+        self.node
+            .tasks
+            .spawn(stop.run_until_cancelled_owned(async move {
+                while let Some((instance, events, caller)) = received.recv().await {
+                    let callbacks = shared.clone();
+                    shared.node.tasks.spawn(async move {
+                        // The caller may have stopped waiting.
+                        drop(caller.send(callbacks.store(&instance, events).await));
+                    });
+                }
+            }));
+    }
+
+    fn sort(&self, events: Vec<TransportEvent>) -> Sorted {
         let mut sorted = Sorted::default();
         for event in events {
             match event {
@@ -116,6 +135,11 @@ impl Callbacks {
                 } => {
                     let preference = Reply::preference(sender, stop_marketing, at);
                     sorted.replies.push(preference);
+                }
+                TransportEvent::Linked(sender) => {
+                    sorted
+                        .replies
+                        .push(Reply::link(sender, self.node.clock.now()));
                 }
                 _ => sorted.for_actor.push(event),
             }

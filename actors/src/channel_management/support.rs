@@ -3,7 +3,8 @@
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::barrier::Confirmations;
-use zajil_model::instance::TransportKind;
+use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_storage::StoredFormat;
 use zajil_transport::SecretsError;
 
 use crate::channel_management::ChannelManagement;
@@ -44,16 +45,26 @@ impl ChannelManagement {
     ///
     /// # Errors
     /// The reason, as a sentence for users.
-    pub async fn supported_everywhere(&self, kind: TransportKind) -> Result<(), String> {
+    pub async fn supported_everywhere(
+        &self,
+        kind: TransportKind,
+        settings: &TransportSettings,
+    ) -> Result<(), String> {
         let Some(factory) = self.channels.get(kind) else {
             return Err(format!("This node has no channel {kind}."));
         };
-        let has_secrets = factory.fields().iter().any(|field| field.secret);
+        let is_device = factory.capabilities(settings).is_device;
+        if is_device && self.node.format() < StoredFormat::V3 {
+            return Err(
+                "Linked phones need version 0.3 on all nodes: finish the upgrade.".to_owned(),
+            );
+        }
+        let has_secrets = is_device || factory.fields().iter().any(|field| field.secret);
         let own_key = self.channels.key_id().map(|id| id.to_string());
         if has_secrets && own_key.is_none() {
             return Err(SecretsError::NoKey.to_string());
         }
-        if kind == TransportKind::SIMULATOR || self.node.ownership.is_alone() {
+        if (kind == TransportKind::SIMULATOR && !is_device) || self.node.ownership.is_alone() {
             return Ok(());
         }
         let rows = self

@@ -8,6 +8,7 @@ use zajil_storage::FEED_RETENTION;
 
 use super::Engine;
 use crate::channel;
+use crate::devices;
 use crate::directory::DirectoryError;
 use crate::feed::event_rows::EVENTS;
 use crate::inbound;
@@ -51,6 +52,7 @@ impl Engine {
             channel::ids::delete_expired(self.rows(), now.day()).await?;
             channel::errors::delete_before(self.rows(), (now - retention).day()).await?;
             counted_people::delete_expired(self.rows(), now).await?;
+            devices::delete_expired(self.rows(), now).await?;
             inbound::delete_old_indexes(self.rows(), now, (now - retention).day()).await?;
         }
         failures.pop().map_or(Ok(()), Err)

@@ -23,6 +23,7 @@ use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
 use crate::channel_management::ChannelManagement;
 use crate::channel_templates::ChannelTemplates;
+use crate::devices::Devices;
 use crate::directory::{Directory, InstanceFeeds};
 use crate::feed::Feed;
 use crate::idempotency::Idempotency;
@@ -56,12 +57,21 @@ impl Features {
         let channel_management = ChannelManagement::new(node.clone(), directory.clone());
         let list = OptOutList::new(node.store.clone());
         let (reports, reported) = mpsc::channel(MAX_REPORTS);
+        let (receiving, received) = mpsc::channel(MAX_REPORTS);
+        let devices = Devices::new(
+            node.clone(),
+            directory.clone(),
+            media.clone(),
+            list.clone(),
+            receiving,
+        );
         let context = InstanceContext::new(
             node.clone(),
             directory.clone(),
             media.clone(),
             list.clone(),
             reports,
+            devices,
         );
         let instances = Instances::new(context, channel_management.clone());
         let audit_log = AuditLog::new(node.clone());
@@ -105,6 +115,7 @@ impl Features {
             acceptor.clone(),
         );
         callbacks.store_reports(reported);
+        callbacks.store_received(received);
         media.start_downloads();
         instances.start();
         if is_alone {

@@ -7,6 +7,7 @@ use zajil_storage::{RowStore, StoreError};
 use super::by_person::BY_PERSON;
 use super::earlier;
 use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, MESSAGES, SLOTS};
+use super::votes::VOTES;
 use super::window::{self, WINDOWS};
 
 /// Deletes the messages of an account that are from before a day.
@@ -47,5 +48,6 @@ pub(crate) async fn delete_old_indexes(
 ) -> Result<(), StoreError> {
     let oldest_window = (now - window::KEPT).day();
     WINDOWS.delete_before(store, oldest_window).await?;
+    VOTES.delete_before(store, oldest_kept).await?;
     BY_PERSON.delete_before(store, oldest_kept).await
 }

@@ -87,7 +87,7 @@ mod tests {
             media: None,
             reply_to: None,
             moved_to: None,
-            channel_object: None,
+            ..InboundMessage::default()
         };
         let record = InboundRecord {
             id: id(1),

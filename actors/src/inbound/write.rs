@@ -7,7 +7,7 @@ use zajil_storage::{RowStore, RowWrite, StoreError, StoredFormat};
 
 use super::tables::{ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, SLOTS};
 use super::tables::{day_of, message_row, slot_of};
-use super::{InboundRecord, by_person, earlier, window};
+use super::{InboundRecord, by_person, earlier, votes, window};
 use crate::rows::RowGroup;
 
 /// Number of messages that an instance got on a day. Only its owner changes it, so the owner need
@@ -44,6 +44,7 @@ impl NewMessages<'_> {
         group.rows.push(DAYS.row(account, day).put(&()));
         for record in self.records {
             by_person::add(group, account, record);
+            votes::add(group, record);
             window::add(group, record);
         }
         if self.format < StoredFormat::V3 {

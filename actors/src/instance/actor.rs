@@ -56,7 +56,7 @@ use crate::instance::actor::queue_reader::ChunkOrder;
 use crate::instance::actor::read_tracker::ReadTracker;
 pub use crate::instance::actor::schedule::DueMessages;
 use crate::instance::actor::schedule::ScheduleReader;
-use crate::instance::actor::session::SessionManager;
+use crate::instance::actor::session::{LinkedDevice, SessionManager};
 use crate::instance::context::InstanceContext;
 use crate::instance::crash_tracker::SharedCrashTracker;
 
@@ -195,6 +195,7 @@ impl Actor for InstanceActor {
             None => parts::read_unsettled(&context, instance.id).await,
         };
         let daily_limit = DailyLimit::read(&context, instance.id, saved.people_a_day).await?;
+        let device = LinkedDevice::read(&context, &instance, saved.ban.clone()).await?;
         let moved = context.directory.moved_to_marketing(&instance).await?;
         let mut inbox = Inbox::new(&parts);
         inbox.count_unseen(store, instance.id).await?;
@@ -230,7 +231,7 @@ impl Actor for InstanceActor {
             defers_events: false,
             outcomes: OutcomeBuffer::new(&me, epoch),
             reads: ReadTracker::default(),
-            session: SessionManager::new(&me, saved.closed),
+            session: SessionManager::new(&me, saved.closed, device),
             holds: ActiveHolds::new(saved.holds.clone()),
             window: MessageWindow::new(),
             housekeeping: Housekeeping::new(mono, saved),
@@ -314,7 +315,8 @@ impl InstanceState {
             self.read_part(batch);
         }
         self.schedule.request_read();
-        self.session.open(&self.me);
+        self.apply_budget();
+        self.session.start(&self.me);
     }
 
     fn handle_message(&mut self, msg: InstanceMsg) {
@@ -347,6 +349,17 @@ impl InstanceState {
             InstanceMsg::TransportEvents => self.process_events(),
             InstanceMsg::Apply(instance, reply) => self.on_apply(instance, reply),
             InstanceMsg::Connect => self.session.reopen(&self.me),
+            InstanceMsg::Pairing(action, reply) => {
+                requests::answer(reply, self.session.pair(&self.me, action));
+            }
+            InstanceMsg::Transport(reply) => {
+                let is_usable = self.session.is_online() && self.me.may_send();
+                requests::answer(
+                    reply,
+                    self.session.transport().filter(|_| is_usable).cloned(),
+                );
+            }
+            InstanceMsg::Discard(reply) => self.session.unlink(&self.me, reply),
             InstanceMsg::Cancel(id, reply) => self.on_cancel(id, reply),
             InstanceMsg::Purge(reply) => self.on_purge(reply),
             InstanceMsg::PurgeStored(last) => self.on_purged(last),

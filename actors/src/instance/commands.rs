@@ -8,20 +8,25 @@ use tokio::time::timeout;
 
 use super::actor::InstanceMsg;
 use super::actor::handle::InstanceHandle;
-use crate::runtime::Barrier;
 use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError};
+use crate::runtime::{Barrier, EngineError};
 
 pub(crate) mod apply;
 pub(crate) mod cancel;
 pub(crate) mod connect;
+pub(crate) mod device_call;
+pub(crate) mod pairing;
 pub(crate) mod part_appended;
 pub(crate) mod part_outlook;
 pub(crate) mod part_state;
 pub(crate) mod purge;
 pub(crate) mod remove;
 pub(crate) mod session_status;
+pub(crate) mod unlink;
 pub(crate) mod view;
 pub(crate) mod wait_reason;
+
+const NO_ANSWER: EngineError = EngineError::Unavailable("the instance does not respond");
 
 /// Delay before another call to an actor that is still starting.
 const CALL_RETRY_DELAY: Duration = Duration::from_millis(10);

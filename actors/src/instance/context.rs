@@ -15,6 +15,7 @@ use super::actor::handover::ReceivedHandovers;
 use super::actor::status_reports::StatusReports;
 use super::totals::TotalsByInstance;
 use crate::channel::Channels;
+use crate::devices::Devices;
 use crate::directory::Directory;
 use crate::media::MediaLibrary;
 use crate::opt_outs::OptOutList;
@@ -41,6 +42,7 @@ pub struct InstanceContext {
     pub append_timer: Timer,
     pub channels: Channels,
     pub directory: Directory,
+    pub(crate) devices: Arc<Devices>,
     pub media: MediaLibrary,
     pub opt_outs: OptOutList,
     /// State that former owners of shards handed over.
@@ -70,6 +72,7 @@ impl InstanceContext {
         media: MediaLibrary,
         opt_outs: OptOutList,
         reports: mpsc::Sender<Report>,
+        devices: Devices,
     ) -> Self {
         let start_timer = || {
             let _sending = node.runtimes.sending.enter();
@@ -80,6 +83,7 @@ impl InstanceContext {
             append_timer: start_timer(),
             channels: directory.channels().clone(),
             directory,
+            devices: Arc::new(devices),
             media,
             opt_outs,
             handovers: ReceivedHandovers::default(),

@@ -64,6 +64,11 @@ impl Instances {
             wake_ups: self.wake_ups(),
             shards: context.node.ownership.owned(),
         });
+        let devices = self.registry.collect(|running| {
+            let is_device = context.channels.is_device(&running.instance);
+            is_device.then(|| running.handle.status().session)
+        });
+        context.node.metrics.gauges.set_devices(&devices);
         match self.node.store.backlogs().await {
             Ok(work) => context
                 .node

@@ -36,6 +36,10 @@ impl Instances {
         self.wait_guards_released(shard).await;
         let handed = self.collect_handovers(shard).await;
         self.drain_shard(shard).await;
+        self.context
+            .devices
+            .wait_stopped(|other| other == shard)
+            .await;
         handed
     }
 
@@ -44,9 +48,10 @@ impl Instances {
         self.registry.close_shard(shard).await;
     }
 
-    /// Drops the state that the former owner of a shard handed over.
+    /// Drops the state that the former owner of a shard handed over, and that of its devices.
     pub(crate) fn forget_handover(&self, shard: Shard) {
         self.context.handovers.forget(shard);
+        self.context.devices.forget_shard(shard);
     }
 
     /// Sends a request to every running instance of a shard.

@@ -3,9 +3,10 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::Hold;
 use zajil_model::id::InstanceId;
-use zajil_model::instance::SessionState;
+use zajil_model::instance::{Ban, SessionState};
 use zajil_model::pace::CapUsage;
 use zajil_model::phone::Phone;
 use zajil_model::refusal::ChannelError;
@@ -36,6 +37,18 @@ pub struct InstanceView {
     /// The channel's latest words for the error codes of `holds`.
     #[serde(default)]
     pub errors: Vec<ChannelError>,
+    #[serde(default)]
+    pub first_contacts: Option<FirstContactUsage>,
+    #[serde(default)]
+    pub device: Option<DeviceView>,
+}
+
+/// What WhatsApp has said about the session of a linked device.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct DeviceView {
+    /// Why the session is closed, or a warning about an open one.
+    pub detail: Option<String>,
+    pub ban: Option<Box<Ban>>,
 }
 
 /// Figures of an instance for the metrics.

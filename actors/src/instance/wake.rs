@@ -1,4 +1,4 @@
-//! Starts the actors of the instances that have unsettled messages.
+//! Starts the actors of the instances that have unsettled messages, and those of linked devices.
 
 use std::time::Duration;
 
@@ -38,12 +38,40 @@ impl Instances {
         });
     }
 
-    /// Starts every instance of the selected shards that has unsettled messages, with its batch
-    /// parts. Does nothing while sending is on hold.
+    /// Starts the instances of the selected shards that have work, and then their linked devices.
     ///
     /// # Errors
-    /// The last error. The other instances were started in spite of it.
-    pub(crate) async fn wake_all(&self, of: impl Fn(Shard) -> bool) -> Result<(), EngineError> {
+    /// One of the errors. The other instances were started in spite of it.
+    pub(crate) async fn wake_all(
+        &self,
+        of: impl Fn(Shard) -> bool + Sync,
+    ) -> Result<(), EngineError> {
+        let mut woken = self.wake_with_work(&of).await;
+        for shard in Shard::all() {
+            if of(shard) && self.node.ownership.owns(shard) {
+                woken = woken.and(self.wake_devices(shard).await);
+            }
+        }
+        woken
+    }
+
+    async fn wake_devices(&self, shard: Shard) -> Result<(), EngineError> {
+        let devices = &self.context.devices;
+        for id in devices.of_shard(shard).await? {
+            match self.instance(id).await? {
+                None => devices.discard(id, self.node.open_epoch(shard).await?, || {}),
+                Some(_) if self.registry.running(id).is_some() => {}
+                Some(instance) => {
+                    devices.mark_idle(id);
+                    self.registry.wake(&instance, Vec::new());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Starts each instance with its batch parts. Does nothing while sending is on hold.
+    async fn wake_with_work(&self, of: impl Fn(Shard) -> bool) -> Result<(), EngineError> {
         if self.node.is_sending_held() {
             return Ok(());
         }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use metrics::{Gauge, Unit, describe_gauge, gauge};
 use zajil_model::hold::HoldScope;
+use zajil_model::instance::{CloseReason, SessionState};
 use zajil_model::refusal::Reason;
 
 const RUNNING: &str = "zajil_instances_running";
@@ -12,6 +13,7 @@ const DAMAGED: &str = "zajil_instances_damaged";
 const RESTRICTED: &str = "zajil_instances_restricted";
 const BLOCKED: &str = "zajil_instances_blocked";
 const STALLED: &str = "zajil_instances_stalled";
+const DEVICES: &str = "zajil_linked_phones";
 const WINDOW_BYTES: &str = "zajil_window_bytes";
 const WAKE_UPS: &str = "zajil_wake_ups_waiting";
 const QUEUE: &str = "zajil_queue_messages";
@@ -27,6 +29,7 @@ pub struct Gauges {
     restricted: [Gauge; HoldScope::ALL.len()],
     blocked: [Gauge; Reason::NEED_REPAIR.len()],
     stalled: Gauge,
+    devices: Vec<(SessionState, Gauge)>,
     window_bytes: Gauge,
     wake_ups: Gauge,
     queue: [Gauge; 3],
@@ -117,7 +120,19 @@ impl Gauges {
             "waiting time of the oldest message that is due"
         );
         describe_gauge!(SHARDS, Unit::Count, "shards that this node owns");
+        describe_gauge!(
+            DEVICES,
+            Unit::Count,
+            "linked phones by the state of their session, or the reason why it is closed"
+        );
+        let closed =
+            CloseReason::ALL.map(|reason| (reason.label(), SessionState::Closed { reason }));
+        let others = [SessionState::Open, SessionState::Connecting].map(|it| (it.label(), it));
+        let states = others.into_iter().chain(closed);
         Self {
+            devices: states
+                .map(|(label, state)| (state, gauge!(DEVICES, "state" => label)))
+                .collect(),
             running: gauge!(RUNNING),
             sessions: ["open", "connecting", "close"]
                 .map(|state| gauge!(INSTANCES, "state" => state)),
@@ -155,6 +170,12 @@ impl Gauges {
         self.window_bytes.set(local.window_bytes as f64);
         self.wake_ups.set(local.wake_ups as f64);
         self.shards.set(f64::from(local.shards));
+    }
+
+    pub fn set_devices(&self, sessions: &[SessionState]) {
+        for (state, gauge) in &self.devices {
+            gauge.set(sessions.iter().filter(|session| *session == state).count() as f64);
+        }
     }
 
     pub fn set_backlog(&self, backlog: Backlog) {

@@ -125,7 +125,7 @@ fn inbound(number: usize, at: Timestamp) -> TransportEvent {
         media: None,
         reply_to: None,
         moved_to: None,
-        channel_object: None,
+        ..InboundMessage::default()
     }))
 }
 

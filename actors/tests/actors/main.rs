@@ -11,6 +11,7 @@ mod claims;
 mod cluster;
 mod day_cap;
 mod delivery;
+mod devices;
 mod disconnected;
 mod feed;
 mod figures;

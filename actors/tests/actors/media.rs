@@ -67,7 +67,7 @@ impl World {
             }),
             reply_to: None,
             moved_to: None,
-            channel_object: None,
+            ..InboundMessage::default()
         };
         let event = TransportEvent::Inbound(Box::new(message));
         self.whatsapp.report(event).await;

@@ -75,7 +75,7 @@ fn receive(world: &mut World, node: NodeId, instance: &Arc<Instance>, number: u3
             media: None,
             reply_to: None,
             moved_to: None,
-            channel_object: None,
+            ..InboundMessage::default()
         };
         let events = vec![TransportEvent::Inbound(Box::new(message))];
         let report = ReportEvents { instance, events };

@@ -18,8 +18,12 @@ use crate::state::ApiState;
 
 mod body;
 pub(crate) mod channel;
+pub(crate) mod pairing;
 
 use body::{InstanceChange, NewInstance};
+
+const STILL_LISTED: &str = "The keys are deleted, but WhatsApp could not be told. On the phone, \
+     remove Zajil under Linked devices.";
 
 /// Creates an instance.
 #[utoipa::path(
@@ -40,7 +44,7 @@ pub(crate) async fn create_instance(
     let everywhere = api
         .engine
         .channel_management()
-        .supported_everywhere(new.transport)
+        .supported_everywhere(new.transport, &new.settings)
         .await;
     everywhere.map_err(|reason| ApiError::WrongState(reason.into()))?;
     let created = api
@@ -208,7 +212,7 @@ pub(crate) async fn disconnect_instance(
 
 /// Logs an instance out.
 ///
-/// It must be paired again before it can connect.
+/// A linked phone is unlinked, and its keys are deleted. It must be paired again.
 #[utoipa::path(
     post, path = "/instances/{instance}/logout", operation_id = "logout_instance", tag = "Instances",
     params(("instance" = String, Path, description = "Id or name of the instance")),
@@ -231,7 +235,10 @@ async fn set_desired_session(
     named: &str,
     desired: DesiredSession,
 ) -> HandlerResult {
-    let id = find(api, caller, named).await?.id;
+    let instance = find(api, caller, named).await?;
+    let is_still_listed =
+        desired == DesiredSession::LoggedOut && !api.engine.instances().unlink(&instance).await?;
+    let id = instance.id;
     let changing = api
         .engine
         .instances()
@@ -242,7 +249,8 @@ async fn set_desired_session(
         DesiredSession::Disconnected => ("instance.disconnected", "Instance disconnected"),
         DesiredSession::LoggedOut => ("instance.logged_out", "Instance logged out"),
     };
-    let warning = connect_warning(&changed.instance, connected);
+    let warning = connect_warning(&changed.instance, connected)
+        .or(is_still_listed.then(|| STILL_LISTED.to_owned()));
     caller.audit(api, action, id, None).await;
     let response = instance_response(api, &changed.instance, changed.barrier).await;
     response

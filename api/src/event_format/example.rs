@@ -240,7 +240,7 @@ fn inbound(now: Timestamp) -> InboundRecord {
             }),
             reply_to: None,
             moved_to: None,
-            channel_object: None,
+            ..InboundMessage::default()
         },
         reply_to: None,
     }

@@ -36,6 +36,12 @@ impl<'a> ChannelRules<'a> {
     /// earlier message. If the channel assigns its own message ids, replaces the id of the earlier
     /// message by the one that the channel assigned.
     pub(crate) async fn check(&self, message: &mut Message) -> Result<(), ApiError> {
+        let is_reaction = matches!(message.payload, Payload::Reaction(_));
+        if is_reaction && message.recipient.needs_linked_phone() && !self.capabilities.is_device {
+            let error = "must be like 966501234567@s.whatsapp.net: only the channel web reaches \
+                         groups and hidden ids.";
+            return Err(ApiError::field("message_key.remoteJid", error));
+        }
         if self.capabilities.names_messages {
             if let Payload::Reaction(reaction) = &mut message.payload {
                 let id = self.channel_id("message_key", &reaction.key.id).await?;
@@ -47,6 +53,10 @@ impl<'a> ChannelRules<'a> {
         }
         let accepted = self.channel.accepts(message);
         accepted.map_err(|unfit| refusal(self.instance.transport, message.payload.kind(), unfit))
+    }
+
+    pub(crate) fn warning(&self, message: &Message) -> Option<String> {
+        self.channel.warning(message).map(str::to_owned)
     }
 
     async fn channel_id(&self, field: &str, named: &str) -> Result<Box<str>, ApiError> {

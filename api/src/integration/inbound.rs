@@ -8,9 +8,11 @@ use serde::Serialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 use zajil_actors::inbound::{self, InboundQuery, InboundRecord};
+use zajil_model::address::Address;
 use zajil_model::id::MessageId;
-use zajil_model::inbound::Selected;
+use zajil_model::inbound::{InboundMessage, Selected, Sender};
 use zajil_model::time::Day;
+use zajil_transport::device::DeviceCall;
 
 use super::instances::{InstanceName, find as find_instance, find_in_field};
 use super::message_views::{InstanceNames, instances_of, jid};
@@ -68,8 +70,14 @@ pub(crate) struct Inbound {
     /// The message as the channel reported it. `null` if it is larger than 32 KiB.
     #[schema(value_type = Option<Object>)]
     channel_object: Option<Value>,
-    /// Id of your message that this one replies to.
+    /// Id of your message that this one replies to, or of the poll of a `poll_vote`.
     reply_to: Option<u64>,
+    /// Id of the inbound message that an `edit` or a `delete` changes.
+    target: Option<u64>,
+    /// The choices of a `poll_vote`. Empty if the person has withdrawn their vote.
+    options: Option<Vec<Box<str>>>,
+    /// The group in which the person wrote.
+    group_id: Option<String>,
     /// Key of the message, for `reply_to` and for reactions.
     message_key: MessageKey,
     /// Time at which the person sent the message, in whole seconds. After an outage, messages
@@ -101,6 +109,16 @@ pub(crate) struct InboundChoice {
     title: Box<str>,
 }
 
+impl From<Sender> for InboundSender {
+    fn from(sender: Sender) -> Self {
+        Self {
+            phone_number: sender.phone.map(|phone| phone.to_string()),
+            user_id: sender.user.map(|id| id.to_string()),
+            name: sender.name,
+        }
+    }
+}
+
 impl Inbound {
     pub(crate) fn new(
         record: InboundRecord,
@@ -121,21 +139,29 @@ impl Inbound {
                 .filter(|it| it.is_object())
                 .cloned()
         };
-        let chat = message.sender.addresses().next();
+        let chat = message
+            .group
+            .clone()
+            .map(Address::User)
+            .or_else(|| message.sender.addresses().next());
+        let is_change = [InboundMessage::EDIT, InboundMessage::DELETE].contains(&&*message.kind);
+        let (earlier, is_vote) = (
+            record.reply_to.map(MessageId::get),
+            *message.kind == *InboundMessage::POLL_VOTE,
+        );
         Self {
             id: record.id.get(),
-            reply_to: record.reply_to.map(MessageId::get),
+            reply_to: earlier.filter(|_| !is_change),
+            target: earlier.filter(|_| is_change),
+            options: is_vote.then_some(message.options),
+            group_id: message.group.map(|id| id.to_string()),
             instance: names.name(record.instance),
             message_key: MessageKey::new(
                 chat.as_ref().map(jid).unwrap_or_default(),
                 false,
                 message.channel_id.into(),
             ),
-            sender: InboundSender {
-                phone_number: message.sender.phone.map(|phone| phone.to_string()),
-                user_id: message.sender.user.map(|id| id.to_string()),
-                name: message.sender.name,
-            },
+            sender: message.sender.into(),
             message_type: message.kind,
             content: message.text,
             selected: message.selected.map(choice),
@@ -266,10 +292,18 @@ pub(crate) async fn read_inbound(
         .run_once(&api, &caller, async {
             let record = find(&api, &caller, &id).await?;
             let instance = find_instance(&api, &caller, &record.instance.to_string()).await?;
-            api.engine
-                .channel_management()
-                .mark_read(&instance, &record.message.channel_id)
-                .await?;
+            let id = record.message.channel_id;
+            if api.engine.channels().is_device(&instance) {
+                api.engine
+                    .instances()
+                    .call_device(&instance, DeviceCall::MarkRead(id))
+                    .await?;
+            } else {
+                api.engine
+                    .channel_management()
+                    .mark_read(&instance, &id)
+                    .await?;
+            }
             envelope::message_only("Message marked as read").answer()
         })
         .await

@@ -10,7 +10,7 @@ request_body! {
     /// Key by which WhatsApp identifies a message.
     #[derive(Serialize, ToSchema)]
     pub(crate) struct MessageKey {
-        /// Chat that contains the message: `DIGITS@s.whatsapp.net`.
+        /// Chat that contains the message: `DIGITS@s.whatsapp.net`, a hidden id or a group.
         #[serde(rename = "remoteJid")]
         #[schema(value_type = String, example = "966501234567@s.whatsapp.net")]
         remote_jid as "remoteJid": TextOrEmpty,

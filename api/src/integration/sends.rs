@@ -24,6 +24,7 @@ use crate::request::{IdempotencyCheck, WriteRequest};
 use crate::state::ApiState;
 use crate::validate::ValidationReport;
 
+pub(crate) mod corrections;
 pub(crate) mod list;
 pub(crate) mod media;
 pub(crate) mod poll;
@@ -77,6 +78,8 @@ struct SendDraft {
 enum DraftBody {
     Text(Option<TextSource>),
     Other(Payload),
+    /// The error is given only to a new request: a repeated one gets its first response.
+    Refused(ApiError),
 }
 
 /// A message that has an id and is about to be stored.
@@ -111,6 +114,7 @@ async fn send(
         send_common::find_instance(api, caller, Some(&draft.instance), report_mut).await?;
     let recipient = send_common::find_address(api, caller, draft.target, report_mut).await?;
     let payload = match draft.body {
+        DraftBody::Refused(error) => return Err(error),
         DraftBody::Other(payload) => Some(payload),
         DraftBody::Text(text) => send_common::find_content(api, caller, text, report_mut)
             .await?
@@ -120,7 +124,7 @@ async fn send(
         Some(choice) => choice.find(api, caller, report_mut).await?,
         None => None,
     };
-    let warnings = report.into_warnings()?;
+    let mut warnings = report.into_warnings()?;
     let (Some(instance), Some(recipient), Some(payload)) = (instance, recipient, payload) else {
         // Not reached: if one of these values is missing, `into_warnings` has already returned an
         // error.
@@ -158,6 +162,7 @@ async fn send(
     if !has_open_window {
         return Err(ApiError::NoOpenWindow);
     }
+    warnings.extend(rules.warning(&message));
     let sender = Arc::clone(&instance);
     let plan = SendPlan {
         instance,

@@ -153,7 +153,8 @@ pub(crate) async fn create_suppression(
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let country = send_common::default_country(&api, &caller).await?;
     let (body, mut report) = request.parse::<NewSuppression>()?;
-    let recipient = field::read_address(&body.phone_number.0, body.country.or(country));
+    let recipient = field::read_chat(&body.phone_number.0, body.country.or(country));
+    let recipient = recipient.and_then(|address| storable(&api, address));
     let recipient = report.check("phone_number", recipient);
     let warnings = report.into_warnings()?;
     let recipient = recipient.ok_or(ApiError::Internal)?;
@@ -187,6 +188,16 @@ pub(crate) async fn create_suppression(
         .await
 }
 
+fn storable(api: &ApiState, address: Address) -> Result<Address, FieldError> {
+    if address.is_group() {
+        Err("must be a person: a group has no opt-outs.".into())
+    } else if address.needs_linked_phone() && !api.engine.callbacks().follows_opt_out_rules() {
+        Err("can be a hidden id only with version 0.3 on all nodes: finish the upgrade.".into())
+    } else {
+        Ok(address)
+    }
+}
+
 /// Returns the status `confirmed`, or 202 if some instances or nodes have not confirmed the change
 /// yet.
 pub(crate) const fn status(barrier: &Barrier, confirmed: StatusCode) -> StatusCode {
@@ -217,7 +228,8 @@ pub(crate) async fn delete_suppression(
 ) -> HandlerResult {
     let country = send_common::default_country(&api, &caller).await?;
     let country = validate::query(url.uri(), |form| send_common::country(form, country))?;
-    let recipient = field::stored_address(&phone, country);
+    let recipient =
+        field::stored_address(&phone, country).and_then(|address| storable(&api, address));
     let recipient = recipient.map_err(|error| ApiError::field("phone_number", error))?;
     let lifted = api
         .engine

@@ -29,6 +29,14 @@ pub(crate) struct Wait {
 }
 
 impl Wait {
+    /// Replaces the general remedy, if a more exact one is known.
+    pub(crate) fn with_remedy(self, remedy: Option<&'static str>) -> Self {
+        Self {
+            remedy: remedy.or(self.remedy),
+            ..self
+        }
+    }
+
     pub(crate) fn new(
         wait: &WaitStatus,
         error: Option<&ChannelError>,
@@ -61,7 +69,8 @@ pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
             "The response was lost. WhatsApp may still report whether it has sent the message."
         }
         (Some(WaitDetail::Hold(hold)), _) if hold.is_own_limit() => {
-            "The daily limit of people is reached. Only templates to further people wait."
+            "The daily limit of people is reached, or a linked phone's limit for a minute. Only first \
+             messages to further people wait."
         }
         (Some(WaitDetail::Hold(hold)), _) => hold.failure.reason.message(),
         (Some(WaitDetail::Stalled), _) => {

@@ -16,6 +16,7 @@ use zajil_model::hold::HoldScope;
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, MediaKind};
+use zajil_model::pairing::PairingFailure;
 use zajil_model::refusal::Reason;
 use zajil_model::wait::WaitReason;
 use zajil_model::webhook::{EventKind, StatusEvents};
@@ -25,6 +26,7 @@ use crate::integration::batches::new_batch::DUPLICATES;
 use crate::integration::bulk::ON_INVALID;
 use crate::integration::changes::TYPES;
 use crate::integration::instances::pacing::UNITS;
+use crate::integration::linked_phones::typing::TYPING_STATES;
 use crate::integration::people::DIRECTIONS;
 use crate::integration::send_common::{ON_AMBIGUOUS, PRIORITIES, PURPOSES};
 use crate::integration::suppressions::SCOPES;
@@ -95,6 +97,8 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
                     "link_button",
                     "location",
                     "contacts",
+                    "edit",
+                    "delete",
                 ],
                 MediaKind::ALL.map(MediaKind::label).into(),
             ]),
@@ -107,6 +111,14 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
             vec!["api", "dashboard", "operator", "reply", "channel"],
         ),
         ("Direction", DIRECTIONS.into()),
+        (
+            "PairingFailure",
+            PairingFailure::ALL.map(PairingFailure::label).into(),
+        ),
+        (
+            "PairingStatus",
+            vec!["starting", "waiting", "paired", "expired", "failed"],
+        ),
         ("PausedBy", vec!["client", "rule"]),
         ("PauseRule", PauseRule::ALL.map(PauseRule::label).into()),
         ("Permission", Permission::ALL.map(Permission::label).into()),
@@ -126,6 +138,7 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
             "TemplateStatus",
             TemplateStatus::ALL.map(TemplateStatus::label).into(),
         ),
+        ("TypingState", words_of(TYPING_STATES)),
         ("WaitReason", WaitReason::ALL.map(WaitReason::label).into()),
     ]
 }

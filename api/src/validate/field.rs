@@ -173,6 +173,11 @@ pub(crate) fn read_address(text: &str, country: Option<Country>) -> Result<Addre
     Address::read(text, country).map_err(not_valid)
 }
 
+/// Like [`read_address`], and also reads the hidden ids and groups of linked phones.
+pub(crate) fn read_chat(text: &str, country: Option<Country>) -> Result<Address, FieldError> {
+    Address::read_chat(text, country).map_err(not_valid)
+}
+
 /// Reads a phone number or user id that selects stored data. Accepts more than [`read_address`]
 /// does for new data: numbers that were valid when they were stored, and numbers without a plus
 /// sign.
@@ -182,7 +187,7 @@ pub(crate) fn stored_address(text: &str, country: Option<Country>) -> Result<Add
         Some(_) => Address::parse(text),
         None => Address::read(&format!("+{text}"), None),
     };
-    let address = Address::read(text, country);
+    let address = Address::read_chat(text, country);
     address.or_else(|error| other_form().map_err(|_| not_valid(error)))
 }
 

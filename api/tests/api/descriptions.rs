@@ -186,11 +186,16 @@ async fn send_examples(path: &str, base: &str) -> usize {
                     .header("authorization", format!("Bearer {OPERATOR}"));
                 let answer = server.send(request.body(Body::from(body)).unwrap()).await;
                 // The example batch has not ended, so a retry gets no further than its state.
+                // Nor does an edit, unless the example message has been sent meanwhile.
+                let needs_state = path.contains("/retry") || path.ends_with("/edit");
                 let is_good = answer.status.is_success()
                     || answer.code() == "unsupported_by_channel"
-                    || (path.contains("/retry") && answer.code() == "wrong_state");
+                    || (needs_state && answer.code() == "wrong_state");
                 assert!(is_good, "{method} {called}: {}", answer.text);
-                if let Some(id) = answer.data()["id"].as_u64() {
+                if let Some(id) = answer.data()["id"]
+                    .as_u64()
+                    .or(answer.data()["message_id"].as_u64())
+                {
                     ids.insert(collection, id.to_string());
                 }
                 sent += 1;

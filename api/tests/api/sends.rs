@@ -270,7 +270,8 @@ async fn nested_errors_of_polls_and_lists_are_reported() {
         "title": "", "description": 1, "button_text": "x".repeat(21),
         "sections": [{"title": "S", "rows": [{"rowId": "r"}, {"title": "T", "rowId": "r"}]}, 4],
     });
-    let reaction = json!({"message_key": {"remoteJid": "1@g.us", "id": 5}, "reaction": "ab"});
+    let reaction =
+        json!({"message_key": {"remoteJid": "status@broadcast", "id": 5}, "reaction": "ab"});
 
     let poll = server.post("/messages/send-poll", poll).await;
     let list = server.post("/messages/send-list", list).await;

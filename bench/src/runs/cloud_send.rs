@@ -221,6 +221,7 @@ impl Work {
         let mut numbers: Vec<Arc<dyn Transport>> = Vec::new();
         for n in 0..NUMBERS {
             let spec = TransportSpec {
+                device: None,
                 instance: InstanceId::new(n as u64 + 1).context("no id")?,
                 account: AccountId::new(1).context("no id")?,
                 epoch: Epoch::default(),

@@ -10,6 +10,7 @@ use rustc_hash::FxHashSet;
 use unicode_segmentation::UnicodeSegmentation;
 
 use super::{List, MessageKey, Reaction};
+use crate::address::Address;
 use crate::phone::Phone;
 use crate::template::Template;
 use crate::time::Timestamp;
@@ -235,12 +236,12 @@ pub fn check_reaction(reaction: &Reaction) -> Vec<(String, String)> {
     faults.0
 }
 
-/// Parses the address of a chat with one person, `DIGITS@s.whatsapp.net`. Groups, status updates
-/// and hidden numbers are refused.
-pub fn recipient_of_jid(remote_jid: &str) -> Result<Phone, String> {
-    let person = remote_jid
-        .strip_suffix(PERSON)
-        .and_then(|digits| Phone::from_digits(digits).ok());
+/// Parses the address of a chat: `DIGITS@s.whatsapp.net`, a hidden id or a group.
+pub fn recipient_of_jid(remote_jid: &str) -> Result<Address, String> {
+    let person = match remote_jid.strip_suffix(PERSON) {
+        Some(digits) => Phone::from_digits(digits).ok().map(Address::Phone),
+        None => remote_jid.parse().ok().filter(Address::needs_linked_phone),
+    };
     person.ok_or_else(|| {
         format!(
             "The message_key.remoteJid field must be the digits of a phone number and {PERSON}, \

@@ -1,10 +1,12 @@
-//! Message payloads: text, poll, list, reaction, template, buttons, location, contacts and media.
+//! Message payloads: text, poll, list, reaction, template, buttons, location, contacts, media,
+//! and changes of sent messages.
 //!
 //! Lengths are in Unicode scalar values. The module `limits` checks them.
 
 use serde::{Deserialize, Serialize};
 
 use super::{MediaFile, MediaMessage, MessageText};
+use crate::wa_id::WaId;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -22,6 +24,9 @@ pub enum Payload {
     Location(Box<Location>),
     Contacts(Vec<ContactCard>),
     Media(Box<MediaMessage>),
+    Edit(Box<Edit>),
+    /// Deletes a sent message for everyone.
+    Delete(Box<WaId>),
 }
 
 impl Payload {
@@ -38,6 +43,8 @@ impl Payload {
             Self::Location(_) => "location",
             Self::Contacts(_) => "contacts",
             Self::Media(media) => media.kind.label(),
+            Self::Edit(_) => "edit",
+            Self::Delete(_) => "delete",
         }
     }
 
@@ -54,6 +61,8 @@ impl Payload {
             Self::Location(location) => location.name.as_deref().unwrap_or_default(),
             Self::Contacts(cards) => cards.first().map_or("", |card| &card.name),
             Self::Media(media) => media.headline(),
+            Self::Edit(edit) => &edit.text,
+            Self::Delete(_) => "",
         }
     }
 
@@ -78,7 +87,8 @@ impl Payload {
                 let rows: usize = list.sections.iter().map(|section| section.rows.len()).sum();
                 list.title.len() + list.description.len() + rows * PART
             }
-            Self::Reaction(_) | Self::Location(_) => PART,
+            Self::Reaction(_) | Self::Location(_) | Self::Delete(_) => PART,
+            Self::Edit(edit) => edit.text.len(),
             Self::Template(template) => {
                 let components = template.components.as_ref().map_or(0, |json| json.len());
                 let header = template.header.as_deref();
@@ -100,6 +110,13 @@ pub struct Poll {
     pub options: Vec<String>,
     /// How many options a person may choose; 0 means any number.
     pub selectable_count: u8,
+}
+
+/// The new text of a sent message.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Edit {
+    pub target: WaId,
+    pub text: String,
 }
 
 /// A menu of rows in sections.
@@ -145,7 +162,7 @@ pub struct Reaction {
 /// WhatsApp's reference to a message.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageKey {
-    /// The chat: `DIGITS@s.whatsapp.net`.
+    /// The chat: `DIGITS@s.whatsapp.net`, a hidden id or a group.
     #[serde(rename = "remoteJid")]
     pub remote_jid: String,
     /// Whether the instance (the WhatsApp number of the account) sent the message.

@@ -204,17 +204,20 @@ fn reaction_is_one_emoji_or_empty() {
 }
 
 #[test]
-fn only_chats_with_a_person_are_accepted() {
+fn only_people_and_groups_are_chats() {
     let jid = "966501234567@s.whatsapp.net";
     assert_eq!(
         recipient_of_jid(jid),
-        Ok(Phone::parse("+966501234567").unwrap())
+        Ok(Phone::parse("+966501234567").unwrap().into())
     );
+    for jid in ["120363025246125486@g.us", "9665-16@g.us", "5@lid"] {
+        assert_eq!(recipient_of_jid(jid).unwrap().to_string(), jid);
+    }
 
     for jid in [
-        "120363025246125486@g.us",
+        "@g.us",
         "status@broadcast",
-        "5@lid",
+        "5-6@lid",
         "+96650@s.whatsapp.net",
     ] {
         let faults = check_reaction(&reaction(jid, "👍"));

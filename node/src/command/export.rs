@@ -79,17 +79,21 @@ fn from_folder(
     clock: Arc<dyn Clock>,
     args: &ExportArgs,
 ) -> Result<TransferCounts> {
+    let now = clock.now();
+    write(&open_folder(config, clock)?.source()?, args, now)
+}
+
+/// Opens an embedded store that exists already.
+pub(super) fn open_folder(config: &Config, clock: Arc<dyn Clock>) -> Result<EmbeddedStore> {
     let folder = &config.data_dir;
     let shown = folder.display();
     ensure!(embedded::exists(folder), "there is no store in {shown}");
-    let now = clock.now();
     let on_fatal = Arc::new(|reason: &str| tracing::error!(reason, "the store failed"));
     let store = EmbeddedStore::open(EmbeddedConfig {
         min_free: config.min_free,
         ..EmbeddedConfig::new(folder, clock, on_fatal)
     });
-    let store = store.context("cannot open the store; stop the node that uses it")?;
-    write(&store.source()?, args, now)
+    store.context("cannot open the store; stop the node that uses it")
 }
 
 fn from_database(
@@ -98,11 +102,7 @@ fn from_database(
     clock: &Arc<dyn Clock>,
     args: &ExportArgs,
 ) -> Result<TransferCounts> {
-    let database = CqlConfig {
-        missing: IfMissing::Fail,
-        ..assembly::database(config, shared, clock)
-    };
-    let store = Arc::new(CqlStore::open(database).context("cannot open the store")?);
+    let store = open_database(config, shared, clock)?;
     let rows = StoredOwnership::new(store.clone(), Arc::clone(clock));
     let leases = block_on(check_nodes_stopped(&rows))?;
     let source = block_on(async { Ok(store.source().await?) })?;
@@ -117,6 +117,21 @@ fn from_database(
     Ok(counts)
 }
 
+/// Opens a shared store that exists already.
+pub(super) fn open_database(
+    config: &Config,
+    shared: &ClusterStoreConfig,
+    clock: &Arc<dyn Clock>,
+) -> Result<Arc<CqlStore>> {
+    let database = CqlConfig {
+        missing: IfMissing::Fail,
+        ..assembly::database(config, shared, clock)
+    };
+    Ok(Arc::new(
+        CqlStore::open(database).context("cannot open the store")?,
+    ))
+}
+
 fn block_on<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
     let mut done = None;
     run_client(async {
@@ -127,7 +142,7 @@ fn block_on<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
 }
 
 /// Returns the leases that stopped nodes left behind. Fails if a node is still running.
-async fn check_nodes_stopped(rows: &StoredOwnership) -> Result<Vec<(Member, LeaseRow)>> {
+pub(super) async fn check_nodes_stopped(rows: &StoredOwnership) -> Result<Vec<(Member, LeaseRow)>> {
     let leases = rows.leases().await?;
     if let Some((member, _)) = leases.first() {
         let node = member.node.0;

@@ -16,6 +16,7 @@ use zajil_storage::transfer::{
 use zajil_storage::{CqlStore, EmbeddedStore, RowWrite, StagedFolder, Store};
 
 use super::export::{describe_counts, report_progress};
+use super::restore::ON_HOLD;
 use crate::cli::Settings;
 use crate::clock::SystemClock;
 use crate::config::{ClusterStoreConfig, Config};
@@ -44,7 +45,7 @@ pub fn run(settings: &Settings, args: &ImportArgs) -> Result<ExitCode> {
         Some(shared) => into_database(&config, shared, &clock, args, &checked)?,
     };
     output::print_line(&format!(
-        "imported {} into {into}\nA node that starts on it sends nothing until `zajil restore release`.",
+        "imported {} into {into}\n{ON_HOLD}",
         describe_counts(counts)
     ));
     Ok(ExitCode::SUCCESS)

@@ -10,11 +10,14 @@ use crate::cli::Settings;
 use crate::client::{Client, NodeOptions, encoded};
 use crate::exit::UsageError;
 use crate::output::{self, Column};
+use linked_phone::PhoneAction;
 use rate::Rate;
 
 mod check;
 mod create;
 mod fields;
+mod linked_phone;
+mod pair;
 mod rate;
 
 const LIST_COLUMNS: [Column; 5] = [
@@ -25,10 +28,13 @@ const LIST_COLUMNS: [Column; 5] = [
     ("created", "/created_at"),
 ];
 
-const DETAIL_COLUMNS: [Column; 19] = [
+const DETAIL_COLUMNS: [Column; 23] = [
     ("id", "/id"),
     ("name", "/instance_name"),
     ("session", "/connection_status"),
+    ("reason", "/reason"),
+    ("detail", "/session_detail"),
+    ("ban", "/ban"),
     ("number", "/phone_number"),
     ("transport", "/transport"),
     ("pacing", "/pacing"),
@@ -42,6 +48,7 @@ const DETAIL_COLUMNS: [Column; 19] = [
     ("to do", "/waiting/remedy"),
     ("quality", "/quality"),
     ("messaging limit", "/messaging_limit"),
+    ("first contacts", "/first_contacts"),
     ("webhook", "/webhook_url"),
     ("created", "/created_at"),
     ("not confirmed", "/missing"),
@@ -99,6 +106,17 @@ pub enum InstanceAction {
               required = true)]
         secrets: Vec<(String, String)>,
     },
+    /// Change settings of the transport. The others stay.
+    Options {
+        /// Id or name of the instance.
+        instance: String,
+        /// Settings such as first_contacts_per_day=100. An empty value brings back the default.
+        #[arg(value_name = "KEY=VALUE", value_parser = pair, required = true)]
+        options: Vec<(String, String)>,
+    },
+    /// Subcommands for linked phones.
+    #[command(flatten)]
+    Phone(PhoneAction),
     /// Change the sending rate of an instance. Takes effect within 100 ms.
     Pace {
         /// Id or name of the instance.
@@ -159,6 +177,7 @@ impl InstanceAction {
                 | Self::Pause { .. }
                 | Self::Resume { .. }
                 | Self::Purge { .. }
+                | Self::Phone(PhoneAction::Groups { .. } | PhoneAction::CheckNumbers { .. })
         )
     }
 }
@@ -211,6 +230,14 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             let body = json!({ "secrets": secrets::read("--secret", secrets)? });
             change(&client, &instance, body, json).await?
         }
+        InstanceAction::Options { instance, options } => {
+            let current = client
+                .call_dashboard(Method::GET, &path_of(&instance), None)
+                .await?;
+            let body = json!({ "transport_settings": fields::changed(&current["data"], options)? });
+            change(&client, &instance, body, json).await?
+        }
+        InstanceAction::Phone(action) => linked_phone::run(&client, action, json).await?,
         InstanceAction::Pace {
             instance,
             rate,
@@ -253,6 +280,7 @@ async fn change(client: &Client, instance: &str, body: Value, json: bool) -> Res
 async fn run_action(client: &Client, instance: &str, verb: &str, json: bool) -> Result<()> {
     let path = format!("{}/{verb}", path_of(instance));
     let answer = client.call_shared(Method::POST, &path, None).await?;
+    output::warnings(&answer);
     output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
     Ok(())
 }

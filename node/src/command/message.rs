@@ -1,4 +1,4 @@
-//! `zajil message`: sends single messages, shows their status and cancels them.
+//! `zajil message`: sends single messages, shows their status and votes, and changes them.
 
 use anyhow::Result;
 use clap::Subcommand;
@@ -19,6 +19,8 @@ const SENT: [Column; 4] = [
     ("recipient", "/recipient"),
     ("instance", "/instance/name"),
 ];
+
+const VOTES: [Column; 2] = [("option", "/name"), ("votes", "/count")];
 
 const STATUS: [Column; 15] = [
     ("message", "/message_id"),
@@ -56,7 +58,7 @@ pub enum MessageAction {
         /// Instance that sends the message, by id or name.
         #[arg(long)]
         instance: String,
-        /// Phone number of the recipient, such as +966501234567.
+        /// Phone number of the recipient, such as +966501234567, or the id of a group.
         recipient: String,
         /// Text of the message, or caption of the file. `-` reads it from standard input.
         #[arg(required_unless_present = "media")]
@@ -89,6 +91,26 @@ pub enum MessageAction {
     },
     /// List messages, newest first.
     List(list::ListArgs),
+    /// Replace a text that a linked phone has sent in the last 15 minutes.
+    Edit {
+        /// Id of the message.
+        #[arg(value_parser = id)]
+        id: u64,
+        /// The new text. `-` reads it from standard input.
+        content: String,
+    },
+    /// Delete a message of a linked phone for everyone.
+    Delete {
+        /// Id of the message.
+        #[arg(value_parser = id)]
+        id: u64,
+    },
+    /// Count the votes of a poll.
+    Votes {
+        /// Id of the poll.
+        #[arg(value_parser = id)]
+        id: u64,
+    },
     /// Cancel a message that is not being sent yet.
     Cancel {
         /// Id of the message.
@@ -155,6 +177,25 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
             output::print_record(&answer["data"], &STATUS, json)?;
         }
         MessageAction::List(args) => list::run(&client, args, json).await?,
+        MessageAction::Edit { id, content } => {
+            let (path, body) = (
+                format!("/messages/{id}/edit"),
+                json!({ "content": input::text(content)? }),
+            );
+            let answer = client.call_shared(Method::POST, &path, Some(body)).await?;
+            output::print_record(&answer["data"], &SENT, json)?;
+        }
+        MessageAction::Delete { id } => {
+            let path = format!("/messages/{id}/delete");
+            let answer = client.call_shared(Method::POST, &path, None).await?;
+            output::print_record(&answer["data"], &SENT, json)?;
+        }
+        MessageAction::Votes { id } => {
+            let path = format!("/messages/{id}/votes");
+            let answer = client.call_shared(Method::GET, &path, None).await?;
+            let votes = &answer["data"];
+            output::print_table(if json { votes } else { &votes["options"] }, &VOTES, json)?;
+        }
         MessageAction::Cancel { id } => {
             let path = format!("/messages/{id}/cancel");
             let answer = client.call_shared(Method::POST, &path, None).await?;

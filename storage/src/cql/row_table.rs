@@ -14,7 +14,7 @@ pub(super) use packing::{PlainWrite, pack};
 
 /// Tables without conditional writes: rows that one owner overwrites often, and rows that are only
 /// added.
-const UNCONDITIONAL_TABLES: [Table; 15] = [
+const UNCONDITIONAL_TABLES: [Table; 16] = [
     Table::Checkpoints,
     Table::Audit,
     Table::RefusedRows,
@@ -30,6 +30,7 @@ const UNCONDITIONAL_TABLES: [Table; 15] = [
     Table::ChannelMedia,
     Table::MediaDownloads,
     Table::People,
+    Table::DeviceRows,
 ];
 
 /// Tables with unique names, leases, owners and limits. A read must not miss an acknowledged write,

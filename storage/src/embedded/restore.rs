@@ -18,8 +18,8 @@ use super::{EmbeddedConfig, EmbeddedStore, projector};
 use crate::codec::{self, varint::Reader};
 use crate::kv::{Kv, KvSpace, KvWrite};
 use crate::staged::{StageError, StagedFolder};
-use crate::transfer::held_row_key;
-use crate::{Entry, RowWrite, StoreError};
+use crate::transfer::restore_marks;
+use crate::{Entry, StoreError};
 
 /// The backup was not restored. The target directory is unchanged.
 #[derive(Debug, thiserror::Error)]
@@ -188,14 +188,13 @@ fn hold_sending(
     segment_bytes: u64,
     clock: Arc<dyn Clock>,
 ) -> Result<(), RestoreError> {
-    let time = clock.now().as_micros().to_string().into_bytes();
+    let row = Entry::Rows(restore_marks(clock.now()));
     let on_failed = Arc::new(|reason: &str| tracing::error!(reason, "the restored store failed"));
     let config = EmbeddedConfig {
         segment_bytes,
         ..EmbeddedConfig::new(part, clock, on_failed)
     };
     let store = EmbeddedStore::open(config)?;
-    let row = Entry::Rows(vec![RowWrite::put(held_row_key(), time)]);
     let (sender, receiver) = std::sync::mpsc::sync_channel(1);
     // The receiver exists until the result arrives, so sending cannot fail.
     let done = move |result| drop(sender.send(result));

@@ -34,6 +34,8 @@ pub(crate) fn bytes_of(chunk: &Chunk) -> usize {
         | Payload::Link(_)
         | Payload::Location(_)
         | Payload::Contacts(_)
+        | Payload::Edit(_)
+        | Payload::Delete(_)
         | Payload::Media(_) => payload.size_bytes(),
     };
     let each = chunk.messages.iter().map(|message| {

@@ -15,7 +15,7 @@ use super::check::VerifiedExport;
 use super::format::{ExportItem, ExportedChanges, ExportedChunk, ExportedRow};
 use super::frames::ExportFrameReader;
 use super::{
-    ImportError, Progress, TransferCounts, held_row_key, shard_of, unfinished_row_key,
+    ImportError, Progress, TransferCounts, restore_marks, shard_of, unfinished_row_key,
     wa_key_row_key,
 };
 use crate::idempotency::imported_row_key;
@@ -118,8 +118,7 @@ pub async fn import(
     }
     writer.writes.finish().await?;
     writer.appends.finish().await?;
-    let hold = RowWrite::put(held_row_key(), time(import.now));
-    import.store.write(vec![hold]).await?;
+    import.store.write(restore_marks(import.now)).await?;
     import
         .store
         .write(vec![RowWrite::delete(unfinished_row_key())])

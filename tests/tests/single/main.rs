@@ -27,6 +27,7 @@ mod metrics;
 mod newcomer;
 mod order_and_pace;
 mod overload;
+mod pairing;
 mod released_data;
 mod released_interface;
 mod settles;

@@ -114,6 +114,8 @@ impl TransportFactory for CloudFactory {
             report_timeout: REPORT_TIMEOUT,
             reply_window: Some(REPLY_WINDOW),
             names_messages: true,
+            is_device: false,
+            first_contacts: None,
         }
     }
 
@@ -137,6 +139,14 @@ impl TransportFactory for CloudFactory {
     }
 
     fn accepts(&self, message: &Message) -> Result<(), Unfit> {
+        if message.recipient.needs_linked_phone() {
+            let sentence = "The recipient field must not be a group or a hidden id (@lid): only the \
+                            channel web reaches them.";
+            return Err(Unfit::Fields(vec![(
+                "recipient".to_owned(),
+                sentence.to_owned(),
+            )]));
+        }
         limits::check(&message.payload)
     }
 

@@ -51,7 +51,7 @@ const MAX_CONTACTS: usize = 257;
 pub(crate) fn check(payload: &Payload) -> Result<(), Unfit> {
     let mut faults = FieldErrors::default();
     match payload {
-        Payload::Poll(_) => return Err(Unfit::Kind(KINDS)),
+        Payload::Poll(_) | Payload::Edit(_) | Payload::Delete(_) => return Err(Unfit::Kind(KINDS)),
         Payload::Text(text) => at_most(&mut faults, "content", text, MAX_TEXT),
         Payload::Template(message) => template::check(&mut faults, message),
         Payload::List(list) => check_list(&mut faults, list),

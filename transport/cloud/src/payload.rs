@@ -175,7 +175,7 @@ impl<'a> Content<'a> {
                     MediaKind::Sticker => Self::Sticker(file),
                 }
             }
-            Payload::Poll(_) => return None,
+            Payload::Poll(_) | Payload::Edit(_) | Payload::Delete(_) => return None,
         })
     }
 

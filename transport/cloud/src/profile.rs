@@ -59,6 +59,7 @@ impl Profile {
             quality: Quality {
                 rating: rating(answer.quality_rating.text()).map(Into::into),
                 people_a_day: people_a_day(limit.text()),
+                new_chats: None,
                 messaging_limit: limit.boxed(),
                 per_second: match level {
                     _ if answer.is_on_biz_app.0 == Some(true) => Some(SHARED_THROUGHPUT),
@@ -176,6 +177,7 @@ mod tests {
             messaging_limit: Some("TIER_2K".into()),
             per_second: Some(1_000),
             people_a_day: Some(2_000),
+            new_chats: None,
         };
         let phone = Phone::parse("+12025550100").ok();
         assert_eq!(Profile::parse(body), Some(Profile { phone, quality }));

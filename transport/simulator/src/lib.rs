@@ -9,7 +9,6 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio_util::task::TaskTracker;
-use zajil_model::id::InstanceId;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::phone::Phone;
@@ -24,6 +23,7 @@ mod frame_outcome;
 mod instance;
 pub mod ledger;
 mod local;
+mod pairing;
 mod remote;
 mod runtime;
 pub mod script;
@@ -35,6 +35,7 @@ mod wire;
 mod world;
 
 use local::LocalTransport;
+use pairing::SimulatedPhone;
 use remote::RemoteSimulators;
 use runtime::SimulatorRuntime;
 pub use script::{Script, ScriptError};
@@ -45,6 +46,9 @@ const ADDRESS: &str = "address";
 
 /// Setting with a script as JSON text.
 const SCRIPT: &str = "script";
+
+/// Setting that makes the instance a linked phone, and says how its pairings end.
+const PAIRING: &str = "pairing";
 
 const KINDS: &[&str] = &[
     "text", "poll", "list", "reaction", "image", "video", "audio", "document", "sticker",
@@ -66,6 +70,14 @@ pub const FIELDS: &[Field] = &[
         max_length: 64 * 1_024,
         about: "Script for the simulator in the node, as JSON text.",
     },
+    Field {
+        name: PAIRING,
+        secret: false,
+        required: false,
+        max_length: 32,
+        about: "How pairings end: `paired`, a phone number, `expired`, or the reason of a failure. \
+                Default: the instance needs no pairing.",
+    },
 ];
 
 /// Opens simulated instances. If the settings contain the address of a simulator process, the
@@ -74,7 +86,8 @@ pub const FIELDS: &[Field] = &[
 pub struct SimulatorFactory {
     clock: Arc<dyn Clock>,
     runtime: Arc<SimulatorRuntime>,
-    remotes: RemoteSimulators,
+    remotes: Arc<RemoteSimulators>,
+    tasks: TaskTracker,
     /// The script that was parsed last: most instances share one.
     last_script: Mutex<Option<(String, Arc<Script>)>>,
     default_script: Arc<Script>,
@@ -92,7 +105,8 @@ impl SimulatorFactory {
                 SEEN_IN_PROCESS,
                 None,
             ),
-            remotes: RemoteSimulators::new(clock.clone(), tasks),
+            remotes: Arc::new(RemoteSimulators::new(clock.clone(), tasks.clone())),
+            tasks,
             clock,
             last_script: Mutex::new(None),
             default_script: Arc::new(Script::default()),
@@ -132,7 +146,10 @@ impl TransportFactory for SimulatorFactory {
     }
 
     fn capabilities(&self, settings: &TransportSettings) -> Capabilities {
-        Capabilities::new(self.is_idempotent(settings))
+        Capabilities {
+            is_device: settings.get(PAIRING).is_some(),
+            ..Capabilities::new(self.is_idempotent(settings))
+        }
     }
 
     fn fields(&self) -> &'static [Field] {
@@ -144,7 +161,18 @@ impl TransportFactory for SimulatorFactory {
             field: SCRIPT,
             message: format!("is not usable: {}.", settings_fault(&error)),
         };
-        self.script(settings).err().map(fault).into_iter().collect()
+        let is_unknown = |end: &&str| pairing::end_of(end, placeholder_phone(0)).is_none();
+        let of_pairing = settings
+            .get(PAIRING)
+            .filter(is_unknown)
+            .map(|_| FieldFault {
+                field: PAIRING,
+                message:
+                    "must be paired, expired, a phone number, or a reason such as passkey_required."
+                        .to_owned(),
+            });
+        let of_script = self.script(settings).err().map(fault);
+        of_script.into_iter().chain(of_pairing).collect()
     }
 
     fn accepts(&self, message: &Message) -> Result<(), Unfit> {
@@ -174,16 +202,33 @@ impl TransportFactory for SimulatorFactory {
             .map_err(|error| settings_fault(&error))?;
         let phone = spec
             .phone
-            .unwrap_or_else(|| placeholder_phone(spec.instance));
-        if let Some(address) = spec.settings.get(ADDRESS) {
-            let transport = self.remotes.open(address, spec.instance, phone, events);
-            return Ok(Arc::new(transport));
-        }
-        let instance = self.runtime.open(spec.instance, phone, script, events);
-        Ok(Arc::new(LocalTransport {
-            instance,
+            .unwrap_or_else(|| placeholder_phone(spec.instance.get()));
+        let end = spec
+            .settings
+            .get(PAIRING)
+            .and_then(|end| pairing::end_of(end, phone));
+        let linked = spec.device.zip(end).map(|(device, end)| SimulatedPhone {
+            device,
+            end,
+            events: events.clone(),
             clock: self.clock.clone(),
-        }))
+        });
+        let (remotes, runtime, clock) = (
+            self.remotes.clone(),
+            self.runtime.clone(),
+            self.clock.clone(),
+        );
+        let connect = move |phone| -> Arc<dyn Transport> {
+            if let Some(address) = spec.settings.get(ADDRESS) {
+                return Arc::new(remotes.open(address, spec.instance, phone, events));
+            }
+            let instance = runtime.open(spec.instance, phone, script, events);
+            Arc::new(LocalTransport { instance, clock })
+        };
+        Ok(match linked {
+            Some(linked) => Arc::new(linked.link(&self.tasks, connect)),
+            None => connect(phone),
+        })
     }
 }
 
@@ -192,7 +237,7 @@ fn settings_fault(error: &ScriptError) -> OpenError {
 }
 
 /// Returns a phone number for an instance that has none. No country uses the code +999.
-fn placeholder_phone(instance: InstanceId) -> Phone {
-    let digits = format!("999{:010}", instance.get() % 10_000_000_000);
+fn placeholder_phone(instance: u64) -> Phone {
+    let digits = format!("999{:010}", instance % 10_000_000_000);
     Phone::from_digits(&digits).expect("13 digits that begin with 9 are a number")
 }

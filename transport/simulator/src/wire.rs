@@ -174,7 +174,13 @@ impl WireEvent {
                 SessionEvent::LoggedOut => Self::LoggedOut,
                 SessionEvent::Banned => Self::Banned,
                 SessionEvent::Restricted(hold) => Self::Restricted { until: hold.until },
-                SessionEvent::Lifted { .. } => return None,
+                SessionEvent::Lifted { .. }
+                | SessionEvent::Pairing(_)
+                | SessionEvent::DeviceBanned(_)
+                | SessionEvent::ClientOutdated
+                | SessionEvent::LoginRefused(_)
+                | SessionEvent::Throttled
+                | SessionEvent::Warning(_) => return None,
             },
             TransportEvent::Played { .. }
             | TransportEvent::Named { .. }
@@ -182,6 +188,7 @@ impl WireEvent {
             | TransportEvent::Explained { .. }
             | TransportEvent::Template { .. }
             | TransportEvent::Inbound(_)
+            | TransportEvent::Linked(_)
             | TransportEvent::Preference { .. }
             | TransportEvent::Quality(_) => return None,
         })

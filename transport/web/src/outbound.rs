@@ -8,7 +8,7 @@ use tokio_util::task::task_tracker::TaskTrackerToken;
 use whatsapp_rust::waproto::whatsapp as wa;
 use whatsapp_rust::{ErrorChainExt, Freshness, Jid, SendError, SendOptions};
 use zajil_model::address::Address;
-use zajil_model::message::Message;
+use zajil_model::message::MessageRef;
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
 
@@ -71,7 +71,7 @@ struct Attempt {
 
 impl Attempt {
     async fn run(mut self, frame: Outbound) {
-        let message = frame.message.get().message();
+        let message = frame.message.get();
         match timeout(ATTEMPT_TIMEOUT, self.send(message)).await {
             Ok(Err(outcome)) if self.outcome != Outcome::Acked => self.outcome = outcome,
             Err(_) if self.outcome == Outcome::NotSent => {
@@ -81,7 +81,8 @@ impl Attempt {
         }
     }
 
-    async fn send(&mut self, message: &Message) -> Result<(), Outcome> {
+    async fn send(&mut self, stored: &MessageRef) -> Result<(), Outcome> {
+        let message = stored.message();
         let connection = &self.connection.clone();
         let (session, recipient) = (&connection.session, &message.recipient);
         let is_first = !connection.store.knows(recipient).await?;
@@ -96,6 +97,7 @@ impl Attempt {
         let mut freshness = Freshness::CachePreferred;
         let jid = loop {
             let chat = Box::pin(chat::prepare(connection, recipient, is_first, freshness)).await?;
+            Box::pin(chat::check_opt_outs(connection, &chat, stored.purpose())).await?;
             let content = Box::pin(content::build(connection, &chat, self.id, message)).await?;
             match self.write(&chat.jid, content).await? {
                 Ok(()) => break chat.jid,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use ractor::ActorRef;
 use rand::rngs::SmallRng;
 use zajil_model::hold::Hold;
-use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::id::{Epoch, InstanceId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::refusal::Failure;
 use zajil_model::time::{Mono, Timestamp};
@@ -60,6 +60,15 @@ impl ActorContext {
     /// instead.
     pub(super) fn read_mono(&self) -> Mono {
         self.context.node.clock.mono()
+    }
+
+    /// Without the shard, this is an epoch in which nothing can be written.
+    pub(super) fn epoch(&self) -> Epoch {
+        self.context
+            .node
+            .clocks
+            .epoch(self.handle.shard())
+            .unwrap_or_default()
     }
 
     /// Whether this node's lease allows the instance to submit messages now.

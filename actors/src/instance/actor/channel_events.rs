@@ -8,6 +8,7 @@ use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::refusal::Refusal;
+use zajil_model::retry::throttle_wait;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoredFormat;
 use zajil_transport::{EventBatch, Quality, SessionEvent, TransportEvent};
@@ -103,6 +104,7 @@ impl InstanceState {
             }
             TransportEvent::Quality(quality) => self.rated(quality),
             event @ (TransportEvent::Inbound(_)
+            | TransportEvent::Linked(_)
             | TransportEvent::Template { .. }
             | TransportEvent::Preference { .. }) => {
                 let report = (Arc::clone(&self.me.instance), event);
@@ -131,11 +133,26 @@ impl InstanceState {
             }
             SessionEvent::Offline { reason } => {
                 tracing::info!(instance = %self.me.id(), reason, "the session is offline");
-                self.session.on_offline(&self.me);
+                self.session.on_offline(&self.me, CloseReason::Offline);
+                self.session.explain(Some(reason));
             }
             SessionEvent::Replaced => self.session.end(&self.me, CloseReason::Replaced),
             SessionEvent::LoggedOut => self.session.end(&self.me, CloseReason::LoggedOut),
             SessionEvent::Banned => self.session.end(&self.me, CloseReason::Banned),
+            SessionEvent::Pairing(step) => self.session.on_pairing(&self.me, step),
+            SessionEvent::DeviceBanned(ban) => self.session.on_ban(&self.me, ban),
+            SessionEvent::ClientOutdated => self
+                .session
+                .on_offline(&self.me, CloseReason::ClientOutdated),
+            SessionEvent::LoginRefused(why) => {
+                self.session.end(&self.me, CloseReason::LoginRefused);
+                self.session.explain(Some(why));
+            }
+            SessionEvent::Throttled => self.outbox.on_throttled(throttle_wait(0), self.me.mono()),
+            SessionEvent::Warning(warning) => {
+                tracing::warn!(instance = %self.me.id(), warning, "WhatsApp warns about a session");
+                self.session.explain(Some(warning));
+            }
             SessionEvent::Restricted(hold) if self.holds.was_lifted(&hold) => {}
             SessionEvent::Restricted(hold) => self.add_hold(hold, now),
             SessionEvent::Lifted { scope, template } => {
@@ -163,6 +180,7 @@ impl InstanceState {
         self.me.handle.update_status(|status| {
             let current = &mut status.quality;
             current.people_a_day = quality.people_a_day.or(current.people_a_day);
+            current.new_chats = quality.new_chats.or(current.new_chats);
             current.rating = quality.rating.or(current.rating.take());
             current.messaging_limit = quality.messaging_limit.or(current.messaging_limit.take());
             current.per_second = quality.per_second.or(current.per_second);

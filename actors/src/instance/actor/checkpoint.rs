@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use zajil_model::hold::Holds;
 use zajil_model::id::InstanceId;
-use zajil_model::instance::CloseReason;
+use zajil_model::instance::{Ban, CloseReason};
 use zajil_model::pace::SavedPace;
 use zajil_storage::{StoreError, Table};
 
@@ -25,6 +25,8 @@ pub(super) struct InstanceCheckpoint {
     /// The instance's share of the daily limit, which applies until the channel states it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) people_a_day: Option<u32>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) ban: Option<Box<Ban>>,
 }
 
 pub(super) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> =

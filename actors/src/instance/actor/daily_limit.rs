@@ -1,6 +1,8 @@
-//! Keeps the channel's daily limit of first contacts. It delays only templates that would add a
-//! person: one who is not counted yet, and whose window is not open.
+//! Keeps the daily limit of first contacts. It delays only messages that would add a person: one who
+//! is not counted yet, and whose window is not open. On the Cloud API, these are templates. A linked
+//! phone has its own budget for all messages, and an existing chat counts as an open window.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use zajil_model::address::Address;
@@ -27,6 +29,9 @@ const MIN_HOLD: Duration = Duration::from_secs(300);
 /// How long a message waits for the read of its recipient's window. Then the window counts as
 /// closed.
 const READ_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// How long the answer that a linked phone knows a person applies to a message: longer than it lives.
+const KNOWN_FOR: Duration = Duration::from_secs(365 * 86_400);
 
 #[derive(Debug)]
 pub(super) struct DailyLimit {
@@ -87,21 +92,35 @@ impl InstanceState {
         ready: &mut WindowEntry<QueuedMessage>,
         now: Timestamp,
     ) -> Admission {
-        let has_windows = self.session.reply_window().is_some();
+        let has_windows = self.session.reply_window().is_some() || self.session.budget().is_some();
         let is_open = matches!(ready.item.window, ReplyWindow::OpenUntil(end) if end > now);
         let may_be_limited = has_windows || self.daily_limit.limit().is_some();
-        if !is_template(&ready.item.message) || is_open || !may_be_limited {
+        if !self.is_limited(&ready.item.message) || is_open || !may_be_limited {
             return Admission::Granted;
         }
         let (person, usage) = (person(&ready.recipient), self.daily_limit.usage(now));
-        if usage.is_some() && !self.daily_limit.people.contains(person) {
+        let locked_until = self
+            .holds
+            .saved()
+            .of_first_contacts(now)
+            .map(|hold| hold.until);
+        if usage.is_some() && (locked_until.is_some() || !self.daily_limit.people.contains(person))
+        {
             if has_windows && ready.item.window == ReplyWindow::Unread {
                 ready.item.window = ReplyWindow::Closed;
                 let unread = (ready.id, ready.recipient.clone());
                 self.daily_limit.unread.push(unread);
                 return Admission::Reading(now + READ_TIMEOUT);
             }
-            if let Some(hold) = self.limit_hold(matches!(ready.queue, Queue::Part(_)), now) {
+            let is_batch = matches!(ready.queue, Queue::Part(_));
+            let of_day = self.day_hold(is_batch, now);
+            let of_minute = self.minute_hold(now).filter(|_| of_day.is_none());
+            if let Some(until) = locked_until.or(of_minute.map(|hold| hold.until)) {
+                // The person may write meanwhile.
+                ready.item.window = ReplyWindow::Unread;
+                return Admission::Full(until);
+            }
+            if let Some(hold) = of_day {
                 let until = hold.until.max(now + MIN_HOLD);
                 if !self.holds.saved().active(now).any(Hold::is_own_limit) {
                     self.add_hold(Hold::own_limit(until), now);
@@ -118,6 +137,20 @@ impl InstanceState {
 
     /// Returns a hold if no further person may be added, by a batch or by a single message.
     pub(super) fn limit_hold(&mut self, is_batch: bool, now: Timestamp) -> Option<Hold> {
+        let locked = self.holds.saved().of_first_contacts(now).cloned();
+        locked
+            .or_else(|| self.day_hold(is_batch, now))
+            .or_else(|| self.minute_hold(now))
+    }
+
+    fn minute_hold(&self, now: Timestamp) -> Option<Hold> {
+        let (people, budget) = (&self.daily_limit.people, self.session.budget()?);
+        people
+            .minute_full_until(budget.per_minute, now)
+            .map(Hold::own_limit)
+    }
+
+    fn day_hold(&mut self, is_batch: bool, now: Timestamp) -> Option<Hold> {
         let usage = self.daily_limit.usage(now)?;
         let kept = self.me.instance.pace.singles_percent;
         let is_full = usage.is_full(if is_batch { kept } else { 0 });
@@ -127,7 +160,27 @@ impl InstanceState {
     /// Whether sending a message would add a person, as far as is known.
     pub(super) fn adds_person(&self, message: &MessageRef) -> bool {
         let person = person(&message.message().recipient);
-        is_template(message) && !self.daily_limit.people.contains(person)
+        let is_locked = self
+            .holds
+            .saved()
+            .of_first_contacts(self.me.now())
+            .is_some();
+        self.is_limited(message) && (is_locked || !self.daily_limit.people.contains(person))
+    }
+
+    fn is_limited(&self, message: &MessageRef) -> bool {
+        let message = message.message();
+        match self.session.budget() {
+            Some(_) => !message.recipient.is_group(),
+            None => matches!(message.payload, Payload::Template(_)),
+        }
+    }
+
+    /// Follows the budget in the settings of a linked phone.
+    pub(super) fn apply_budget(&mut self) {
+        if let Some(budget) = self.session.budget() {
+            self.limit_first_contacts(budget.per_day);
+        }
     }
 
     /// Frees the place of a message that has not reached its recipient.
@@ -135,6 +188,12 @@ impl InstanceState {
         let people = &mut self.daily_limit.people;
         match event {
             MessageEvent::Delivered | MessageEvent::Read => people.on_delivered(id),
+            // WhatsApp judges a linked phone by what it tries, also with numbers that do not exist.
+            MessageEvent::Refused { .. } | MessageEvent::Rejected(_) | MessageEvent::Failed(_)
+                if self.session.budget().is_some() =>
+            {
+                people.on_delivered(id)
+            }
             MessageEvent::Attempt(_)
             | MessageEvent::Acked
             | MessageEvent::HeldBack
@@ -166,8 +225,11 @@ impl InstanceState {
     /// Reads the windows for which messages have begun to wait in this turn.
     pub(super) fn read_windows(&mut self) {
         let unread = std::mem::take(&mut self.daily_limit.unread);
-        let Some(length) = self.session.reply_window().filter(|_| !unread.is_empty()) else {
+        if unread.is_empty() {
             return;
+        }
+        let Some(length) = self.session.reply_window() else {
+            return self.read_chats(unread);
         };
         let (store, send) = (self.me.context.node.store.clone(), self.me.sender());
         let (instance, now) = (self.me.id(), self.me.now());
@@ -184,6 +246,21 @@ impl InstanceState {
         });
     }
 
+    fn read_chats(&self, unread: Vec<(MessageId, Address)>) {
+        let Some(transport) = self.session.transport().cloned() else {
+            return;
+        };
+        let (send, until) = (self.me.sender(), self.me.now() + KNOWN_FOR);
+        self.me.context.node.tasks.spawn(async move {
+            let transport = &transport;
+            let reads = unread.iter().map(|(id, person)| async move {
+                Ok::<_, Infallible>((*id, transport.knows(person).await.then_some(until)))
+            });
+            let Ok(chats) = read_all(reads).await;
+            send(InstanceMsg::WindowsRead(chats));
+        });
+    }
+
     pub(super) fn on_windows_read(&mut self, windows: Vec<(MessageId, Option<Timestamp>)>) {
         let now = self.me.now();
         for (id, open_until) in windows {
@@ -193,10 +270,6 @@ impl InstanceState {
             });
         }
     }
-}
-
-fn is_template(message: &MessageRef) -> bool {
-    matches!(message.message().payload, Payload::Template(_))
 }
 
 /// All notations of a number count as one person.

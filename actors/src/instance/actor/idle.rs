@@ -70,7 +70,8 @@ impl InstanceState {
     }
 
     fn is_idle(&self) -> bool {
-        self.window.is_empty()
+        !self.session.stays_awake()
+            && self.window.is_empty()
             && self.outbox.is_empty()
             && self.outcomes.is_empty()
             && self.inbox.is_empty()

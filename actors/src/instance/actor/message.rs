@@ -20,7 +20,7 @@ use crate::instance::actor::expiry_scan::ScannedPage;
 use crate::instance::actor::handover::InstanceHandover;
 use crate::instance::actor::inbox::LoadedChunks;
 use crate::instance::actor::schedule::DueMessages;
-use crate::instance::{InstanceFigures, InstanceView};
+use crate::instance::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
 use crate::opt_outs::SuppressionSet;
 
 /// Every mailbox message takes the memory of the largest variant, so large and rare variants are
@@ -71,6 +71,14 @@ pub enum InstanceMsg {
     Apply(Arc<Instance>, oneshot::Sender<()>),
     /// An operator wants the session opened again.
     Connect,
+    Pairing(
+        PairingAction,
+        oneshot::Sender<Result<PairingView, PairingRefusal>>,
+    ),
+    /// Replies with the transport if the session is open.
+    Transport(oneshot::Sender<Option<Arc<dyn Transport>>>),
+    /// Replies when the keys of the linked device are deleted.
+    Discard(oneshot::Sender<()>),
     Cancel(MessageId, oneshot::Sender<Result<Status, StoreError>>),
     /// Cancels all waiting messages.
     Purge(oneshot::Sender<Result<(), StoreError>>),

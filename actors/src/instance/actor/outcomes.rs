@@ -11,6 +11,7 @@ use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 
 use crate::instance::actor::InstanceState;
+use crate::instance::actor::daily_limit::ReplyWindow;
 use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::outbox::PreparedMessage;
 
@@ -122,7 +123,14 @@ impl InstanceState {
         // If a hold (a temporary restriction by the channel) affects the message, the hold delays
         // it, and may end early. Otherwise, delay the message here, because it would be sent again
         // at once.
-        let is_held = self.holds.of(&prepared.ready.item.message, now).is_some();
+        let is_locked = self
+            .holds
+            .saved()
+            .of_first_contacts(now)
+            .is_some_and(|hold| hold.failure == failure)
+            && self.adds_person(&prepared.ready.item.message)
+            && prepared.ready.item.window == ReplyWindow::Closed;
+        let is_held = is_locked || self.holds.of(&prepared.ready.item.message, now).is_some();
         let at = if is_held { now } else { retry_at };
         self.retry_at(prepared, at, now);
     }

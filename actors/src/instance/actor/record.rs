@@ -53,6 +53,7 @@ impl InstanceState {
             closed: self.session.kept_closed(),
             holds: self.holds.saved().clone(),
             people_a_day: self.daily_limit.limit(),
+            ban: self.session.device_view().and_then(|view| view.ban),
         };
         if !self.housekeeping.is_new_checkpoint(&checkpoint) {
             return None;

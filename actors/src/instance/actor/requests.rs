@@ -40,6 +40,7 @@ impl InstanceState {
             }
         }
         self.session.want(&self.me, settings_changed);
+        self.apply_budget();
         answer(reply, ());
     }
 
@@ -74,9 +75,9 @@ impl InstanceState {
         });
     }
 
-    pub(super) fn view(&self) -> InstanceView {
+    pub(super) fn view(&mut self) -> InstanceView {
         let (now, status) = (self.me.now(), self.me.handle.status());
-        let holds = self.holds.active(now);
+        let (holds, first_contacts) = (self.holds.active(now), self.daily_limit.usage(now));
         let errors = holds
             .iter()
             .filter_map(|hold| self.notes.error(hold.failure.code));
@@ -89,6 +90,8 @@ impl InstanceState {
             holds,
             quality: status.quality,
             phone: status.phone,
+            first_contacts,
+            device: self.session.device_view(),
             depth: [0; 3],
             in_flight: self.in_flight(),
             rate: self.outbox.rate(),

@@ -9,15 +9,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rand::Rng;
+use zajil_model::first_contacts::Budget;
 use zajil_model::instance::{CloseReason, DesiredSession, SessionState};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::Phone;
 use zajil_model::retry::{AmbiguousDecision, decide_ambiguous, restart_wait};
 use zajil_model::time::Timestamp;
-use zajil_transport::{Capabilities, EventSink, OpenError, StopMode, Transport, TransportSpec};
+use zajil_transport::{Capabilities, EventSink, OpenError, StopMode, Transport};
 
+use crate::instance::actor::ActorContext;
 use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::{ActorContext, InstanceMsg};
+
+mod device;
+mod transport_tasks;
+
+pub(super) use device::LinkedDevice;
 
 /// Interval at which an actor checks the lease while messages or the session depend on it. No event
 /// reports its end or its renewal. It is shorter than the time from the end to a takeover.
@@ -32,6 +38,7 @@ pub(super) struct SessionManager {
     open_at: Option<Timestamp>,
     /// Why the session stays closed until a person acts.
     close_reason: Option<CloseReason>,
+    device: Option<Box<LinkedDevice>>,
 }
 
 #[derive(Debug, Default)]
@@ -50,12 +57,17 @@ struct OpenTransport {
 impl SessionManager {
     /// `close_reason` is from the checkpoint of the last actor, if its session stays closed until a
     /// person acts.
-    pub(super) fn new(me: &ActorContext, close_reason: Option<CloseReason>) -> Self {
+    pub(super) fn new(
+        me: &ActorContext,
+        close_reason: Option<CloseReason>,
+        device: Option<Box<LinkedDevice>>,
+    ) -> Self {
         me.handle
             .update_status(|status| status.phone = status.phone.or(me.instance.phone));
         Self {
             opened: OpenTransport::default(),
             channel: channel_of(me),
+            device,
             failures: 0,
             open_at: None,
             close_reason: match me.instance.wanted {
@@ -87,6 +99,10 @@ impl SessionManager {
     /// How long after a person's message they may get free-form ones. `None`: always.
     pub(super) const fn reply_window(&self) -> Option<Duration> {
         self.channel.reply_window
+    }
+
+    pub(super) const fn budget(&self) -> Option<Budget> {
+        self.channel.first_contacts
     }
 
     /// Decides whether to send a message again after an attempt without an answer.
@@ -145,7 +161,10 @@ impl SessionManager {
     pub(super) fn wakes_at(&self, me: &ActorContext) -> Option<Timestamp> {
         let watches_lease = self.is_connecting() && !me.context.node.ownership.is_alone();
         let check = || watches_lease.then(|| me.now() + LEASE_POLL_INTERVAL);
-        self.open_at.or_else(check)
+        [self.open_at.or_else(check), self.pairing_ends_at()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Records that the session is online. Reads the properties of the channel again, because some
@@ -156,12 +175,13 @@ impl SessionManager {
         self.channel = channel_of(me);
         me.handle
             .update_status(|status| status.phone = phone.or(status.phone));
+        self.on_device_online(me, phone);
         self.show(me, SessionState::Open);
     }
 
-    pub(super) fn on_offline(&mut self, me: &ActorContext) {
+    pub(super) fn on_offline(&mut self, me: &ActorContext, reason: CloseReason) {
         self.opened.online = false;
-        let reason = CloseReason::Offline;
+        self.explain(None);
         self.show(me, SessionState::Closed { reason });
     }
 
@@ -180,6 +200,7 @@ impl SessionManager {
             DesiredSession::Disconnected => Some(CloseReason::Disconnected),
             DesiredSession::LoggedOut => Some(CloseReason::LoggedOut),
         };
+        self.channel.first_contacts = channel_of(me).first_contacts;
         let changed = close_reason != self.close_reason;
         self.close_reason = close_reason;
         if changed || settings_changed {
@@ -190,7 +211,10 @@ impl SessionManager {
 
     /// Opens the session again after an operator asked for it, unless the account wants it closed.
     pub(super) fn reopen(&mut self, me: &ActorContext) {
-        if me.instance.wanted == DesiredSession::Connected && !self.opened.online {
+        if me.instance.wanted == DesiredSession::Connected
+            && !self.opened.online
+            && !self.is_unpaired()
+        {
             self.close_reason = None;
             self.close(me);
             self.open(me);
@@ -204,7 +228,7 @@ impl SessionManager {
         if me.context.node.ownership.is_leaving(me.handle.shard()) {
             return;
         }
-        if let Some(reason) = self.close_reason {
+        if let Some(reason) = self.stays_closed(me) {
             self.show(me, SessionState::Closed { reason });
             return;
         }
@@ -220,45 +244,15 @@ impl SessionManager {
         self.opened.is_opening = true;
         self.opened.generation += 1;
         let generation = self.opened.generation;
-        let send = me.sender();
-        let Some(factory) = me.context.channels.get(me.instance.transport).cloned() else {
-            let error = OpenError::Unsupported(me.instance.transport);
-            send(InstanceMsg::Opened(generation, Err(error)));
-            return;
-        };
         let events = Arc::clone(&me.events);
         let sink = EventSink::new(move |delivered| events.push(generation, delivered));
         self.opened.sink = Some(sink.clone());
-        let secrets = match me.context.channels.secrets_of(&me.instance) {
-            Ok(secrets) => secrets,
-            Err(error) => {
-                send(InstanceMsg::Opened(generation, Err(error.into())));
-                return;
-            }
-        };
-        let spec = TransportSpec {
-            secrets,
-            instance: me.id(),
-            account: me.instance.account,
-            epoch: me
-                .context
-                .node
-                .clocks
-                .epoch(me.handle.shard())
-                .unwrap_or_default(),
-            kind: me.instance.transport,
-            settings: me.instance.settings.clone(),
-            phone: me.instance.phone,
-            media: Arc::new(me.context.media.clone()),
-        };
-        me.context.node.tasks.spawn(async move {
-            let result = factory.open(spec, sink).await;
-            send(InstanceMsg::Opened(generation, result));
-        });
+        self.spawn_open(me, sink);
     }
 
     /// Opens the transport when that is due. Closes one that could connect without a valid lease.
     pub(super) fn open_when_due(&mut self, me: &ActorContext, now: Timestamp) {
+        self.end_overdue_pairing(me);
         if self.is_connecting() && !me.may_send() {
             self.close(me);
             self.open(me);
@@ -280,14 +274,11 @@ impl SessionManager {
             Ok(transport) if self.is_current(generation) => {
                 self.opened.transport = Some(transport);
             }
-            Ok(transport) => {
-                me.context
-                    .node
-                    .tasks
-                    .spawn(async move { transport.stop(StopMode::Abort).await });
-            }
+            Ok(transport) => self.spawn_stop(me, transport, StopMode::Abort),
+            Err(OpenError::Unpaired) if self.is_current(generation) => self.discard(me, || {}),
             Err(error) if self.is_current(generation) => {
                 tracing::warn!(instance = %me.id(), %error, "cannot open the transport");
+                self.explain(Some(format!("The session does not open: {error}.")));
                 self.failures += 1;
                 let wait = restart_wait(self.failures, me.random.random());
                 self.open_at = Some(me.now() + wait);
@@ -308,10 +299,7 @@ impl SessionManager {
         self.opened.opens_again = false;
         self.opened.generation += 1;
         if let Some(transport) = self.opened.transport.take() {
-            me.context
-                .node
-                .tasks
-                .spawn(async move { transport.stop(StopMode::Drain).await });
+            self.spawn_stop(me, transport, StopMode::Drain);
         }
     }
 
@@ -325,10 +313,15 @@ impl SessionManager {
 
     fn show(&self, me: &ActorContext, session: SessionState) {
         let (now, mut is_new) = (me.now(), false);
+        let is_unpaired = self.is_unpaired() && self.close_reason.is_none();
+        let unpaired = SessionState::Closed {
+            reason: CloseReason::Unpaired,
+        };
+        let session = if is_unpaired { unpaired } else { session };
         me.handle.update_status(|status| {
             if status.session != session {
                 // An alert takes closed sessions for bans, so leave out those that a user closed.
-                if me.instance.wanted == DesiredSession::Connected {
+                if me.instance.wanted == DesiredSession::Connected && !is_unpaired {
                     me.context.node.metrics.session_changed(&session);
                 }
                 status.session = session;
@@ -346,6 +339,7 @@ impl SessionManager {
         tracing::warn!(instance = %me.id(), reason = reason.label(), "the session ended");
         self.close_reason = Some(reason);
         self.close(me);
+        self.on_device_ended(me, reason);
         self.show(me, SessionState::Closed { reason });
     }
 }

@@ -90,9 +90,9 @@ impl InstanceState {
 
     pub(super) fn outlook(&mut self, content: &PartContent) -> PartOutlook {
         let (now, status) = (self.me.now(), self.me.handle.status());
-        let is_template = content.template.is_some();
-        let limited = is_template.then(|| self.limit_hold(true, now)).flatten();
-        let usage = self.daily_limit.usage(now).filter(|_| is_template);
+        let is_limited = content.template.is_some() || self.session.budget().is_some();
+        let limited = is_limited.then(|| self.limit_hold(true, now)).flatten();
+        let usage = self.daily_limit.usage(now).filter(|_| is_limited);
         let hold = self.holds.saved().of_content(&content.held(), now);
         let is_connecting =
             status.session == SessionState::Connecting && now.since(status.since) < CONNECTS_WITHIN;

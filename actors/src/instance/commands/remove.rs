@@ -8,6 +8,7 @@ use zajil_model::instance::{DesiredSession, Instance};
 
 use super::apply::ApplyInstance;
 use super::purge::PurgeInstance;
+use super::unlink::UnlinkDevice;
 use crate::channel;
 use crate::instance::Instances;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -25,6 +26,11 @@ impl OwnerRequest for RemoveInstance {
     async fn execute(self, instances: &Instances) -> Self::Response {
         let instance = self.0;
         let purged = PurgeInstance(instance.clone()).execute(instances).await?;
+        if instances.context.channels.is_device(&instance) {
+            // A device whose instance is not found loses its record, too.
+            instances.context.directory.forget_instance(&instance);
+            UnlinkDevice(instance.clone()).execute(instances).await?;
+        }
         let stopped = Instance {
             wanted: DesiredSession::Disconnected,
             ..instance.as_ref().clone()

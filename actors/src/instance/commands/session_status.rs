@@ -8,8 +8,8 @@ use zajil_cluster::link::Method;
 use zajil_model::instance::{CloseReason, DesiredSession, Instance, SessionState};
 use zajil_transport::Quality;
 
-use crate::instance::Instances;
-use crate::instance::SessionStatus;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, SessionStatus, call_actor};
 use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -23,6 +23,7 @@ impl OwnerRequest for GetSessionStatus {
     type Owner = Instances;
 
     async fn execute(self, instances: &Instances) -> Self::Response {
+        instances.start_device(&self.0).await;
         instances.known_status(&self.0)
     }
 }
@@ -38,13 +39,27 @@ impl Instances {
         }
     }
 
+    /// Starts the actor of a linked device that has none yet, because only it knows the status.
+    pub(super) async fn start_device(&self, instance: &Arc<Instance>) {
+        if self.registry.running(instance.id).is_none() && self.context.channels.is_device(instance)
+        {
+            call_actor(&self.guard(instance), InstanceMsg::Barrier).await;
+        }
+    }
+
     /// Returns the status that this node knows.
     pub(in crate::instance) fn known_status(&self, instance: &Instance) -> SessionStatus {
         if let Some(handle) = self.registry.running(instance.id) {
             return handle.status();
         }
-        // An instance without an actor connects as soon as it has something to send.
+        // Except for a device, an instance without an actor connects when it has something to send.
         let session = match instance.wanted {
+            DesiredSession::Connected if self.context.channels.is_device(instance) => {
+                let reason = instance
+                    .phone
+                    .map_or(CloseReason::Unpaired, |_| CloseReason::Offline);
+                SessionState::Closed { reason }
+            }
             DesiredSession::Connected => SessionState::Open,
             DesiredSession::Disconnected => SessionState::Closed {
                 reason: CloseReason::Disconnected,

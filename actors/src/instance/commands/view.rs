@@ -25,6 +25,7 @@ impl OwnerRequest for GetInstanceView {
 
     async fn execute(self, instances: &Instances) -> Self::Response {
         let instance = self.0;
+        instances.start_device(&instance).await;
         let view = match instances.registry.running(instance.id) {
             Some(handle) => call_actor(&handle, InstanceMsg::View).await,
             None => None,
@@ -79,6 +80,8 @@ impl Instances {
             rate: instance.pace.rate_per_second(),
             waiting: self.idle_wait(instance),
             errors: Vec::new(),
+            first_contacts: None,
+            device: None,
         }
     }
 }

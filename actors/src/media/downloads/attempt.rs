@@ -156,15 +156,23 @@ impl MediaLibrary {
             return Ok(None);
         };
         let channels = directory.channels();
-        let factory = channels.get(instance.transport);
-        let Some(management) = factory.and_then(|factory| factory.management()) else {
+        let Some(factory) = channels.get(instance.transport) else {
             return Ok(None);
         };
-        let secrets = channels.secrets_of(&instance)?;
+        let bytes = if channels.is_device(&instance) {
+            let id = channels.open_text(instance.id, &media.id)?;
+            factory.download_for_device(&id).await?
+        } else if let Some(management) = factory.management() {
+            let secrets = channels.secrets_of(&instance)?;
+            management
+                .download_media(&instance.settings, &secrets, &media.id)
+                .await?
+        } else {
+            return Ok(None);
+        };
         // If the same content arrives twice, accept it: then the stated hash is wrong, not the
         // content.
         let hashes: Vec<_> = media.sha256.into_iter().chain(pending.unexpected).collect();
-        let bytes = management.download_media(&instance.settings, &secrets, &media.id);
         let new = NewFile {
             account,
             name: media.file_name.as_deref(),
@@ -173,7 +181,7 @@ impl MediaLibrary {
             check: None,
             hashes: &hashes,
         };
-        let stored = self.save(new, bytes.await?).await?;
+        let stored = self.save(new, bytes).await?;
         media.stored = Some(stored.id);
         Ok(Some(record))
     }

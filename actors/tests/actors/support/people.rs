@@ -42,7 +42,7 @@ pub(crate) fn written(sender: &Sender, text: &str, at: Timestamp) -> InboundMess
         media: None,
         reply_to: None,
         moved_to: None,
-        channel_object: None,
+        ..InboundMessage::default()
     }
 }
 

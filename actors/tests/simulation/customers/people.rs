@@ -84,7 +84,7 @@ impl Customers {
             media: None,
             reply_to: None,
             moved_to: None,
-            channel_object: None,
+            ..InboundMessage::default()
         };
         self.replies.lock().push(Written {
             instance: Arc::clone(&self.managed[number].instance),

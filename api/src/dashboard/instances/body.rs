@@ -12,6 +12,7 @@ use zajil_transport::{Field, Secrets, TransportFactory};
 
 use crate::integration::instances::TransportSettings;
 use crate::integration::instances::pacing::Pacing;
+use crate::json::JsonValue;
 use crate::validate::typed::request_body;
 use crate::validate::unread::Unread;
 use crate::validate::values::Text;
@@ -32,7 +33,7 @@ request_body! {
         /// digit.
         #[schema(value_type = String)]
         instance_name: Text<1, MAX_NAME>,
-        /// Channel of the instance: `simulator` (default) or `cloud`.
+        /// Channel of the instance: `simulator` (default), `cloud` or `web`.
         #[schema(example = "simulator")]
         transport: Option<String>,
         /// Settings of the channel.
@@ -133,6 +134,13 @@ impl InstanceChange<'_> {
             let settings = patch.settings.as_ref().unwrap_or(&instance.settings);
             let all = current_secrets.replaced_by(secrets.clone().unwrap_or_default());
             check_with_channel(factory, settings, &all, report);
+            let is_device = |settings| factory.capabilities(settings).is_device;
+            if is_device(settings) != is_device(&instance.settings) {
+                report.add_error(
+                    SETTINGS,
+                    "must not add or remove pairing: create another instance.",
+                );
+            }
         }
         refuse_unknown_secrets(factory, report);
         let name = patch.name.as_deref().filter(|name| *name != instance.name);
@@ -211,7 +219,15 @@ fn read_fields<'f, T: Default>(
     object.object(name, report, |form| {
         let mut read = T::default();
         for channel_field in fields {
-            let text = field::text(1, channel_field.max_length);
+            let text = |value| {
+                let text = match value {
+                    JsonValue::Whole(_) | JsonValue::Bool(_) => {
+                        JsonValue::Text(field::scalar(value)?.into())
+                    }
+                    other => other,
+                };
+                field::text(1, channel_field.max_length)(text)
+            };
             if let Some(value) = form.optional(channel_field.name, text) {
                 set(&mut read, channel_field.name, value);
             }

@@ -139,6 +139,15 @@ async fn find_senders(
             Some(instance) => senders.push(instance),
         }
     }
+    if senders
+        .iter()
+        .filter(|sender| api.engine.channels().is_device(sender))
+        .count()
+        > 1
+    {
+        let error = "must not have more than one linked phone: use the Cloud API for campaigns.";
+        report.add_error("instances", error);
+    }
     Ok(senders)
 }
 

@@ -13,6 +13,7 @@ use zajil_model::refusal::ChannelError;
 
 use super::pacing::Pacing;
 use crate::api_time::{ApiTime, optional_time};
+use crate::integration::linked_phones::view::{Ban, FirstContacts, remedy};
 use crate::integration::waits::Wait;
 use crate::state::ApiState;
 
@@ -34,7 +35,7 @@ impl From<&Instance> for InstanceName {
     }
 }
 
-/// The settings of a channel. `address` and `script` are for `simulator`, the others for `cloud`.
+/// The settings of a channel. Each belongs to one of `simulator`, `cloud` and `web`.
 #[derive(Debug, ToSchema)]
 #[expect(
     dead_code,
@@ -53,6 +54,14 @@ pub(crate) struct TransportSettings {
     app_id: Option<String>,
     /// `true` if the Meta app requires a proof of its secret in each request.
     appsecret_proof: Option<String>,
+    /// Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
+    pairing: Option<String>,
+    /// People without a chat to whom a linked phone writes in a minute. Default: 5.
+    first_contacts_per_minute: Option<String>,
+    /// The same in 24 hours. Default: 50.
+    first_contacts_per_day: Option<String>,
+    /// `true` if a linked phone stores the messages of its groups.
+    receive_groups: Option<String>,
 }
 
 /// An instance in a list.
@@ -89,7 +98,7 @@ pub(crate) struct InstanceDetail {
     reason: Option<&'static str>,
     /// Phone number in E.164 format, once it is known.
     phone_number: Option<String>,
-    /// Channel of the instance: `simulator` or `cloud`.
+    /// Channel of the instance: `simulator`, `cloud` or `web`.
     transport: String,
     /// Settings of the channel. Those that are not set are `null`.
     #[schema(value_type = TransportSettings)]
@@ -120,6 +129,12 @@ pub(crate) struct InstanceDetail {
     /// Number of people to whom the number may write first within a day, in the channel's own
     /// words.
     messaging_limit: Option<Box<str>>,
+    /// People to whom the instance has written first, if there is a limit for them.
+    first_contacts: Option<FirstContacts>,
+    /// Why the session of a linked phone is closed, or a warning about it, as a sentence for people.
+    session_detail: Option<String>,
+    /// The ban of a linked phone.
+    ban: Option<Ban>,
     /// URL to which the channel must send its events.
     webhook_url: Option<String>,
     /// Time at which the instance was created.
@@ -279,9 +294,17 @@ impl InstanceDetail {
             rate_now: view.rate,
             restricted_until: optional_time(view.restricted_until),
             holds: view.holds.iter().map(shown).collect(),
-            waiting: waiting.map(|wait| Wait::new(wait, wait.hold().and_then(error), advice)),
+            waiting: waiting.map(|wait| {
+                Wait::new(wait, wait.hold().and_then(error), advice).with_remedy(remedy(view))
+            }),
             quality: view.quality.rating.clone(),
             messaging_limit: view.quality.messaging_limit.clone(),
+            first_contacts: FirstContacts::of(view),
+            session_detail: view
+                .device
+                .as_ref()
+                .and_then(|device| device.detail.clone()),
+            ban: Ban::of(view),
             webhook_url: webhook_url(api, instance),
             created_at: ApiTime(instance.created_at),
             missing,

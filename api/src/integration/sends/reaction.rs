@@ -107,7 +107,7 @@ fn draft(body: SendReaction, context: SendContext, report: &mut ValidationReport
     let recipient = limits::recipient_of_jid(&reaction.key.remote_jid).ok();
     SendDraft {
         instance: body.instance.0,
-        target: recipient.map(|phone| RecipientRef::Address(phone.into())),
+        target: recipient.map(RecipientRef::Address),
         body: DraftBody::Other(Payload::Reaction(Box::new(reaction))),
         file: None,
         lane: Lane::Normal,

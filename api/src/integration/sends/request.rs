@@ -24,7 +24,7 @@ macro_rules! send_request {
                 /// Id or name of the instance that sends the message.
                 #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
                 instance: $crate::validate::values::IdOrName,
-                /// Phone number or user id. Set either `recipient` or `contact_id`.
+                /// Phone number, user id or group. Set either `recipient` or `contact_id`.
                 #[schema(value_type = Option<String>, example = "+966501234567")]
                 recipient: Option<$crate::validate::values::WrittenAddress>,
                 /// Country (ISO 3166) of a `recipient` without a country code. Default: the
@@ -164,7 +164,7 @@ impl SendOptions {
         }
         let country = self.country.or(context.country);
         let address = self.recipient.take().and_then(|written| {
-            let address = field::read_address(&written.0, country);
+            let address = field::read_chat(&written.0, country);
             address
                 .map_err(|fault| report.add_error("recipient", fault))
                 .ok()

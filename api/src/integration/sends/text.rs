@@ -54,7 +54,7 @@ request_body! {
         /// Id or name of the instance that sends the message.
         #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
         instance: IdOrName,
-        /// Phone number or user id. Set either `recipient` or `contact_id`.
+        /// Phone number, user id or group. Set either `recipient` or `contact_id`.
         #[schema(value_type = Option<String>, example = "+966501234567")]
         recipient: Option<WrittenAddress>,
         /// Id of a contact to send to.

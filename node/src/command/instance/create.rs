@@ -15,7 +15,7 @@ use crate::input;
 pub struct CreateArgs {
     /// Name of the instance. At least one character must not be a digit.
     pub name: String,
-    /// Connection to WhatsApp: `simulator`, or `cloud` for Meta's Cloud API.
+    /// Connection to WhatsApp: `simulator`, `cloud` for Meta's Cloud API, or `web` for a linked phone.
     #[arg(long, default_value = "simulator", value_name = "NAME")]
     pub transport: String,
     /// Setting of the transport, such as phone_number_id=123. Can be repeated.

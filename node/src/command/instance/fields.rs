@@ -2,6 +2,7 @@
 //! options, so it would create an instance without the misspelt one.
 
 use anyhow::Result;
+use serde_json::Value;
 use zajil_model::instance::TransportKind;
 use zajil_transport::Field;
 
@@ -10,6 +11,8 @@ use crate::exit::UsageError;
 const CHANNELS: &[(TransportKind, &[Field])] = &[
     (TransportKind::SIMULATOR, zajil_simulator::FIELDS),
     (zajil_cloud::KIND, zajil_cloud::FIELDS),
+    #[cfg(feature = "web")]
+    (zajil_web::KIND, zajil_web::FIELDS),
 ];
 
 /// Checks the names of secrets, or those of options.
@@ -47,6 +50,17 @@ pub(super) fn check<'n>(
         return Err(UsageError(error).into());
     }
     Ok(())
+}
+
+/// Returns the settings of an instance, with some of them replaced.
+pub(super) fn changed(instance: &Value, options: Vec<(String, String)>) -> Result<Value> {
+    let transport = instance["transport"].as_str().unwrap_or_default();
+    check(transport, false, options.iter().map(|(name, _)| name))?;
+    let mut settings = instance["transport_settings"].clone();
+    for (name, value) in options {
+        settings[name] = Some(value).filter(|value| !value.is_empty()).into();
+    }
+    Ok(settings)
 }
 
 fn has(fields: &[Field], is_secret: bool, name: &str) -> bool {

@@ -292,6 +292,20 @@ pub const SETTINGS: &[Setting] = &[
          ones. For a proxy that inspects TLS.",
     ),
     setting(
+        "web.client_version",
+        ValueKind::Text,
+        "auto",
+        "Version that linked phones announce, such as `2.3000.1040000000`. WhatsApp accepts one for \
+         about two months. `auto` reads the current one daily, once an instance connects.",
+    ),
+    setting(
+        "web.url",
+        ValueKind::Text,
+        "",
+        "Test server on a loopback address that replaces WhatsApp for linked phones. Only a test \
+         build accepts its certificate.",
+    ),
+    setting(
         "webhooks.allow_networks",
         ValueKind::Networks,
         "",

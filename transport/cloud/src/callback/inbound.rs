@@ -118,6 +118,7 @@ impl InboundItem<'_> {
             reply_to: reacts_to.or_else(quotes),
             moved_to: self.moved_to(),
             channel_object: (json.len() <= InboundMessage::MAX_OBJECT).then(|| json.into()),
+            ..InboundMessage::default()
         })
     }
 

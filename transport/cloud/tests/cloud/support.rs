@@ -276,6 +276,7 @@ impl TestClient {
             drop(sender.try_send(batch.events));
         });
         let spec = TransportSpec {
+            device: None,
             instance: InstanceId::new(7).unwrap(),
             account: AccountId::new(account).unwrap(),
             epoch: Epoch::default(),

@@ -119,6 +119,7 @@ fn describe(event: &Event) -> String {
         | Event::HeldBack { .. }
         | Event::Explained { .. }
         | Event::Inbound(_)
+        | Event::Linked(_)
         | Event::Preference { .. }
         | Event::Quality(_)) => {
             format!("{other:?}")

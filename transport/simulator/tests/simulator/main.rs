@@ -102,6 +102,7 @@ impl TestInstance {
             }
         });
         let spec = TransportSpec {
+            device: None,
             instance: InstanceId::new(number).unwrap(),
             account: AccountId::new(1).unwrap(),
             epoch: Epoch(1),
@@ -371,6 +372,7 @@ async fn ten_thousand_local_instances_need_no_task() {
         let sender = sender.clone();
         let sink = EventSink::new(move |batch| sender.try_send(batch.events).unwrap());
         let spec = TransportSpec {
+            device: None,
             instance: InstanceId::new(number).unwrap(),
             account: AccountId::new(1).unwrap(),
             epoch: Epoch(1),
@@ -445,6 +447,7 @@ async fn slow_instance_gets_all_events_and_delays_no_other() {
     let settings = TransportSettings::default().with("script", INSTANT_SCRIPT);
     let (sender, mut batches) = mpsc::channel(1_000);
     let spec = TransportSpec {
+        device: None,
         instance: InstanceId::new(5).unwrap(),
         account: AccountId::new(1).unwrap(),
         epoch: Epoch(1),

@@ -8,12 +8,14 @@ use std::slice;
 use whatsapp_rust::wacore::types::message::AddressingMode;
 use whatsapp_rust::{ErrorChainExt, Freshness, Jid, SignalError};
 use zajil_model::address::Address;
+use zajil_model::message::Purpose;
 use zajil_model::refusal::Reason;
+use zajil_transport::TransportEvent;
 
 use super::outcome::{NOT_FOUND, Outcome};
 use crate::calls::person_of_answer;
 use crate::connection::Connection;
-use crate::person::jid_of;
+use crate::person::{Person, jid_of};
 
 pub(super) struct Chat {
     pub(super) jid: Jid,
@@ -42,6 +44,32 @@ pub(super) async fn prepare(
         is_group: false,
         jid,
     })
+}
+
+/// The round trips may just have revealed that the recipient has opted out under their other address.
+/// With that link stored, the engine suppresses the next attempt.
+pub(super) async fn check_opt_outs(
+    connection: &Connection,
+    chat: &Chat,
+    purpose: Purpose,
+) -> Result<(), Outcome> {
+    let store = &connection.store;
+    let person = store
+        .complete(Person::of(&[Some(&chat.jid)]))
+        .await?
+        .sender();
+    if store.device.has_opted_out(&person, purpose).await == Ok(false) {
+        return Ok(());
+    }
+    // The queue of links repeats this after a failure.
+    store
+        .device
+        .store_events(vec![TransportEvent::Linked(person)])
+        .await
+        .ok();
+    Err(Outcome::temporary(
+        "The recipient has opted out under another address.",
+    ))
 }
 
 async fn prepare_group(

@@ -6,7 +6,8 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use ring::digest::{SHA256, digest};
-use zajil_model::message::MediaFile;
+use zajil_model::inbound::Sender;
+use zajil_model::message::{MediaFile, Purpose};
 use zajil_model::pairing::PairingFailure;
 use zajil_model::phone::Phone;
 use zajil_transport::device::{ConnectPermit, Device, DeviceError, DeviceWrite, RowKind};
@@ -99,6 +100,10 @@ impl Device for Memory {
         fail_if(state.fails_events)?;
         state.events.extend(events);
         Ok(())
+    }
+
+    async fn has_opted_out(&self, _: &Sender, _: Purpose) -> Result<bool, DeviceError> {
+        Ok(false)
     }
 
     async fn read_file(&self, file: &MediaFile) -> Result<MediaBytes, MediaIdError> {

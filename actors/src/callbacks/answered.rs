@@ -1,0 +1,76 @@
+//! Finds the message that an inbound one answers, reacts to, votes in, edits or deletes.
+
+use sha2::{Digest, Sha256};
+use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::message::{Payload, Poll};
+use zajil_storage::{MessageRecord, StoreError};
+
+use super::Callbacks;
+use super::reply::Reply;
+use crate::channel::ids::{self, ChannelId};
+
+impl Callbacks {
+    /// Returns our id of that message. Replaces the hashes in a vote by the names of its options.
+    pub(super) async fn answered(
+        &self,
+        instance: InstanceId,
+        reply: &mut Reply,
+    ) -> Result<Option<MessageId>, StoreError> {
+        let Reply::Message(message) = reply else {
+            return Ok(None);
+        };
+        let hashes = std::mem::take(&mut message.options);
+        let Some(text) = message.reply_to.as_deref() else {
+            return Ok(None);
+        };
+        if let Some(sent) = self.sent_by(instance, text).await? {
+            if let Payload::Poll(poll) = &sent.message().payload {
+                message.options = chosen(poll, &hashes);
+            }
+            return Ok(Some(sent.id()));
+        }
+        for day in ids::kept_days(message.at.day()) {
+            let id = ChannelId {
+                instance,
+                day,
+                text,
+            };
+            if let [Some(id)] = self.our_ids(vec![id]).await?[..] {
+                return Ok(Some(id));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Anybody can quote any WhatsApp id, so it must be that of a message of this instance.
+    async fn sent_by(
+        &self,
+        instance: InstanceId,
+        wa_id: &str,
+    ) -> Result<Option<MessageRecord>, StoreError> {
+        let id = wa_id
+            .parse()
+            .ok()
+            .and_then(|id| self.node.wa_key.message_id(id));
+        let Some(id) = id.filter(|id| id.issuing_shard() == instance.shard()) else {
+            return Ok(None);
+        };
+        let record = self.node.store.message(id).await?;
+        Ok(record.filter(|record| record.chunk.instance == instance))
+    }
+}
+
+fn chosen(poll: &Poll, hashes: &[Box<str>]) -> Vec<Box<str>> {
+    let is_chosen = |name: &&String| {
+        let hash: String = Sha256::digest(name)
+            .iter()
+            .map(|byte| format!("{byte:02x}"))
+            .collect();
+        hashes.contains(&hash.into())
+    };
+    poll.options
+        .iter()
+        .filter(is_chosen)
+        .map(|name| name.as_str().into())
+        .collect()
+}

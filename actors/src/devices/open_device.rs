@@ -1,0 +1,146 @@
+//! The [`Device`] that one transport gets.
+
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use tokio::sync::oneshot;
+use zajil_model::inbound::Sender;
+use zajil_model::instance::Instance;
+use zajil_model::message::{MediaFile, Purpose};
+use zajil_model::pairing::PairingFailure;
+use zajil_model::phone::Phone;
+use zajil_transport::device::{ConnectPermit, Device, DeviceError, DeviceWrite, RowKind};
+use zajil_transport::{MediaBytes, MediaIdError, TransportEvent};
+
+use super::record::{self, DeviceRecord, Opening};
+use super::rows::DeviceRows;
+use super::{Devices, failed};
+use crate::directory::DirectoryError;
+use crate::rows::RowGroup;
+
+/// No event reports the renewal of a lease.
+const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+#[derive(Debug)]
+pub(super) struct OpenDevice {
+    pub(super) devices: Arc<Devices>,
+    pub(super) instance: Arc<Instance>,
+    pub(super) opening: Opening,
+    pub(super) record: DeviceRecord,
+    pub(super) rows: DeviceRows,
+    pub(super) phone: OnceLock<Phone>,
+}
+
+#[async_trait]
+impl Device for OpenDevice {
+    fn phone(&self) -> Option<Phone> {
+        self.phone.get().copied()
+    }
+
+    async fn get(&self, kind: RowKind, key: &[u8]) -> Result<Option<Vec<u8>>, DeviceError> {
+        self.rows.get(kind, key).await
+    }
+
+    async fn all(&self, lasting_kind: u8) -> Result<Vec<(Vec<u8>, Vec<u8>)>, DeviceError> {
+        self.rows.all(lasting_kind).await
+    }
+
+    fn write(&self, writes: Vec<DeviceWrite>) -> Result<(), DeviceError> {
+        self.rows.write(writes)
+    }
+
+    async fn flush(&self) -> Result<(), DeviceError> {
+        self.rows.writer.flush().await
+    }
+
+    fn derive(&self, label: &[u8]) -> [u8; 32] {
+        self.rows.cipher.derive(label)
+    }
+
+    async fn connect_permit(&self) -> Result<ConnectPermit, DeviceError> {
+        let devices = &self.devices;
+        let is_idle = devices.slot(self.instance.id, |slot| std::mem::take(&mut slot.is_idle));
+        while !self.rows.writer.is_closed() {
+            let mut permits = Vec::new();
+            if is_idle {
+                permits.extend(Arc::clone(&devices.idle_connects).acquire_owned().await);
+            }
+            permits.extend(Arc::clone(&devices.connects).acquire_owned().await);
+            if self.has_lease() {
+                return Ok(ConnectPermit(permits));
+            }
+            drop(permits);
+            tokio::time::sleep(LEASE_POLL_INTERVAL).await;
+        }
+        Err(DeviceError::Closed)
+    }
+
+    fn has_lease(&self) -> bool {
+        self.rows.writer.has_lease()
+    }
+
+    async fn on_paired(&self, phone: Phone) -> Result<(), PairingFailure> {
+        if let Opening::ToPair(Some(wanted)) = self.opening
+            && wanted.opt_out_key() != phone.opt_out_key()
+        {
+            return Err(PairingFailure::WrongNumber);
+        }
+        let interrupted = |_| PairingFailure::Interrupted;
+        self.flush().await.map_err(interrupted)?;
+        match self.devices.set_phone(&self.instance, Some(phone)).await {
+            Ok(()) => {}
+            Err(DirectoryError::Field { .. }) => return Err(PairingFailure::NumberInUse),
+            Err(_) => return Err(PairingFailure::Interrupted),
+        }
+        let (mut record, mut group) = (self.record.clone(), RowGroup::default());
+        record.phone = Some(phone);
+        group.rows.push(record::row(self.instance.id).put(&record));
+        self.rows.writer.write(group).map_err(interrupted)?;
+        self.flush().await.map_err(interrupted)?;
+        self.phone.get_or_init(|| phone);
+        Ok(())
+    }
+
+    async fn store_events(&self, mut events: Vec<TransportEvent>) -> Result<(), DeviceError> {
+        let channels = self.devices.directory.channels();
+        for event in &mut events {
+            if let TransportEvent::Inbound(message) = event
+                && let Some(media) = &mut message.media
+            {
+                media.id = channels
+                    .seal_text(self.instance.id, &media.id)
+                    .map_err(failed)?;
+            }
+        }
+        let (caller, stored) = oneshot::channel();
+        let received = (Arc::clone(&self.instance), events, caller);
+        self.devices
+            .received
+            .send(received)
+            .await
+            .map_err(|_| DeviceError::Closed)?;
+        stored
+            .await
+            .map_err(|_| DeviceError::Closed)?
+            .map_err(failed)
+    }
+
+    async fn has_opted_out(&self, person: &Sender, purpose: Purpose) -> Result<bool, DeviceError> {
+        let all = self
+            .devices
+            .opt_outs
+            .suppressions(self.instance.account)
+            .await
+            .map_err(failed)?;
+        Ok(person
+            .addresses()
+            .any(|address| all.suppresses(&address, purpose)))
+    }
+
+    async fn read_file(&self, file: &MediaFile) -> Result<MediaBytes, MediaIdError> {
+        let bytes = self.devices.media.read(self.instance.account, file).await;
+        let bytes = bytes.map_err(|error| MediaIdError::Temporary(error.to_string()))?;
+        bytes.ok_or(MediaIdError::Missing)
+    }
+}

@@ -1,0 +1,49 @@
+//! Index of votes by their poll.
+
+use zajil_model::id::{AccountId, MessageId};
+use zajil_model::inbound::InboundMessage;
+use zajil_storage::{RowStore, StoreError, Table};
+
+use super::tables::day_of;
+use super::{InboundRecord, find_all};
+use crate::rows::{ExpiringTable, RowGroup};
+
+/// By poll and voter, in the week of the poll. Each voter has one row, however often they vote.
+pub(super) const VOTES: ExpiringTable<(MessageId, u64), MessageId> =
+    ExpiringTable::new(Table::Inbound, "votes", 7);
+
+/// The 1,024 members of a full group under both of their addresses, and as many who have left it.
+const MAX_VOTERS: usize = 4_096;
+
+/// WhatsApp delivers the messages of one person in order, so the last vote to arrive counts.
+pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
+    if *record.message.kind == *InboundMessage::POLL_VOTE
+        && let Some((poll, voter)) = record.reply_to.zip(record.message.sender.main_address())
+    {
+        group.put(
+            &VOTES,
+            day_of(poll),
+            poll.get(),
+            (poll, voter.stable_hash()),
+            &record.id,
+        );
+    }
+}
+
+/// Returns the votes that count in a poll, newest first.
+pub async fn votes(
+    store: &dyn RowStore,
+    account: AccountId,
+    poll: MessageId,
+) -> Result<Vec<InboundMessage>, StoreError> {
+    let scan = VOTES.scan(day_of(poll), poll.get());
+    let rows = scan
+        .of_first(store, poll, None, MAX_VOTERS, |_| true)
+        .await?;
+    let mut ids: Vec<_> = rows.into_iter().map(|(_, id)| id).collect();
+    ids.sort_unstable();
+    let records = find_all(store, account, &ids).await?.into_iter();
+    Ok(zajil_model::votes::current(
+        records.map(|record| record.message).collect(),
+    ))
+}

@@ -1,0 +1,64 @@
+//! The tasks that open and stop a transport. Those of a linked device take turns.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use zajil_transport::{EventSink, OpenError, StopMode, Transport, TransportSpec};
+
+use super::SessionManager;
+use crate::instance::actor::{ActorContext, InstanceMsg};
+
+/// Time after which a transport that does not stop is dropped, so that the next one gets its turn.
+const STOP_TIMEOUT: Duration = Duration::from_secs(10);
+
+impl SessionManager {
+    pub(super) fn spawn_open(&self, me: &ActorContext, sink: EventSink) {
+        let (context, instance, epoch) = (me.context.clone(), me.instance.clone(), me.epoch());
+        let opening = self.device.as_ref().map(|device| device.opening());
+        let open = async move {
+            let (kind, channels) = (instance.transport, &context.channels);
+            let factory = channels.get(kind).ok_or(OpenError::Unsupported(kind))?;
+            let mut spec = TransportSpec {
+                secrets: channels.secrets_of(&instance)?,
+                instance: instance.id,
+                account: instance.account,
+                epoch,
+                kind,
+                settings: instance.settings.clone(),
+                phone: instance.phone,
+                media: Arc::new(context.media.clone()),
+                device: None,
+            };
+            if let Some(opening) = opening {
+                let device =
+                    Box::pin(context.devices.clone().open(instance, epoch, opening)).await?;
+                (spec.phone, spec.device) = (device.phone(), Some(device));
+            }
+            factory.open(spec, sink).await
+        };
+        let (send, generation) = (me.sender(), self.generation());
+        let task = async move { send(InstanceMsg::Opened(generation, open.await)) };
+        match opening {
+            Some(_) => me.context.devices.in_turn(me.id(), task),
+            None => drop(me.context.node.tasks.spawn(task)),
+        }
+    }
+
+    pub(super) fn spawn_stop(
+        &self,
+        me: &ActorContext,
+        transport: Arc<dyn Transport>,
+        mode: StopMode,
+    ) {
+        let stop = async move { transport.stop(mode).await };
+        if self.device.is_none() {
+            me.context.node.tasks.spawn(stop);
+            return;
+        }
+        let (devices, id) = (me.context.devices.clone(), me.id());
+        me.context.devices.in_turn(id, async move {
+            tokio::time::timeout(STOP_TIMEOUT, stop).await.ok();
+            devices.close(id).await;
+        });
+    }
+}

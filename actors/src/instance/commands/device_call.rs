@@ -1,0 +1,75 @@
+//! Passes a request to the live session of a linked device.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::instance::{CloseReason, Instance, SessionState};
+use zajil_transport::device::{CallError, DeviceAnswer, DeviceCall};
+
+use super::NO_ANSWER;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// Time limit for WhatsApp's answer. A request between nodes has ten seconds.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(8);
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CallDevice(pub Arc<Instance>, pub DeviceCall);
+
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
+pub enum DeviceCallError {
+    /// The session does not open again by itself, or not soon.
+    #[error("the session is closed: {}", .0.label())]
+    Closed(CloseReason),
+    #[error(transparent)]
+    Channel(#[from] CallError),
+    #[error(transparent)]
+    Engine(#[from] EngineError),
+}
+
+impl OwnerRequest for CallDevice {
+    const METHOD: Method = Method(18);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = Result<DeviceAnswer, DeviceCallError>;
+    type Owner = Instances;
+
+    async fn execute(self, instances: &Instances) -> Self::Response {
+        // No guard is kept: a shard must be able to leave while WhatsApp is silent.
+        let handle = Arc::clone(&instances.guard(&self.0));
+        let transport = call_actor(&handle, InstanceMsg::Transport).await;
+        let Some(transport) = transport.ok_or(NO_ANSWER)? else {
+            return Err(match handle.status().session {
+                SessionState::Closed { reason } if reason != CloseReason::Offline => {
+                    DeviceCallError::Closed(reason)
+                }
+                _ => CallError::Offline.into(),
+            });
+        };
+        let answer = tokio::time::timeout(ANSWER_TIMEOUT, transport.call(self.1)).await;
+        Ok(answer.unwrap_or(Err(CallError::Offline))?)
+    }
+}
+
+impl Instances {
+    /// # Errors
+    /// The instance is no linked device, has no open session, or WhatsApp refuses.
+    pub async fn call_device(
+        &self,
+        instance: &Arc<Instance>,
+        call: DeviceCall,
+    ) -> Result<DeviceAnswer, DeviceCallError> {
+        if !self.context.channels.is_device(instance) {
+            return Err(CallError::Unsupported.into());
+        }
+        let request = CallDevice(Arc::clone(instance), call);
+        let answer = self
+            .node
+            .shard_router
+            .execute(instance.id.shard(), request, self);
+        answer.await.map_err(EngineError::from)?
+    }
+}

@@ -1,0 +1,93 @@
+//! Starts, shows and cancels the pairing of a linked device.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::instance::{DesiredSession, Instance};
+use zajil_model::pairing::Pairing;
+use zajil_model::phone::Phone;
+use zajil_model::time::Timestamp;
+
+use super::NO_ANSWER;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{ChangeError, Instances, call_actor};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct PairInstance(pub Arc<Instance>, pub PairingAction);
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub enum PairingAction {
+    /// With the number that the phone must have.
+    Start(Option<Phone>),
+    Show,
+    Cancel,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PairingView {
+    pub pairing: Pairing,
+    /// Whether this request has started it.
+    pub is_new: bool,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum PairingRefusal {
+    NoDevice,
+    /// None was started since the instance came to its node.
+    NoPairing,
+    AlreadyPaired,
+    BannedUntil(Timestamp),
+    TooManyUntil(Timestamp),
+    /// The node has as many pairings as it takes at a time.
+    Busy,
+}
+
+impl OwnerRequest for PairInstance {
+    const METHOD: Method = Method(17);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = Result<Result<PairingView, PairingRefusal>, EngineError>;
+    type Owner = Instances;
+
+    async fn execute(self, instances: &Instances) -> Self::Response {
+        let request = |reply| InstanceMsg::Pairing(self.1, reply);
+        call_actor(&instances.guard(&self.0), request)
+            .await
+            .ok_or(NO_ANSWER)
+    }
+}
+
+impl Instances {
+    /// A start also ends a logout or a disconnect, unless the instance is paired.
+    ///
+    /// # Errors
+    /// The owner cannot be reached, or the store failed.
+    pub async fn pair(
+        &self,
+        instance: &Arc<Instance>,
+        action: PairingAction,
+    ) -> Result<Result<PairingView, PairingRefusal>, ChangeError> {
+        if !self.context.channels.is_device(instance) {
+            return Ok(Err(PairingRefusal::NoDevice));
+        }
+        let ask = |action| async move {
+            let request = PairInstance(Arc::clone(instance), action);
+            self.node
+                .shard_router
+                .execute(instance.id.shard(), request, self)
+                .await?
+        };
+        if matches!(action, PairingAction::Start(_)) {
+            let current = ask(PairingAction::Show).await?;
+            if current.is_ok_and(|view| matches!(view.pairing, Pairing::Paired(_))) {
+                return Ok(Err(PairingRefusal::AlreadyPaired));
+            }
+            let connect = |instance: &mut Instance| instance.wanted = DesiredSession::Connected;
+            self.change_instance(instance.account, instance.id, connect)
+                .await?;
+        }
+        Ok(ask(action).await?)
+    }
+}

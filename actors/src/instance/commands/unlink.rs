@@ -1,0 +1,66 @@
+//! Removes a linked device from its phone, and deletes its keys.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::instance::Instance;
+use zajil_transport::device::DeviceCall;
+
+use super::NO_ANSWER;
+use super::device_call::CallDevice;
+use crate::instance::actor::InstanceMsg;
+use crate::instance::{Instances, call_actor};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// Time limit for telling WhatsApp. It leaves time to delete the keys within the same request.
+const TELL_TIMEOUT: Duration = Duration::from_secs(4);
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct UnlinkDevice(pub Arc<Instance>);
+
+impl OwnerRequest for UnlinkDevice {
+    const METHOD: Method = Method(19);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    /// Whether the phone no longer lists the device.
+    type Response = Result<bool, EngineError>;
+    type Owner = Instances;
+
+    async fn execute(self, instances: &Instances) -> Self::Response {
+        let was_paired = instances
+            .context
+            .devices
+            .phone_of(self.0.id)
+            .await?
+            .is_some();
+        let tell = CallDevice(Arc::clone(&self.0), DeviceCall::Unlink).execute(instances);
+        let is_told = matches!(tokio::time::timeout(TELL_TIMEOUT, tell).await, Ok(Ok(_)));
+        call_actor(&instances.guard(&self.0), InstanceMsg::Discard)
+            .await
+            .ok_or(NO_ANSWER)?;
+        Ok(is_told || !was_paired)
+    }
+}
+
+impl Instances {
+    /// Returns `false` if the keys are deleted, but WhatsApp could not be told. Does nothing with an
+    /// instance that is no linked device.
+    ///
+    /// # Errors
+    /// The keys may still exist.
+    pub async fn unlink(&self, instance: &Arc<Instance>) -> Result<bool, EngineError> {
+        if !self.context.channels.is_device(instance) {
+            return Ok(true);
+        }
+        let (instances, request) = (self.clone(), UnlinkDevice(Arc::clone(instance)));
+        let unlink = async move {
+            let router = &instances.node.shard_router;
+            router
+                .execute(request.0.id.shard(), request, &instances)
+                .await?
+        };
+        self.node.run_to_end(unlink).await?
+    }
+}

@@ -1,0 +1,76 @@
+//! The content of a message as JSON, with the field names of its request.
+
+use serde_json::{Value, json};
+use zajil_model::message::{List, MediaMessage, Payload};
+
+pub(super) fn payload_json(payload: &Payload) -> Value {
+    match payload {
+        Payload::Text(content) => json!({ "content": content }),
+        Payload::Poll(poll) => json!({
+            "name": poll.question,
+            "values": poll.options,
+            "selectable_count": poll.selectable_count,
+        }),
+        Payload::List(list) => list_payload(list),
+        Payload::Reaction(reaction) => json!({
+            "message_key": {
+                "remoteJid": reaction.key.remote_jid,
+                "fromMe": reaction.key.from_me,
+                "id": reaction.key.id,
+            },
+            "reaction": reaction.emoji,
+        }),
+        Payload::Template(template) => json!({
+            "name": template.name,
+            "language": template.language,
+            "components": template.components.as_deref().and_then(parse_components),
+            "header": template.header.as_deref().map(media_payload),
+        }),
+        Payload::Buttons(buttons) => json!({
+            "header": buttons.header,
+            "body": buttons.body,
+            "footer": buttons.footer,
+            "buttons": buttons.buttons,
+        }),
+        Payload::Link(link) => json!({
+            "header": link.header,
+            "body": link.body,
+            "footer": link.footer,
+            "buttons": [{ "title": link.label, "url": link.url }],
+        }),
+        Payload::Location(location) => json!({
+            "latitude": f64::from(location.latitude_e7) / 1e7,
+            "longitude": f64::from(location.longitude_e7) / 1e7,
+            "name": location.name,
+            "address": location.address,
+        }),
+        Payload::Contacts(cards) => json!({ "contacts": cards }),
+        Payload::Edit(edit) => json!({ "target": edit.target, "content": edit.text }),
+        Payload::Delete(target) => json!({ "target": target }),
+        Payload::Media(media) => media_payload(media),
+    }
+}
+
+fn media_payload(media: &MediaMessage) -> Value {
+    json!({
+        "mime_type": media.file.mime_type,
+        "size": media.file.size,
+        "sha256": media.file.sha256_hex(),
+        "caption": media.caption,
+        "filename": media.file_name,
+    })
+}
+
+fn parse_components(json: &str) -> Option<Value> {
+    serde_json::from_str(json).ok()
+}
+
+fn list_payload(list: &List) -> Value {
+    json!({
+        "title": list.title,
+        "description": list.description,
+        "button_text": list.button_text,
+        "footer_text": list.footer_text,
+        "sections": list.sections,
+    })
+}

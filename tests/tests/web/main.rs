@@ -1,0 +1,7 @@
+//! Scenarios of linked phones: real nodes, the test server, and Baileys as every recipient.
+
+mod conversation;
+mod limits;
+mod moves;
+mod sessions;
+mod support;

@@ -112,6 +112,42 @@ groups:
           description: The command `zajil status` names them.
           runbook_url: docs/OPERATIONS.md#zajilinstancestalled
 
+      - alert: ZajilPhoneNeedsAttention
+        expr: sum by (state) (zajil_linked_phones{state=~"logged_out|banned|temporarily_banned|replaced|login_refused"}) > 0
+        for: 2m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} linked phones cannot send ({{ $labels.state }})."
+          description: The command `zajil instance show NAME` has the remedy.
+          runbook_url: docs/OPERATIONS.md#zajilphoneneedsattention
+
+      - alert: ZajilPhoneOffline
+        expr: sum(zajil_linked_phones{state=~"offline|connecting"}) > 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} linked phones have no connection."
+          description: Their messages wait. `zajil instance show NAME` has the cause.
+          runbook_url: docs/OPERATIONS.md#zajilphoneoffline
+
+      - alert: ZajilWebClientOutdated
+        expr: sum(zajil_linked_phones{state="client_outdated"}) > 0 or max(zajil_web_client_expiring) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "WhatsApp refuses the client version of linked phones, or will soon."
+          description: Set web.client_version to auto or to a current number.
+          runbook_url: docs/OPERATIONS.md#zajilwebclientoutdated
+
+      - alert: ZajilPhoneMessagesFail
+        expr: sum(increase(zajil_web_refusals_total{code=~"400|479|other"}[1h])) > 10 or sum(increase(zajil_web_undecryptable_total[1h])) > 50
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Messages of linked phones are refused as malformed, or cannot be decrypted."
+          description: The protocol of WhatsApp may have changed.
+          runbook_url: docs/OPERATIONS.md#zajilphonemessagesfail
+
       - alert: ZajilBatchPaused
         expr: sum by (rule) (increase(zajil_batch_auto_pauses_total[1h])) > 0
         labels: { severity: ticket }

@@ -230,6 +230,90 @@ tests:
     alert_rule_test:
       - { eval_time: 10m, alertname: ZajilInstanceStalled, exp_alerts: [] }
 
+  - name: ZajilPhoneNeedsAttention fires when phones are banned
+    interval: 1m
+    input_series:
+      - { series: 'zajil_linked_phones{state="banned",instance="a"}', values: 0x5 2x60 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: ZajilPhoneNeedsAttention
+        exp_alerts:
+          - exp_labels: { severity: ticket, state: banned }
+            exp_annotations:
+              summary: 2 linked phones cannot send (banned).
+              description: The command `zajil instance show NAME` has the remedy.
+              runbook_url: docs/OPERATIONS.md#zajilphoneneedsattention
+
+  - name: ZajilPhoneNeedsAttention ignores phones that were never paired
+    interval: 1m
+    input_series:
+      - { series: 'zajil_linked_phones{state="unpaired",instance="a"}', values: 2x60 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: ZajilPhoneNeedsAttention, exp_alerts: [] }
+
+  - name: ZajilPhoneOffline fires when phones stay offline
+    interval: 1m
+    input_series:
+      - { series: 'zajil_linked_phones{state="offline",instance="a"}', values: 0x5 2x60 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: ZajilPhoneOffline
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: 2 linked phones have no connection.
+              description: Their messages wait. `zajil instance show NAME` has the cause.
+              runbook_url: docs/OPERATIONS.md#zajilphoneoffline
+
+  - name: ZajilPhoneOffline ignores a few minutes without a connection
+    interval: 1m
+    input_series:
+      - { series: 'zajil_linked_phones{state="offline",instance="a"}', values: 0x25 2x30 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: ZajilPhoneOffline, exp_alerts: [] }
+
+  - name: ZajilWebClientOutdated fires when WhatsApp announces the end
+    interval: 1m
+    input_series:
+      - { series: 'zajil_web_client_expiring{instance="a"}', values: 0x5 1x60 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: ZajilWebClientOutdated
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: WhatsApp refuses the client version of linked phones, or will soon.
+              description: Set web.client_version to auto or to a current number.
+              runbook_url: docs/OPERATIONS.md#zajilwebclientoutdated
+
+  - name: ZajilWebClientOutdated ignores a refusal that a new version ends
+    interval: 1m
+    input_series:
+      - { series: 'zajil_linked_phones{state="client_outdated",instance="a"}', values: 0x28 2 0x30 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: ZajilWebClientOutdated, exp_alerts: [] }
+
+  - name: ZajilPhoneMessagesFail fires when many messages are malformed
+    interval: 1m
+    input_series:
+      - { series: 'zajil_web_refusals_total{code="479",instance="a"}', values: 0+2x60 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: ZajilPhoneMessagesFail
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: Messages of linked phones are refused as malformed, or cannot be decrypted.
+              description: The protocol of WhatsApp may have changed.
+              runbook_url: docs/OPERATIONS.md#zajilphonemessagesfail
+
+  - name: ZajilPhoneMessagesFail ignores numbers that are not on WhatsApp
+    interval: 1m
+    input_series:
+      - { series: 'zajil_web_refusals_total{code="404",instance="a"}', values: 0+2x60 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: ZajilPhoneMessagesFail, exp_alerts: [] }
+
   - name: ZajilBatchPaused fires when a batch pauses by itself
     interval: 1m
     input_series:

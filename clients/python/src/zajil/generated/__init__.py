@@ -29,6 +29,7 @@ __all__ = [
     "ApiAttributeError",
     "ApiException",
     "AutoPause",
+    "Ban",
     "Batch",
     "BatchDetail",
     "BatchDetailResponse",
@@ -52,6 +53,9 @@ __all__ = [
     "ChangesResponse",
     "ChannelTemplate",
     "ChannelTemplateListResponse",
+    "ChatQuota",
+    "CheckedNumber",
+    "CheckedNumberListResponse",
     "CloseReason",
     "ConnectionStatus",
     "Contact",
@@ -74,6 +78,10 @@ __all__ = [
     "Failure",
     "FailureReason",
     "FileStatus",
+    "FirstContacts",
+    "Group",
+    "GroupListResponse",
+    "GroupResponse",
     "HiddenRows",
     "Hold",
     "HoldScope",
@@ -106,6 +114,7 @@ __all__ = [
     "Message",
     "MessageDetail",
     "MessageDetailResponse",
+    "MessageEdit",
     "MessageFailure",
     "MessageKey",
     "MessageListResponse",
@@ -123,12 +132,15 @@ __all__ = [
     "NewSuppression",
     "NewTemplate",
     "NewWebhook",
+    "NumbersToCheck",
     "OnAmbiguous",
     "OnInvalid",
     "OptOutScope",
     "OptOutSource",
+    "OptionVotes",
     "Pacing",
     "PageLink",
+    "Participant",
     "PauseRule",
     "PausedBy",
     "Permission",
@@ -187,9 +199,14 @@ __all__ = [
     "TemplateResponse",
     "TemplateStatus",
     "TransportSettings",
+    "TypingNotice",
+    "TypingState",
     "UploadResult",
     "UploadResultResponse",
     "User",
+    "Voter",
+    "Votes",
+    "VotesResponse",
     "Wait",
     "WaitReason",
     "Webhook",
@@ -230,6 +247,7 @@ from zajil.generated.exceptions import ApiException as ApiException
 
 # import models into sdk package
 from zajil.generated.models.auto_pause import AutoPause as AutoPause
+from zajil.generated.models.ban import Ban as Ban
 from zajil.generated.models.batch import Batch as Batch
 from zajil.generated.models.batch_detail import BatchDetail as BatchDetail
 from zajil.generated.models.batch_detail_response import BatchDetailResponse as BatchDetailResponse
@@ -253,6 +271,9 @@ from zajil.generated.models.changes import Changes as Changes
 from zajil.generated.models.changes_response import ChangesResponse as ChangesResponse
 from zajil.generated.models.channel_template import ChannelTemplate as ChannelTemplate
 from zajil.generated.models.channel_template_list_response import ChannelTemplateListResponse as ChannelTemplateListResponse
+from zajil.generated.models.chat_quota import ChatQuota as ChatQuota
+from zajil.generated.models.checked_number import CheckedNumber as CheckedNumber
+from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse as CheckedNumberListResponse
 from zajil.generated.models.close_reason import CloseReason as CloseReason
 from zajil.generated.models.connection_status import ConnectionStatus as ConnectionStatus
 from zajil.generated.models.contact import Contact as Contact
@@ -275,6 +296,10 @@ from zajil.generated.models.failed_rows import FailedRows as FailedRows
 from zajil.generated.models.failure import Failure as Failure
 from zajil.generated.models.failure_reason import FailureReason as FailureReason
 from zajil.generated.models.file_status import FileStatus as FileStatus
+from zajil.generated.models.first_contacts import FirstContacts as FirstContacts
+from zajil.generated.models.group import Group as Group
+from zajil.generated.models.group_list_response import GroupListResponse as GroupListResponse
+from zajil.generated.models.group_response import GroupResponse as GroupResponse
 from zajil.generated.models.hidden_rows import HiddenRows as HiddenRows
 from zajil.generated.models.hold import Hold as Hold
 from zajil.generated.models.hold_scope import HoldScope as HoldScope
@@ -307,6 +332,7 @@ from zajil.generated.models.media_response import MediaResponse as MediaResponse
 from zajil.generated.models.message import Message as Message
 from zajil.generated.models.message_detail import MessageDetail as MessageDetail
 from zajil.generated.models.message_detail_response import MessageDetailResponse as MessageDetailResponse
+from zajil.generated.models.message_edit import MessageEdit as MessageEdit
 from zajil.generated.models.message_failure import MessageFailure as MessageFailure
 from zajil.generated.models.message_key import MessageKey as MessageKey
 from zajil.generated.models.message_list_response import MessageListResponse as MessageListResponse
@@ -324,12 +350,15 @@ from zajil.generated.models.new_retry import NewRetry as NewRetry
 from zajil.generated.models.new_suppression import NewSuppression as NewSuppression
 from zajil.generated.models.new_template import NewTemplate as NewTemplate
 from zajil.generated.models.new_webhook import NewWebhook as NewWebhook
+from zajil.generated.models.numbers_to_check import NumbersToCheck as NumbersToCheck
 from zajil.generated.models.on_ambiguous import OnAmbiguous as OnAmbiguous
 from zajil.generated.models.on_invalid import OnInvalid as OnInvalid
 from zajil.generated.models.opt_out_scope import OptOutScope as OptOutScope
 from zajil.generated.models.opt_out_source import OptOutSource as OptOutSource
+from zajil.generated.models.option_votes import OptionVotes as OptionVotes
 from zajil.generated.models.pacing import Pacing as Pacing
 from zajil.generated.models.page_link import PageLink as PageLink
+from zajil.generated.models.participant import Participant as Participant
 from zajil.generated.models.pause_rule import PauseRule as PauseRule
 from zajil.generated.models.paused_by import PausedBy as PausedBy
 from zajil.generated.models.permission import Permission as Permission
@@ -388,9 +417,14 @@ from zajil.generated.models.template_page_response import TemplatePageResponse a
 from zajil.generated.models.template_response import TemplateResponse as TemplateResponse
 from zajil.generated.models.template_status import TemplateStatus as TemplateStatus
 from zajil.generated.models.transport_settings import TransportSettings as TransportSettings
+from zajil.generated.models.typing_notice import TypingNotice as TypingNotice
+from zajil.generated.models.typing_state import TypingState as TypingState
 from zajil.generated.models.upload_result import UploadResult as UploadResult
 from zajil.generated.models.upload_result_response import UploadResultResponse as UploadResultResponse
 from zajil.generated.models.user import User as User
+from zajil.generated.models.voter import Voter as Voter
+from zajil.generated.models.votes import Votes as Votes
+from zajil.generated.models.votes_response import VotesResponse as VotesResponse
 from zajil.generated.models.wait import Wait as Wait
 from zajil.generated.models.wait_reason import WaitReason as WaitReason
 from zajil.generated.models.webhook import Webhook as Webhook

@@ -4,11 +4,43 @@
 
 import * as runtime from '../runtime.js';
 import type {
+    CheckedNumberListResponse,
+    Done,
     Failure,
+    GroupListResponse,
+    GroupResponse,
     InstanceDetailResponse,
     InstanceListResponse,
     InstanceStatusResponse,
+    NumbersToCheck,
+    TypingNotice,
 } from '../models/index.js';
+
+export interface CheckNumbersRequest {
+    /**
+     * Id or name of the instance
+     */
+    instance: string;
+    /**
+     * 
+     */
+    body: NumbersToCheck;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface GetGroupRequest {
+    /**
+     * Id or name of the instance
+     */
+    instance: string;
+    /**
+     * Id of the group
+     */
+    group: string;
+}
 
 export interface GetInstanceRequest {
     /**
@@ -18,6 +50,13 @@ export interface GetInstanceRequest {
 }
 
 export interface GetInstanceStatusRequest {
+    /**
+     * Id or name of the instance
+     */
+    instance: string;
+}
+
+export interface ListGroupsRequest {
     /**
      * Id or name of the instance
      */
@@ -57,10 +96,149 @@ export interface ResumeInstanceRequest {
     idempotencyKey?: string;
 }
 
+export interface SendTypingRequest {
+    /**
+     * Id or name of the instance
+     */
+    instance: string;
+    /**
+     * 
+     */
+    body: TypingNotice;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
 /**
  * 
  */
 export class InstancesApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for checkNumbers without sending the request
+     */
+    async checkNumbersRequestOpts(requestParameters: CheckNumbersRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['instance'] == null) {
+            throw new runtime.RequiredError(
+                'instance',
+                'Required parameter "instance" was null or undefined when calling checkNumbers().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling checkNumbers().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/instances/{instance}/check-numbers`;
+        urlPath = urlPath.replace('{instance}', encodeURIComponent(String(requestParameters['instance'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * An instance looks up at most 500 numbers a day, and remembers each answer for a day.  The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Checks whether numbers are on WhatsApp.
+     */
+    async checkNumbersRaw(requestParameters: CheckNumbersRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<CheckedNumberListResponse>> {
+        const requestOptions = await this.checkNumbersRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * An instance looks up at most 500 numbers a day, and remembers each answer for a day.  The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Checks whether numbers are on WhatsApp.
+     */
+    async checkNumbers(requestParameters: CheckNumbersRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<CheckedNumberListResponse> {
+        const response = await this.checkNumbersRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for getGroup without sending the request
+     */
+    async getGroupRequestOpts(requestParameters: GetGroupRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['instance'] == null) {
+            throw new runtime.RequiredError(
+                'instance',
+                'Required parameter "instance" was null or undefined when calling getGroup().'
+            );
+        }
+
+        if (requestParameters['group'] == null) {
+            throw new runtime.RequiredError(
+                'group',
+                'Required parameter "group" was null or undefined when calling getGroup().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/instances/{instance}/groups/{group}`;
+        urlPath = urlPath.replace('{instance}', encodeURIComponent(String(requestParameters['instance'])));
+        urlPath = urlPath.replace('{group}', encodeURIComponent(String(requestParameters['group'])));
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Shows a group with its members.
+     */
+    async getGroupRaw(requestParameters: GetGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<GroupResponse>> {
+        const requestOptions = await this.getGroupRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Shows a group with its members.
+     */
+    async getGroup(requestParameters: GetGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<GroupResponse> {
+        const response = await this.getGroupRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for getInstance without sending the request
@@ -157,6 +335,57 @@ export class InstancesApi extends runtime.BaseAPI {
      */
     async getInstanceStatus(requestParameters: GetInstanceStatusRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<InstanceStatusResponse> {
         const response = await this.getInstanceStatusRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for listGroups without sending the request
+     */
+    async listGroupsRequestOpts(requestParameters: ListGroupsRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['instance'] == null) {
+            throw new runtime.RequiredError(
+                'instance',
+                'Required parameter "instance" was null or undefined when calling listGroups().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/instances/{instance}/groups`;
+        urlPath = urlPath.replace('{instance}', encodeURIComponent(String(requestParameters['instance'])));
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Lists the groups that a linked phone is in.
+     */
+    async listGroupsRaw(requestParameters: ListGroupsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<GroupListResponse>> {
+        const requestOptions = await this.listGroupsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Lists the groups that a linked phone is in.
+     */
+    async listGroups(requestParameters: ListGroupsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<GroupListResponse> {
+        const response = await this.listGroupsRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -359,6 +588,71 @@ export class InstancesApi extends runtime.BaseAPI {
      */
     async resumeInstance(requestParameters: ResumeInstanceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<InstanceDetailResponse> {
         const response = await this.resumeInstanceRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for sendTyping without sending the request
+     */
+    async sendTypingRequestOpts(requestParameters: SendTypingRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['instance'] == null) {
+            throw new runtime.RequiredError(
+                'instance',
+                'Required parameter "instance" was null or undefined when calling sendTyping().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling sendTyping().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/instances/{instance}/typing`;
+        urlPath = urlPath.replace('{instance}', encodeURIComponent(String(requestParameters['instance'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * The notice is neither stored nor repeated.  The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Shows a person that somebody is typing.
+     */
+    async sendTypingRaw(requestParameters: SendTypingRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
+        const requestOptions = await this.sendTypingRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The notice is neither stored nor repeated.  The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Shows a person that somebody is typing.
+     */
+    async sendTyping(requestParameters: SendTypingRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
+        const response = await this.sendTypingRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

@@ -11,6 +11,7 @@ import type {
     InboundPageResponse,
     InboundResponse,
     MessageDetailResponse,
+    MessageEdit,
     MessagePageResponse,
     MessageStatusResponse,
     MessageStatusesResponse,
@@ -29,6 +30,7 @@ import type {
     SentReactionResponse,
     SentTextResponse,
     Status,
+    VotesResponse,
 } from '../models/index.js';
 
 export interface CancelMessageRequest {
@@ -36,6 +38,32 @@ export interface CancelMessageRequest {
      * The id of the message
      */
     id: number;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface DeleteMessageRequest {
+    /**
+     * The id of the message
+     */
+    id: number;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface EditMessageRequest {
+    /**
+     * The id of the message
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: MessageEdit;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -68,6 +96,13 @@ export interface GetMessageStatusesRequest {
      * Ids of 1 to 200 messages, with commas between them
      */
     ids: string;
+}
+
+export interface GetMessageVotesRequest {
+    /**
+     * The id of the poll
+     */
+    id: number;
 }
 
 export interface ListChangesRequest {
@@ -339,6 +374,126 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for deleteMessage without sending the request
+     */
+    async deleteMessageRequestOpts(requestParameters: DeleteMessageRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling deleteMessage().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/messages/{id}/delete`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Deletes a sent message for everyone.
+     */
+    async deleteMessageRaw(requestParameters: DeleteMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
+        const requestOptions = await this.deleteMessageRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Deletes a sent message for everyone.
+     */
+    async deleteMessage(requestParameters: DeleteMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {
+        const response = await this.deleteMessageRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for editMessage without sending the request
+     */
+    async editMessageRequestOpts(requestParameters: EditMessageRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling editMessage().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling editMessage().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/messages/{id}/edit`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Replaces a text that was sent in the last 15 minutes.
+     */
+    async editMessageRaw(requestParameters: EditMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
+        const requestOptions = await this.editMessageRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * Replaces a text that was sent in the last 15 minutes.
+     */
+    async editMessage(requestParameters: EditMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {
+        const response = await this.editMessageRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for getInbound without sending the request
      */
     async getInboundRequestOpts(requestParameters: GetInboundRequest): Promise<runtime.RequestOpts> {
@@ -536,6 +691,55 @@ export class MessagesApi extends runtime.BaseAPI {
      */
     async getMessageStatuses(requestParameters: GetMessageStatusesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<MessageStatusesResponse> {
         const response = await this.getMessageStatusesRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for getMessageVotes without sending the request
+     */
+    async getMessageVotesRequestOpts(requestParameters: GetMessageVotesRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling getMessageVotes().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/messages/{id}/votes`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Counts the votes of a poll.
+     */
+    async getMessageVotesRaw(requestParameters: GetMessageVotesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<VotesResponse>> {
+        const requestOptions = await this.getMessageVotesRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Counts the votes of a poll.
+     */
+    async getMessageVotes(requestParameters: GetMessageVotesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<VotesResponse> {
+        const response = await this.getMessageVotesRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

@@ -27,6 +27,33 @@ export interface AutoPause {
     opt_out_percent?: number | null;
 }
 /**
+ * What WhatsApp said when it banned a linked phone.
+ * @export
+ * @interface Ban
+ */
+export interface Ban {
+    /**
+     * The cause as a sentence for people.
+     */
+    cause: string;
+    /**
+     * WhatsApp's code of the cause.
+     */
+    code: number;
+    /**
+     * The notice as WhatsApp sent it. Keep it for an appeal: it is sent only once.
+     */
+    notice?: string | null;
+    /**
+     * End of the ban, if WhatsApp named one.
+     */
+    until?: string | null;
+    /**
+     * WhatsApp's page about it.
+     */
+    url?: string | null;
+}
+/**
  * A batch in a list.
  * @export
  * @interface Batch
@@ -713,11 +740,13 @@ export interface Change {
 export const ChangeReason = {
     AttemptsExhausted: 'attempts_exhausted',
     Banned: 'banned',
+    ClientOutdated: 'client_outdated',
     Disconnected: 'disconnected',
     Dropped: 'dropped',
     InvalidContent: 'invalid_content',
     InvalidToken: 'invalid_token',
     LoggedOut: 'logged_out',
+    LoginRefused: 'login_refused',
     MissingPermission: 'missing_permission',
     NoOpenWindow: 'no_open_window',
     NoSuchRecipient: 'no_such_recipient',
@@ -730,8 +759,10 @@ export const ChangeReason = {
     Restricted: 'restricted',
     Session: 'session',
     TemplateUnavailable: 'template_unavailable',
+    TemporarilyBanned: 'temporarily_banned',
     Temporary: 'temporary',
     Throttled: 'throttled',
+    Unpaired: 'unpaired',
 } as const;
 export type ChangeReason = typeof ChangeReason[keyof typeof ChangeReason];
 
@@ -890,6 +921,67 @@ export interface ChannelTemplateListResponse {
      */
     warnings?: Array<string> | null;
 }
+/**
+ * WhatsApp's quota of new chats.
+ * @export
+ * @interface ChatQuota
+ */
+export interface ChatQuota {
+    /**
+     * New chats in one cycle.
+     */
+    limit: number;
+    /**
+     * End of the cycle.
+     */
+    resets_at?: string | null;
+    /**
+     * New chats in this cycle so far.
+     */
+    used: number;
+}
+/**
+ * What WhatsApp knows about a number.
+ * @export
+ * @interface CheckedNumber
+ */
+export interface CheckedNumber {
+    /**
+     * Whether the number is on WhatsApp.
+     */
+    _exists: boolean;
+    /**
+     * Phone number in E.164 format.
+     */
+    phone_number: string;
+    /**
+     * Hidden id of the person, if WhatsApp names it.
+     */
+    user_id?: string | null;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface CheckedNumberListResponse
+ */
+export interface CheckedNumberListResponse {
+    /**
+     * 
+     */
+    data: Array<CheckedNumber>;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
 
 /**
  * 
@@ -902,6 +994,10 @@ export const CloseReason = {
     LoggedOut: 'logged_out',
     Banned: 'banned',
     Quarantined: 'quarantined',
+    Unpaired: 'unpaired',
+    TemporarilyBanned: 'temporarily_banned',
+    ClientOutdated: 'client_outdated',
+    LoginRefused: 'login_refused',
 } as const;
 export type CloseReason = typeof CloseReason[keyof typeof CloseReason];
 
@@ -1414,6 +1510,102 @@ export const FileStatus = {
 } as const;
 export type FileStatus = typeof FileStatus[keyof typeof FileStatus];
 
+/**
+ * People to whom the instance has written first in the last 24 hours.
+ * @export
+ * @interface FirstContacts
+ */
+export interface FirstContacts {
+    /**
+     * The budget of a linked phone, or the share of a number in Meta's daily limit.
+     */
+    limit: number;
+    /**
+     * WhatsApp's own quota for a linked phone. `null` means unknown, not unlimited.
+     */
+    quota?: ChatQuota | null;
+    /**
+     * Time at which the first of them stops counting.
+     */
+    resets_at?: string | null;
+    /**
+     * People who count now.
+     */
+    used: number;
+}
+/**
+ * A WhatsApp group.
+ * @export
+ * @interface Group
+ */
+export interface Group {
+    /**
+     * `false` if only admins may write, and the number is none.
+     */
+    can_send: boolean;
+    /**
+     * Id of the group, for `recipient`.
+     */
+    id: string;
+    /**
+     * Name of the group.
+     */
+    name: string;
+    /**
+     * The members. A list of groups leaves them out.
+     */
+    participants?: Array<Participant>;
+    /**
+     * Number of members.
+     */
+    size: number;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface GroupListResponse
+ */
+export interface GroupListResponse {
+    /**
+     * 
+     */
+    data: Array<Group>;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface GroupResponse
+ */
+export interface GroupResponse {
+    /**
+     * 
+     */
+    data: Group;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
 
 /**
  * 
@@ -1551,6 +1743,10 @@ export interface Inbound {
      */
     content?: string | null;
     /**
+     * The group in which the person wrote.
+     */
+    group_id?: string | null;
+    /**
      * Id of the message.
      */
     id: number;
@@ -1571,6 +1767,10 @@ export interface Inbound {
      */
     message_type: string;
     /**
+     * The choices of a `poll_vote`. Empty if the person has withdrawn their vote.
+     */
+    options?: Array<string> | null;
+    /**
      * The catalogue and the items of an order, as in `channel_object`.
      */
     order?: object | null;
@@ -1587,7 +1787,7 @@ export interface Inbound {
      */
     referred_product?: object | null;
     /**
-     * Id of your message that this one replies to.
+     * Id of your message that this one replies to, or of the poll of a `poll_vote`.
      */
     reply_to?: number | null;
     /**
@@ -1598,6 +1798,10 @@ export interface Inbound {
      * The person who wrote the message.
      */
     sender: InboundSender;
+    /**
+     * Id of the inbound message that an `edit` or a `delete` changes.
+     */
+    target?: number | null;
     /**
      * Time at which the person sent the message, in whole seconds. After an outage, messages
      * arrive late and in another order.
@@ -1821,6 +2025,10 @@ export interface Instance {
  */
 export interface InstanceDetail {
     /**
+     * The ban of a linked phone.
+     */
+    ban?: Ban | null;
+    /**
      * `open`, `connecting` or `close`.
      */
     connection_status: ConnectionStatus;
@@ -1832,6 +2040,10 @@ export interface InstanceDetail {
      * Number of messages without a final status, by priority.
      */
     depth: QueueDepth;
+    /**
+     * People to whom the instance has written first, if there is a limit for them.
+     */
+    first_contacts?: FirstContacts | null;
     /**
      * `true` after a restore, until an operator releases the node. Until then, nothing is sent.
      */
@@ -1894,7 +2106,11 @@ export interface InstanceDetail {
      */
     restricted_until?: string | null;
     /**
-     * Channel of the instance: `simulator` or `cloud`.
+     * Why the session of a linked phone is closed, or a warning about it, as a sentence for people.
+     */
+    session_detail?: string | null;
+    /**
+     * Channel of the instance: `simulator`, `cloud` or `web`.
      */
     transport: string;
     /**
@@ -2411,6 +2627,17 @@ export interface MessageDetailResponse {
     warnings?: Array<string> | null;
 }
 /**
+ * The new text of a message.
+ * @export
+ * @interface MessageEdit
+ */
+export interface MessageEdit {
+    /**
+     * Message text, 1 to 4,096 characters.
+     */
+    content: string;
+}
+/**
  * Reason why a message failed.
  * @export
  * @interface MessageFailure
@@ -2458,7 +2685,7 @@ export interface MessageKey {
      */
     id: string;
     /**
-     * Chat that contains the message: `DIGITS@s.whatsapp.net`.
+     * Chat that contains the message: `DIGITS@s.whatsapp.net`, a hidden id or a group.
      */
     remoteJid: string;
 }
@@ -2711,7 +2938,9 @@ export const MessageType = {
     Audio: 'audio',
     Buttons: 'buttons',
     Contacts: 'contacts',
+    Delete: 'delete',
     Document: 'document',
+    Edit: 'edit',
     Image: 'image',
     LinkButton: 'link_button',
     List: 'list',
@@ -2943,6 +3172,21 @@ export interface NewWebhook {
 }
 
 
+/**
+ * Numbers to look up.
+ * @export
+ * @interface NumbersToCheck
+ */
+export interface NumbersToCheck {
+    /**
+     * Country (ISO 3166) of numbers without a country code. Default: the account's country.
+     */
+    country?: string | null;
+    /**
+     * 1 to 50 phone numbers.
+     */
+    phone_numbers: Array<string>;
+}
 
 /**
  * 
@@ -2990,6 +3234,21 @@ export const OptOutSource = {
 } as const;
 export type OptOutSource = typeof OptOutSource[keyof typeof OptOutSource];
 
+/**
+ * An option of a poll.
+ * @export
+ * @interface OptionVotes
+ */
+export interface OptionVotes {
+    /**
+     * Number of people who have chosen it.
+     */
+    count: number;
+    /**
+     * Text of the option.
+     */
+    name: string;
+}
 /**
  * How fast an instance may send.
  * @export
@@ -3046,6 +3305,25 @@ export interface PageLink {
      * URL of the page.
      */
     url?: string | null;
+}
+/**
+ * A member of a group.
+ * @export
+ * @interface Participant
+ */
+export interface Participant {
+    /**
+     * Whether the person is an admin of the group.
+     */
+    admin: boolean;
+    /**
+     * Phone number in E.164 format, unless the person hides it.
+     */
+    phone_number?: string | null;
+    /**
+     * Hidden id, if known.
+     */
+    user_id?: string | null;
 }
 
 /**
@@ -3666,7 +3944,7 @@ export interface SendButtons {
      */
     purpose?: Purpose | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -3721,7 +3999,7 @@ export interface SendContact {
      */
     priority?: Priority | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -3862,7 +4140,7 @@ export interface SendLocation {
      */
     priority?: Priority | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -3934,7 +4212,7 @@ export interface SendMedia {
      */
     purpose?: Purpose | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -4002,7 +4280,7 @@ export interface SendMessage {
      */
     purpose?: Purpose | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -4177,7 +4455,7 @@ export interface SendTemplate {
      */
     priority?: Priority | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -4819,7 +5097,7 @@ export const TemplateStatus = {
 export type TemplateStatus = typeof TemplateStatus[keyof typeof TemplateStatus];
 
 /**
- * The settings of a channel. `address` and `script` are for `simulator`, the others for `cloud`.
+ * The settings of a channel. Each belongs to one of `simulator`, `cloud` and `web`.
  * @export
  * @interface TransportSettings
  */
@@ -4837,9 +5115,25 @@ export interface TransportSettings {
      */
     appsecret_proof?: string | null;
     /**
+     * The same in 24 hours. Default: 50.
+     */
+    first_contacts_per_day?: string | null;
+    /**
+     * People without a chat to whom a linked phone writes in a minute. Default: 5.
+     */
+    first_contacts_per_minute?: string | null;
+    /**
+     * Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
+     */
+    pairing?: string | null;
+    /**
      * Meta's id of the phone number.
      */
     phone_number_id?: string | null;
+    /**
+     * `true` if a linked phone stores the messages of its groups.
+     */
+    receive_groups?: string | null;
     /**
      * Script for the simulator in the node, as JSON text.
      */
@@ -4849,6 +5143,39 @@ export interface TransportSettings {
      */
     waba_id?: string | null;
 }
+/**
+ * What a chat shows below its name.
+ * @export
+ * @interface TypingNotice
+ */
+export interface TypingNotice {
+    /**
+     * Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.
+     */
+    country?: string | null;
+    /**
+     * Phone number, hidden id or group.
+     */
+    recipient: string;
+    /**
+     * `typing` (default), `recording` or `paused`.
+     */
+    state?: TypingState | null;
+}
+
+
+
+/**
+ * 
+ * @export
+ */
+export const TypingState = {
+    Typing: 'typing',
+    Recording: 'recording',
+    Paused: 'paused',
+} as const;
+export type TypingState = typeof TypingState[keyof typeof TypingState];
+
 /**
  * Progress of a batch after an upload. The numbers include earlier uploads.
  * @export
@@ -4929,6 +5256,63 @@ export interface User {
      * Name of the user.
      */
     name: string;
+}
+/**
+ * The vote of one person.
+ * @export
+ * @interface Voter
+ */
+export interface Voter {
+    /**
+     * The options that they chose.
+     */
+    options: Array<string>;
+    /**
+     * The person who voted.
+     */
+    sender: InboundSender;
+    /**
+     * Time of the vote.
+     */
+    voted_at: string;
+}
+/**
+ * The present result of a poll.
+ * @export
+ * @interface Votes
+ */
+export interface Votes {
+    /**
+     * All options, in the order of the poll.
+     */
+    options: Array<OptionVotes>;
+    /**
+     * The latest vote of each person, newest first.
+     */
+    voters: Array<Voter>;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface VotesResponse
+ */
+export interface VotesResponse {
+    /**
+     * 
+     */
+    data: Votes;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
 }
 /**
  * What messages wait for.

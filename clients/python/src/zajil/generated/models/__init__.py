@@ -5,6 +5,7 @@
 
 # import models into model package
 from zajil.generated.models.auto_pause import AutoPause
+from zajil.generated.models.ban import Ban
 from zajil.generated.models.batch import Batch
 from zajil.generated.models.batch_detail import BatchDetail
 from zajil.generated.models.batch_detail_response import BatchDetailResponse
@@ -28,6 +29,9 @@ from zajil.generated.models.changes import Changes
 from zajil.generated.models.changes_response import ChangesResponse
 from zajil.generated.models.channel_template import ChannelTemplate
 from zajil.generated.models.channel_template_list_response import ChannelTemplateListResponse
+from zajil.generated.models.chat_quota import ChatQuota
+from zajil.generated.models.checked_number import CheckedNumber
+from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse
 from zajil.generated.models.close_reason import CloseReason
 from zajil.generated.models.connection_status import ConnectionStatus
 from zajil.generated.models.contact import Contact
@@ -50,6 +54,10 @@ from zajil.generated.models.failed_rows import FailedRows
 from zajil.generated.models.failure import Failure
 from zajil.generated.models.failure_reason import FailureReason
 from zajil.generated.models.file_status import FileStatus
+from zajil.generated.models.first_contacts import FirstContacts
+from zajil.generated.models.group import Group
+from zajil.generated.models.group_list_response import GroupListResponse
+from zajil.generated.models.group_response import GroupResponse
 from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.hold import Hold
 from zajil.generated.models.hold_scope import HoldScope
@@ -82,6 +90,7 @@ from zajil.generated.models.media_response import MediaResponse
 from zajil.generated.models.message import Message
 from zajil.generated.models.message_detail import MessageDetail
 from zajil.generated.models.message_detail_response import MessageDetailResponse
+from zajil.generated.models.message_edit import MessageEdit
 from zajil.generated.models.message_failure import MessageFailure
 from zajil.generated.models.message_key import MessageKey
 from zajil.generated.models.message_list_response import MessageListResponse
@@ -99,12 +108,15 @@ from zajil.generated.models.new_retry import NewRetry
 from zajil.generated.models.new_suppression import NewSuppression
 from zajil.generated.models.new_template import NewTemplate
 from zajil.generated.models.new_webhook import NewWebhook
+from zajil.generated.models.numbers_to_check import NumbersToCheck
 from zajil.generated.models.on_ambiguous import OnAmbiguous
 from zajil.generated.models.on_invalid import OnInvalid
 from zajil.generated.models.opt_out_scope import OptOutScope
 from zajil.generated.models.opt_out_source import OptOutSource
+from zajil.generated.models.option_votes import OptionVotes
 from zajil.generated.models.pacing import Pacing
 from zajil.generated.models.page_link import PageLink
+from zajil.generated.models.participant import Participant
 from zajil.generated.models.pause_rule import PauseRule
 from zajil.generated.models.paused_by import PausedBy
 from zajil.generated.models.permission import Permission
@@ -163,9 +175,14 @@ from zajil.generated.models.template_page_response import TemplatePageResponse
 from zajil.generated.models.template_response import TemplateResponse
 from zajil.generated.models.template_status import TemplateStatus
 from zajil.generated.models.transport_settings import TransportSettings
+from zajil.generated.models.typing_notice import TypingNotice
+from zajil.generated.models.typing_state import TypingState
 from zajil.generated.models.upload_result import UploadResult
 from zajil.generated.models.upload_result_response import UploadResultResponse
 from zajil.generated.models.user import User
+from zajil.generated.models.voter import Voter
+from zajil.generated.models.votes import Votes
+from zajil.generated.models.votes_response import VotesResponse
 from zajil.generated.models.wait import Wait
 from zajil.generated.models.wait_reason import WaitReason
 from zajil.generated.models.webhook import Webhook

@@ -12,11 +12,13 @@ class ChangeReason(str, Enum):
     """ChangeReason"""
     ATTEMPTS_EXHAUSTED = 'attempts_exhausted'
     BANNED = 'banned'
+    CLIENT_OUTDATED = 'client_outdated'
     DISCONNECTED = 'disconnected'
     DROPPED = 'dropped'
     INVALID_CONTENT = 'invalid_content'
     INVALID_TOKEN = 'invalid_token'
     LOGGED_OUT = 'logged_out'
+    LOGIN_REFUSED = 'login_refused'
     MISSING_PERMISSION = 'missing_permission'
     NO_OPEN_WINDOW = 'no_open_window'
     NO_SUCH_RECIPIENT = 'no_such_recipient'
@@ -29,8 +31,10 @@ class ChangeReason(str, Enum):
     RESTRICTED = 'restricted'
     SESSION = 'session'
     TEMPLATE_UNAVAILABLE = 'template_unavailable'
+    TEMPORARILY_BANNED = 'temporarily_banned'
     TEMPORARY = 'temporary'
     THROTTLED = 'throttled'
+    UNPAIRED = 'unpaired'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

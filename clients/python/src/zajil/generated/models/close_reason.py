@@ -16,6 +16,10 @@ class CloseReason(str, Enum):
     LOGGED_OUT = 'logged_out'
     BANNED = 'banned'
     QUARANTINED = 'quarantined'
+    UNPAIRED = 'unpaired'
+    TEMPORARILY_BANNED = 'temporarily_banned'
+    CLIENT_OUTDATED = 'client_outdated'
+    LOGIN_REFUSED = 'login_refused'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

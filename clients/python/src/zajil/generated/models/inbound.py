@@ -27,21 +27,24 @@ class Inbound(BaseModel):
     """ # noqa: E501
     channel_object: Optional[Dict[str, Any]] = Field(default=None, description="The message as the channel reported it. `null` if it is larger than 32 KiB.")
     content: Optional[StrictStr] = Field(default=None, description="Text, caption, emoji or label.")
+    group_id: Optional[StrictStr] = Field(default=None, description="The group in which the person wrote.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message.")
     instance: InstanceName = Field(description="Instance that received the message.")
     media: Optional[InboundFile] = Field(default=None, description="File that came with the message.")
     message_key: MessageKey = Field(description="Key of the message, for `reply_to` and for reactions.")
     message_type: StrictStr = Field(description="Type as the channel names it, such as `text`, `image` or `button`.")
+    options: Optional[List[StrictStr]] = Field(default=None, description="The choices of a `poll_vote`. Empty if the person has withdrawn their vote.")
     order: Optional[Dict[str, Any]] = Field(default=None, description="The catalogue and the items of an order, as in `channel_object`.")
     received_at: datetime = Field(description="Time at which the message was received.")
     referral: Optional[Dict[str, Any]] = Field(default=None, description="The advertisement or post that led the person to write, as in `channel_object`.")
     referred_product: Optional[Dict[str, Any]] = Field(default=None, description="The product that the person asks about, as in `channel_object`.")
-    reply_to: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of your message that this one replies to.")
+    reply_to: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of your message that this one replies to, or of the poll of a `poll_vote`.")
     selected: Optional[InboundChoice] = Field(default=None, description="Button or list row that the person chose.")
     sender: InboundSender = Field(description="The person who wrote the message.")
+    target: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the inbound message that an `edit` or a `delete` changes.")
     written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent the message, in whole seconds. After an outage, messages arrive late and in another order.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_object", "content", "id", "instance", "media", "message_key", "message_type", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "written_at"]
+    __properties: ClassVar[List[str]] = ["channel_object", "content", "group_id", "id", "instance", "media", "message_key", "message_type", "options", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "target", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -115,10 +118,20 @@ class Inbound(BaseModel):
         if self.content is None and "content" in self.model_fields_set:
             _dict['content'] = None
 
+        # set to None if group_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.group_id is None and "group_id" in self.model_fields_set:
+            _dict['group_id'] = None
+
         # set to None if media (nullable) is None
         # and model_fields_set contains the field
         if self.media is None and "media" in self.model_fields_set:
             _dict['media'] = None
+
+        # set to None if options (nullable) is None
+        # and model_fields_set contains the field
+        if self.options is None and "options" in self.model_fields_set:
+            _dict['options'] = None
 
         # set to None if order (nullable) is None
         # and model_fields_set contains the field
@@ -145,6 +158,11 @@ class Inbound(BaseModel):
         if self.selected is None and "selected" in self.model_fields_set:
             _dict['selected'] = None
 
+        # set to None if target (nullable) is None
+        # and model_fields_set contains the field
+        if self.target is None and "target" in self.model_fields_set:
+            _dict['target'] = None
+
         return _dict
 
     @classmethod
@@ -159,11 +177,13 @@ class Inbound(BaseModel):
         _obj = cls.model_validate({
             "channel_object": obj.get("channel_object"),
             "content": obj.get("content"),
+            "group_id": obj.get("group_id"),
             "id": obj.get("id"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "media": InboundFile.from_dict(obj["media"]) if obj.get("media") is not None else None,
             "message_key": MessageKey.from_dict(obj["message_key"]) if obj.get("message_key") is not None else None,
             "message_type": obj.get("message_type"),
+            "options": obj.get("options"),
             "order": obj.get("order"),
             "received_at": obj.get("received_at"),
             "referral": obj.get("referral"),
@@ -171,6 +191,7 @@ class Inbound(BaseModel):
             "reply_to": obj.get("reply_to"),
             "selected": InboundChoice.from_dict(obj["selected"]) if obj.get("selected") is not None else None,
             "sender": InboundSender.from_dict(obj["sender"]) if obj.get("sender") is not None else None,
+            "target": obj.get("target"),
             "written_at": obj.get("written_at")
         })
         # store additional fields in additional_properties

@@ -12,8 +12,10 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictFloat, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional, Union
 from typing_extensions import Annotated
+from zajil.generated.models.ban import Ban
 from zajil.generated.models.close_reason import CloseReason
 from zajil.generated.models.connection_status import ConnectionStatus
+from zajil.generated.models.first_contacts import FirstContacts
 from zajil.generated.models.hold import Hold
 from zajil.generated.models.pacing import Pacing
 from zajil.generated.models.queue_depth import QueueDepth
@@ -27,9 +29,11 @@ class InstanceDetail(BaseModel):
     """
     An instance with its settings and current state.
     """ # noqa: E501
+    ban: Optional[Ban] = Field(default=None, description="The ban of a linked phone.")
     connection_status: ConnectionStatus = Field(description="`open`, `connecting` or `close`.")
     created_at: datetime = Field(description="Time at which the instance was created.")
     depth: QueueDepth = Field(description="Number of messages without a final status, by priority.")
+    first_contacts: Optional[FirstContacts] = Field(default=None, description="People to whom the instance has written first, if there is a limit for them.")
     held: StrictBool = Field(description="`true` after a restore, until an operator releases the node. Until then, nothing is sent.")
     holds: List[Hold] = Field(description="Restrictions: messages that the channel does not accept for a while.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the instance.")
@@ -45,12 +49,13 @@ class InstanceDetail(BaseModel):
     rate_now: Union[StrictFloat, StrictInt] = Field(description="Messages per second that the instance may send now.")
     reason: Optional[CloseReason] = Field(default=None, description="Reason for a closed connection.")
     restricted_until: Optional[datetime] = Field(default=None, description="End of the restriction, if the channel accepts no messages of the instance at all.")
-    transport: StrictStr = Field(description="Channel of the instance: `simulator` or `cloud`.")
+    session_detail: Optional[StrictStr] = Field(default=None, description="Why the session of a linked phone is closed, or a warning about it, as a sentence for people.")
+    transport: StrictStr = Field(description="Channel of the instance: `simulator`, `cloud` or `web`.")
     transport_settings: TransportSettings = Field(description="Settings of the channel. Those that are not set are `null`.")
     waiting: Optional[Wait] = Field(default=None, description="What keeps the instance from sending any message.")
     webhook_url: Optional[StrictStr] = Field(default=None, description="URL to which the channel must send its events.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["connection_status", "created_at", "depth", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "transport", "transport_settings", "waiting", "webhook_url"]
+    __properties: ClassVar[List[str]] = ["ban", "connection_status", "created_at", "depth", "first_contacts", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "session_detail", "transport", "transport_settings", "waiting", "webhook_url"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -94,9 +99,15 @@ class InstanceDetail(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of ban
+        if self.ban:
+            _dict['ban'] = self.ban.to_dict()
         # override the default output from pydantic by calling `to_dict()` of depth
         if self.depth:
             _dict['depth'] = self.depth.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of first_contacts
+        if self.first_contacts:
+            _dict['first_contacts'] = self.first_contacts.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in holds (list)
         _items = []
         if self.holds:
@@ -116,6 +127,16 @@ class InstanceDetail(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if ban (nullable) is None
+        # and model_fields_set contains the field
+        if self.ban is None and "ban" in self.model_fields_set:
+            _dict['ban'] = None
+
+        # set to None if first_contacts (nullable) is None
+        # and model_fields_set contains the field
+        if self.first_contacts is None and "first_contacts" in self.model_fields_set:
+            _dict['first_contacts'] = None
 
         # set to None if messaging_limit (nullable) is None
         # and model_fields_set contains the field
@@ -142,6 +163,11 @@ class InstanceDetail(BaseModel):
         if self.restricted_until is None and "restricted_until" in self.model_fields_set:
             _dict['restricted_until'] = None
 
+        # set to None if session_detail (nullable) is None
+        # and model_fields_set contains the field
+        if self.session_detail is None and "session_detail" in self.model_fields_set:
+            _dict['session_detail'] = None
+
         # set to None if waiting (nullable) is None
         # and model_fields_set contains the field
         if self.waiting is None and "waiting" in self.model_fields_set:
@@ -164,9 +190,11 @@ class InstanceDetail(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "ban": Ban.from_dict(obj["ban"]) if obj.get("ban") is not None else None,
             "connection_status": obj.get("connection_status"),
             "created_at": obj.get("created_at"),
             "depth": QueueDepth.from_dict(obj["depth"]) if obj.get("depth") is not None else None,
+            "first_contacts": FirstContacts.from_dict(obj["first_contacts"]) if obj.get("first_contacts") is not None else None,
             "held": obj.get("held"),
             "holds": [Hold.from_dict(_item) for _item in obj["holds"]] if obj.get("holds") is not None else None,
             "id": obj.get("id"),
@@ -182,6 +210,7 @@ class InstanceDetail(BaseModel):
             "rate_now": obj.get("rate_now"),
             "reason": obj.get("reason"),
             "restricted_until": obj.get("restricted_until"),
+            "session_detail": obj.get("session_detail"),
             "transport": obj.get("transport"),
             "transport_settings": TransportSettings.from_dict(obj["transport_settings"]) if obj.get("transport_settings") is not None else None,
             "waiting": Wait.from_dict(obj["waiting"]) if obj.get("waiting") is not None else None,

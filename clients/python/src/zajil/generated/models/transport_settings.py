@@ -16,16 +16,20 @@ from pydantic_core import to_jsonable_python
 
 class TransportSettings(BaseModel):
     """
-    The settings of a channel. `address` and `script` are for `simulator`, the others for `cloud`.
+    The settings of a channel. Each belongs to one of `simulator`, `cloud` and `web`.
     """ # noqa: E501
     address: Optional[StrictStr] = Field(default=None, description="Address (`host:port`) of a simulator process. Default: the simulator in the node.")
     app_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the app.")
     appsecret_proof: Optional[StrictStr] = Field(default=None, description="`true` if the Meta app requires a proof of its secret in each request.")
+    first_contacts_per_day: Optional[StrictStr] = Field(default=None, description="The same in 24 hours. Default: 50.")
+    first_contacts_per_minute: Optional[StrictStr] = Field(default=None, description="People without a chat to whom a linked phone writes in a minute. Default: 5.")
+    pairing: Optional[StrictStr] = Field(default=None, description="Makes a simulator a linked phone, and says how its pairings end, such as `paired`.")
     phone_number_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the phone number.")
+    receive_groups: Optional[StrictStr] = Field(default=None, description="`true` if a linked phone stores the messages of its groups.")
     script: Optional[StrictStr] = Field(default=None, description="Script for the simulator in the node, as JSON text.")
     waba_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the WhatsApp Business account.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "phone_number_id", "script", "waba_id"]
+    __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "first_contacts_per_day", "first_contacts_per_minute", "pairing", "phone_number_id", "receive_groups", "script", "waba_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -89,10 +93,30 @@ class TransportSettings(BaseModel):
         if self.appsecret_proof is None and "appsecret_proof" in self.model_fields_set:
             _dict['appsecret_proof'] = None
 
+        # set to None if first_contacts_per_day (nullable) is None
+        # and model_fields_set contains the field
+        if self.first_contacts_per_day is None and "first_contacts_per_day" in self.model_fields_set:
+            _dict['first_contacts_per_day'] = None
+
+        # set to None if first_contacts_per_minute (nullable) is None
+        # and model_fields_set contains the field
+        if self.first_contacts_per_minute is None and "first_contacts_per_minute" in self.model_fields_set:
+            _dict['first_contacts_per_minute'] = None
+
+        # set to None if pairing (nullable) is None
+        # and model_fields_set contains the field
+        if self.pairing is None and "pairing" in self.model_fields_set:
+            _dict['pairing'] = None
+
         # set to None if phone_number_id (nullable) is None
         # and model_fields_set contains the field
         if self.phone_number_id is None and "phone_number_id" in self.model_fields_set:
             _dict['phone_number_id'] = None
+
+        # set to None if receive_groups (nullable) is None
+        # and model_fields_set contains the field
+        if self.receive_groups is None and "receive_groups" in self.model_fields_set:
+            _dict['receive_groups'] = None
 
         # set to None if script (nullable) is None
         # and model_fields_set contains the field
@@ -119,7 +143,11 @@ class TransportSettings(BaseModel):
             "address": obj.get("address"),
             "app_id": obj.get("app_id"),
             "appsecret_proof": obj.get("appsecret_proof"),
+            "first_contacts_per_day": obj.get("first_contacts_per_day"),
+            "first_contacts_per_minute": obj.get("first_contacts_per_minute"),
+            "pairing": obj.get("pairing"),
             "phone_number_id": obj.get("phone_number_id"),
+            "receive_groups": obj.get("receive_groups"),
             "script": obj.get("script"),
             "waba_id": obj.get("waba_id")
         })

@@ -23,7 +23,7 @@ pub(crate) mod support;
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
     /// The channel has no [`Management`].
-    #[error("the channel {channel} has no templates, checks or read marks")]
+    #[error("the channel {channel} has no templates or checks")]
     Unsupported {
         channel: TransportKind,
         /// Channels of this node that have a [`Management`].

@@ -430,8 +430,8 @@ impl From<ChannelError> for ApiError {
             ChannelError::Unsupported { channel, others } => {
                 let others: Vec<String> = others.iter().map(ToString::to_string).collect();
                 Self::UnsupportedByChannel(format!(
-                    "The channel {channel} of this instance has no templates, checks or read \
-                     marks. Channels that have them: {}.",
+                    "The channel {channel} of this instance has no templates or checks, and cannot do \
+                     this. Channels that can: {}.",
                     others.join(", ")
                 ))
             }

@@ -168,7 +168,7 @@ impl PairingFailure {
             }
             Self::Interrupted => {
                 "The pairing was cancelled, or its connection failed. Check that the node can reach \
-                 WhatsApp, and pair again."
+                 WhatsApp, and pair again. If the phone lists Zajil already, remove it there."
             }
         }
     }

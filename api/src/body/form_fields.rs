@@ -67,6 +67,8 @@ struct Field {
     members: Vec<(String, Field)>,
     /// The index of each name in `members`.
     places: BTreeMap<String, usize>,
+    /// The name of an appended member: one above the highest number so far.
+    next_number: usize,
 }
 
 impl Form {
@@ -136,10 +138,13 @@ impl Field {
         }
         let next = self.members.len();
         let name = if name.is_empty() {
-            next.to_string()
+            self.next_number.to_string()
         } else {
             name.to_owned()
         };
+        if let Ok(number) = name.parse::<usize>() {
+            self.next_number = self.next_number.max(number.checked_add(1)?);
+        }
         let place = *self.places.entry(name.clone()).or_insert(next);
         if place == next {
             self.members.push((name, Self::default()));
@@ -170,4 +175,19 @@ fn parts(name: &str) -> impl Iterator<Item = &str> {
 
 fn not_utf8() -> ApiError {
     ApiError::Malformed("The texts of a form must be encoded in UTF-8.".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn appended_member_follows_the_highest_number() {
+        let mut form = Form::default();
+
+        form.add_encoded(b"a[1][x]=1&a[][y]=2").unwrap();
+
+        let expected = r#"{"a":{"1":{"x":"1"},"2":{"y":"2"}}}"#;
+        assert_eq!(form.root.into_value().to_json(), expected);
+    }
 }

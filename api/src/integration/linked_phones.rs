@@ -22,9 +22,10 @@ pub(crate) fn unavailable(reason: CloseReason) -> ApiError {
         "The instance is not available: {}.",
         reason.label().replace('_', " ")
     );
-    if reason == CloseReason::Unpaired {
-        message.push_str(" Link a phone with `zajil instance pair`.");
-    }
+    message.push_str(match reason {
+        CloseReason::Unpaired => " Link a phone with `zajil instance pair`.",
+        _ => " See `zajil instance show`.",
+    });
     ApiError::InstanceUnavailable(message)
 }
 

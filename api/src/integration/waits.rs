@@ -3,6 +3,7 @@
 use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_model::advice::Advice;
+use zajil_model::hold::Hold;
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
 
@@ -93,9 +94,7 @@ pub(crate) fn remedy(
     advice: impl Fn(Failure) -> Advice,
 ) -> Option<&'static str> {
     match (&wait.detail, wait.reason) {
-        (Some(WaitDetail::Hold(hold)), _) if !hold.is_own_limit() => {
-            Some(advice(hold.failure).remedy)
-        }
+        (Some(WaitDetail::Hold(hold)), _) => remedy_of_hold(hold, advice),
         (Some(WaitDetail::Stalled), _) => {
             Some("Read the log of the node, and restart it if the log names no cause.")
         }
@@ -105,4 +104,13 @@ pub(crate) fn remedy(
         }
         _ => None,
     }
+}
+
+/// A limit that Zajil keeps has a remedy only if its channel knows a way to raise it.
+pub(crate) fn remedy_of_hold(
+    hold: &Hold,
+    advice: impl Fn(Failure) -> Advice,
+) -> Option<&'static str> {
+    let usual = Advice::of(hold.failure.reason).remedy;
+    Some(advice(hold.failure).remedy).filter(|remedy| !hold.is_own_limit() || *remedy != usual)
 }

@@ -100,9 +100,13 @@ impl AddressLink {
     pub fn carry(&self, request: &OptOutRequest) -> Option<OptOutRequest> {
         let is_of_source = request.recipient.opt_out_key() == self.from.opt_out_key();
         let is_in_time = self.moved_at.is_none_or(|moved_at| request.at <= moved_at);
-        (is_of_source && is_in_time && !request.is_copy).then(|| OptOutRequest {
+        // Only the number joins a hidden id to the person's id at the Cloud API. So a stop of a hidden
+        // id counts as one of its number, and a hidden id takes the copies that its number has.
+        let goes_on = self.from.needs_linked_phone() && matches!(request.wish, Wish::Stop(_));
+        let is_carried = !request.is_copy || self.to.needs_linked_phone();
+        (is_of_source && is_in_time && is_carried).then(|| OptOutRequest {
             recipient: self.to.clone(),
-            is_copy: self.moved_at.is_none(),
+            is_copy: self.moved_at.is_none() && !goes_on,
             ..request.clone()
         })
     }

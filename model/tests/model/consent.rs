@@ -135,3 +135,31 @@ fn move_takes_only_earlier_requests_along() {
     assert_eq!(moved.carry(&stop(5)), Some(expected));
     assert_eq!(moved.carry(&stop(6)), None);
 }
+
+#[test]
+fn stop_passes_between_hidden_id_and_cloud_id() {
+    let [hidden, phone, cloud] =
+        ["7@lid", "+966501234567", "SA.1"].map(|it| Address::parse(it).unwrap());
+    let link = |from: &Address, to: &Address| AddressLink {
+        from: from.clone(),
+        to: to.clone(),
+        moved_at: None,
+    };
+
+    for (first, last) in [(&hidden, &cloud), (&cloud, &hidden)] {
+        let stop = OptOutRequest {
+            recipient: first.clone(),
+            wish: Wish::Stop(OptOutScope::All),
+            at: Timestamp::from_micros(1),
+            source: "reply".to_owned(),
+            reason: None,
+            is_copy: false,
+        };
+        let of_number = link(first, &phone).carry(&stop).unwrap();
+
+        assert_eq!(
+            link(&phone, last).carry(&of_number).unwrap().recipient,
+            *last
+        );
+    }
+}

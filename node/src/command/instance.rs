@@ -28,13 +28,16 @@ const LIST_COLUMNS: [Column; 5] = [
     ("created", "/created_at"),
 ];
 
-const DETAIL_COLUMNS: [Column; 23] = [
+const DETAIL_COLUMNS: [Column; 29] = [
     ("id", "/id"),
     ("name", "/instance_name"),
     ("session", "/connection_status"),
     ("reason", "/reason"),
     ("detail", "/session_detail"),
-    ("ban", "/ban"),
+    ("ban", "/ban/cause"),
+    ("ban ends", "/ban/until"),
+    ("ban page", "/ban/url"),
+    ("ban notice", "/ban/notice"),
     ("number", "/phone_number"),
     ("transport", "/transport"),
     ("pacing", "/pacing"),
@@ -48,7 +51,10 @@ const DETAIL_COLUMNS: [Column; 23] = [
     ("to do", "/waiting/remedy"),
     ("quality", "/quality"),
     ("messaging limit", "/messaging_limit"),
-    ("first contacts", "/first_contacts"),
+    ("first contacts", "/first_contacts/used"),
+    ("allowed a day", "/first_contacts/limit"),
+    ("WhatsApp quota", "/first_contacts/quota"),
+    ("new chats wait", "/first_contacts/remedy"),
     ("webhook", "/webhook_url"),
     ("created", "/created_at"),
     ("not confirmed", "/missing"),

@@ -73,7 +73,7 @@ async fn simulated_phone_sends_only_while_it_is_linked() -> Result<()> {
         .call(Method::POST, instance, "/connect")
         .await
         .expect_status(200);
-    assert_eq!(web.phones.state(instance).await, "unpaired");
+    assert_eq!(web.phones.state(instance).await, "logged_out");
     Ok(())
 }
 

@@ -31,12 +31,19 @@ const INTENDED_CHANGES: [&str; 2] = [
 
 /// New words of enumerations. Released clients accept unknown words, but programs may not expect
 /// them. The first is in a response only on request. The others correct a reason that was wrong.
-const NEW_WORDS: [&str; 5] = [
+const NEW_WORDS: [&str; 11] = [
     "endpoint.gap",
     "dropped",
     "invalid_token",
     "missing_permission",
     "payment_required",
+    // These occur only with linked phones, which no released program creates.
+    "unpaired",
+    "temporarily_banned",
+    "client_outdated",
+    "login_refused",
+    "edit",
+    "delete",
 ];
 
 /// Prefix of the files, and path, of each OpenAPI document.

@@ -55,6 +55,38 @@ async fn kills_during_sends_lose_nothing_and_reuse_no_key() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn stop_from_the_time_offline_comes_before_the_backlog() -> Result<()> {
+    let linked = Linked::start(json!({})).await?;
+    linked
+        .web
+        .phones
+        .call(Method::POST, linked.instance, "/disconnect")
+        .await;
+    linked
+        .web
+        .server
+        .until(&linked.number, |report| !report.connected)
+        .await?;
+    let waiting = linked.text_to(SARA).await?;
+    for text in ["Hello"; 60].into_iter().chain(["STOP"]) {
+        linked
+            .web
+            .server
+            .write(linked.by_sara(Body::text(text)))
+            .await?;
+    }
+
+    linked
+        .web
+        .phones
+        .call(Method::POST, linked.instance, "/connect")
+        .await;
+
+    linked.await_field(waiting, "status", "suppressed").await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn idle_session_connects_at_start_under_a_new_key() -> Result<()> {
     let mut linked = Linked::start(json!({})).await?;
     let file = linked.web.node.folder().join("secrets.key");

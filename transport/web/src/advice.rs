@@ -16,7 +16,12 @@ pub(crate) const fn of(failure: Failure) -> Advice {
             "WhatsApp lets this number start no new chats for now. Existing chats continue. Read \
              the notice on the phone, wait, and then write to fewer strangers."
         }
-        (Reason::NotAllowed, LOCKED) => {
+        (Reason::Throttled, 0) => {
+            "This is Zajil's own budget of first contacts. If these people expect your messages, raise \
+             first_contacts_per_minute or first_contacts_per_day with `zajil instance options NAME`."
+        }
+        (Reason::NoSuchRecipient, _) => "Check the number, or the id of the group.",
+        (Reason::NotAllowed, LOCKED | QUOTA_USED) => {
             "Ask the person to write to this number first. More attempts can get it restricted."
         }
         (Reason::NotAllowed, _) => {

@@ -4,7 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use tokio::time::sleep;
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+use tokio_util::task::TaskTracker;
 use whatsapp_rust::wacore::store::error::Result;
 use whatsapp_rust::wacore::types::events::InboundMessage as Decrypted;
 use whatsapp_rust::wacore_binary::JidExt;
@@ -31,7 +33,26 @@ const LINK_GATHER_TIME: Duration = Duration::from_millis(100);
 /// The history of a phone brings thousands of links, and each costs the engine some reads.
 const LINKS_PER_REPORT: usize = 128;
 
+/// Longer than the library needs from one message of a chat to the next.
+const QUIET_AFTER: Duration = Duration::from_millis(500);
+
+/// The messages that a session is storing.
+#[derive(Default)]
+pub(crate) struct Receiving {
+    running: TaskTracker,
+    stored: Notify,
+}
+
+impl Receiving {
+    pub(crate) async fn until_quiet(&self) {
+        while timeout(QUIET_AFTER, self.stored.notified()).await.is_ok() || !self.running.is_empty()
+        {
+        }
+    }
+}
+
 pub(crate) struct Inbox {
+    receiving: Arc<Receiving>,
     store: Arc<Store>,
     receives_groups: bool,
     metrics: TransportMetrics,
@@ -41,15 +62,21 @@ impl Inbox {
     pub(crate) fn new(session: &Session, store: Arc<Store>) -> Self {
         Self {
             store,
+            receiving: session.receiving.clone(),
             receives_groups: session.receives_groups,
             metrics: session.shared.metrics.clone(),
         }
     }
 
     pub(crate) async fn receive(&self, client: &Client, batch: &[Decrypted]) -> Result<()> {
+        let _running = self.receiving.running.token();
         let own = own_addresses(client);
         let mut events = Vec::new();
         for decrypted in batch {
+            let source = &decrypted.info.source;
+            if source.is_from_me && (source.chat.is_pn() || source.chat.is_lid()) {
+                self.store.note_chat(&source.chat).await?;
+            }
             if self.wants(decrypted)
                 && let Some(message) = envelope::open(&self.store, &own, decrypted).await?
             {
@@ -58,6 +85,7 @@ impl Inbox {
         }
         self.store_events(&events).await?;
         self.metrics.count_events(&events);
+        self.receiving.stored.notify_waiters();
         Ok(())
     }
 

@@ -6,9 +6,10 @@ use std::time::Duration;
 use tokio::time::timeout;
 use tokio_util::task::task_tracker::TaskTrackerToken;
 use whatsapp_rust::waproto::whatsapp as wa;
-use whatsapp_rust::{ErrorChainExt, Freshness, Jid, SendError, SendOptions};
+use whatsapp_rust::{ErrorChainExt, Freshness, SendError, SendOptions};
 use zajil_model::address::Address;
-use zajil_model::message::MessageRef;
+use zajil_model::message::{MessageRef, Purpose};
+use zajil_model::refusal::Reason;
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
 
@@ -16,6 +17,7 @@ use crate::connection::Connection;
 use crate::metrics;
 use crate::new_chats::{self, Event, LOCKED, QUOTA_USED};
 
+use chat::Chat;
 pub(crate) use outcome::Outcome;
 use outcome::STALE_GROUP;
 
@@ -97,9 +99,8 @@ impl Attempt {
         let mut freshness = Freshness::CachePreferred;
         let jid = loop {
             let chat = Box::pin(chat::prepare(connection, recipient, is_first, freshness)).await?;
-            Box::pin(chat::check_opt_outs(connection, &chat, stored.purpose())).await?;
             let content = Box::pin(content::build(connection, &chat, self.id, message)).await?;
-            match self.write(&chat.jid, content).await? {
+            match self.write(&chat, content, stored.purpose()).await? {
                 Ok(()) => break chat.jid,
                 Err(STALE_GROUP) if recipient.is_group() && freshness != Freshness::Refresh => {
                     (self.outcome, freshness) = (Outcome::NotSent, Freshness::Refresh);
@@ -118,11 +119,17 @@ impl Attempt {
     /// Returns the server's ack.
     async fn write(
         &mut self,
-        to: &Jid,
+        chat: &Chat,
         content: Box<wa::Message>,
+        purpose: Purpose,
     ) -> Result<Result<(), u32>, Outcome> {
         let connection = &self.connection;
         let sending = connection.sending.lock().await;
+        // An upload or other messages may have taken long.
+        Box::pin(chat::check_opt_outs(connection, chat, purpose)).await?;
+        if !connection.store.device.has_lease() {
+            return Err(Outcome::temporary("The node has no lease."));
+        }
         if connection.scope.ended.is_cancelled() {
             return Err(Outcome::NotSent);
         }
@@ -131,7 +138,7 @@ impl Attempt {
         self.outcome = Outcome::Ambiguous;
         let written = connection
             .client
-            .send_message_with_options(to, *content, options);
+            .send_message_with_options(&chat.jid, *content, options);
         written.await.map_err(|error| {
             if error.is_transport_unavailable() || matches!(error, SendError::Client(_)) {
                 Outcome::Ambiguous
@@ -160,7 +167,16 @@ impl Attempt {
             new_chats::apply(connection, Event::Refused(recipient.stable_hash()));
             return self.outcome.clone();
         }
-        self.held().unwrap_or_else(|| self.outcome.clone())
+        // To WhatsApp, this is a new chat. A hold delays only messages to people who are not known.
+        let is_known = connection
+            .store
+            .forget_chat(recipient)
+            .await
+            .unwrap_or(false);
+        let sentence = "WhatsApp takes this for a new chat, and allows none now.";
+        self.held()
+            .filter(|_| !is_known)
+            .unwrap_or_else(|| Outcome::permanent(Reason::NotAllowed, code, sentence))
     }
 
     fn held(&self) -> Option<Outcome> {

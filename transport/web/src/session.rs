@@ -14,6 +14,7 @@ use zajil_transport::{EventSink, SessionEvent, TransportEvent, TransportSpec};
 use crate::connection::Connection;
 use crate::factory::Shared;
 use crate::fields;
+use crate::inbound::Receiving;
 use crate::new_chats::NewChats;
 use crate::store::Store;
 
@@ -31,6 +32,7 @@ pub(crate) struct Session {
     pub(crate) new_chats: NewChats,
     /// Counts the messages in flight. Closed when the transport takes no more.
     pub(crate) attempts: TaskTracker,
+    pub(crate) receiving: Arc<Receiving>,
     /// Held during an upload, so that messages with the same file share it.
     pub(crate) uploading: Arc<tokio::sync::Mutex<()>>,
     /// Held during a check of numbers, so that the day's count is exact.
@@ -58,6 +60,7 @@ impl Session {
             events: Arc::new(events),
             new_chats: NewChats::default(),
             attempts: TaskTracker::new(),
+            receiving: Arc::default(),
             uploading: Arc::default(),
             checking_numbers: tokio::sync::Mutex::default(),
             stopping: CancellationToken::new(),

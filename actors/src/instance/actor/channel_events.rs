@@ -113,7 +113,9 @@ impl InstanceState {
                 }
             }
             TransportEvent::Session(event) => {
-                if self.session.is_current(generation) {
+                // A ban concerns the number, and WhatsApp explains it only once.
+                let is_ban = matches!(event, SessionEvent::DeviceBanned(_));
+                if is_ban || self.session.is_current(generation) {
                     self.on_session(event, now);
                 }
             }

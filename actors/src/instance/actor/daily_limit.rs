@@ -115,9 +115,11 @@ impl InstanceState {
             let is_batch = matches!(ready.queue, Queue::Part(_));
             let of_day = self.day_hold(is_batch, now);
             let of_minute = self.minute_hold(now).filter(|_| of_day.is_none());
-            if let Some(until) = locked_until.or(of_minute.map(|hold| hold.until)) {
-                // The person may write meanwhile.
+            if self.session.budget().is_some() {
+                // If the message has to wait, the person may write meanwhile.
                 ready.item.window = ReplyWindow::Unread;
+            }
+            if let Some(until) = locked_until.or(of_minute.map(|hold| hold.until)) {
                 return Admission::Full(until);
             }
             if let Some(hold) = of_day {
@@ -143,7 +145,7 @@ impl InstanceState {
             .or_else(|| self.minute_hold(now))
     }
 
-    fn minute_hold(&self, now: Timestamp) -> Option<Hold> {
+    pub(super) fn minute_hold(&self, now: Timestamp) -> Option<Hold> {
         let (people, budget) = (&self.daily_limit.people, self.session.budget()?);
         people
             .minute_full_until(budget.per_minute, now)

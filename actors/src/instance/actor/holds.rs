@@ -117,7 +117,11 @@ impl Delayed {
         match queue {
             Queue::Part(_) => Self::InQueue(until.min(now + ROW_CHECK_INTERVAL)),
             Queue::High | Queue::Normal => {
-                Self::InSchedule(until.min(now + MESSAGE_CHECK_INTERVAL))
+                // All are checked at the same times, so that they come back in their order.
+                let step = MESSAGE_CHECK_INTERVAL.as_secs() as i64;
+                Self::InSchedule(until.min(Timestamp::from_seconds(
+                    (now.as_seconds() / step + 1) * step,
+                )))
             }
         }
     }

@@ -123,13 +123,12 @@ impl InstanceState {
         // If a hold (a temporary restriction by the channel) affects the message, the hold delays
         // it, and may end early. Otherwise, delay the message here, because it would be sent again
         // at once.
-        let is_locked = self
-            .holds
-            .saved()
-            .of_first_contacts(now)
-            .is_some_and(|hold| hold.failure == failure)
-            && self.adds_person(&prepared.ready.item.message)
-            && prepared.ready.item.window == ReplyWindow::Closed;
+        let lock = self.holds.saved().of_first_contacts(now);
+        let is_locked =
+            self.session.budget().is_some() && lock.is_some_and(|it| it.failure == failure);
+        if is_locked {
+            prepared.ready.item.window = ReplyWindow::Closed;
+        }
         let is_held = is_locked || self.holds.of(&prepared.ready.item.message, now).is_some();
         let at = if is_held { now } else { retry_at };
         self.retry_at(prepared, at, now);

@@ -192,6 +192,8 @@ impl InstanceState {
                 for mut prepared in batch.drain(..) {
                     // The attempt may be durable nevertheless, but the message was not submitted.
                     self.claims.release(prepared.ready.id);
+                    // The row that counts its recipient may be lost, so the next attempt counts again.
+                    self.count_delivery(prepared.ready.id, MessageEvent::Due);
                     prepared.ready.not_before = now + RETRY_DELAY;
                     if let Some(prepared) = self.recheck(prepared, now) {
                         self.cap.refund(prepared.counted_at);

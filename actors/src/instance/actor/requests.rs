@@ -77,7 +77,11 @@ impl InstanceState {
 
     pub(super) fn view(&mut self) -> InstanceView {
         let (now, status) = (self.me.now(), self.me.handle.status());
-        let (holds, first_contacts) = (self.holds.active(now), self.daily_limit.usage(now));
+        let (mut holds, first_contacts) = (self.holds.active(now), self.daily_limit.usage(now));
+        if holds.is_empty() {
+            // Too brief to be stored or reported as an event.
+            holds.extend(self.minute_hold(now));
+        }
         let errors = holds
             .iter()
             .filter_map(|hold| self.notes.error(hold.failure.code));

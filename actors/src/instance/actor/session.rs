@@ -192,6 +192,10 @@ impl SessionManager {
     /// Applies the session state that the account wants.
     pub(super) fn want(&mut self, me: &ActorContext, settings_changed: bool) {
         let close_reason = match me.instance.wanted {
+            // Only a new pairing ends the logout of a linked device.
+            DesiredSession::Connected if self.device.is_some() => self
+                .close_reason
+                .filter(|reason| *reason != CloseReason::Disconnected),
             DesiredSession::Connected => {
                 let by_account = [CloseReason::Disconnected, CloseReason::LoggedOut].map(Some);
                 self.close_reason

@@ -299,7 +299,7 @@ impl InstanceDetail {
             }),
             quality: view.quality.rating.clone(),
             messaging_limit: view.quality.messaging_limit.clone(),
-            first_contacts: FirstContacts::of(view),
+            first_contacts: FirstContacts::of(view, advice),
             session_detail: view
                 .device
                 .as_ref()

@@ -3,9 +3,13 @@
 use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_actors::instance::InstanceView;
+use zajil_model::advice::Advice;
+use zajil_model::hold::HoldScope;
 use zajil_model::instance::{self, CloseReason, SessionState};
+use zajil_model::refusal::Failure;
 
 use crate::api_time::{ApiTime, optional_time};
+use crate::integration::waits::remedy_of_hold;
 
 /// People to whom the instance has written first in the last 24 hours.
 #[derive(Debug, Serialize, ToSchema)]
@@ -19,6 +23,8 @@ pub(crate) struct FirstContacts {
     resets_at: Option<ApiTime>,
     /// WhatsApp's own quota for a linked phone. `null` means unknown, not unlimited.
     quota: Option<ChatQuota>,
+    /// What you can do while first contacts wait.
+    remedy: Option<&'static str>,
 }
 
 /// WhatsApp's quota of new chats.
@@ -50,9 +56,14 @@ pub(crate) struct Ban {
 }
 
 impl FirstContacts {
-    pub(crate) fn of(view: &InstanceView) -> Option<Self> {
+    pub(crate) fn of(view: &InstanceView, advice: impl Fn(Failure) -> Advice) -> Option<Self> {
         let usage = view.first_contacts?;
+        let hold = view
+            .holds
+            .iter()
+            .find(|hold| hold.scope == HoldScope::FirstContacts);
         Some(Self {
+            remedy: hold.and_then(|hold| remedy_of_hold(hold, advice)),
             limit: usage.limit,
             used: usage.used,
             resets_at: (usage.used > 0).then_some(ApiTime(usage.frees.0)),

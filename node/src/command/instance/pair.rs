@@ -77,32 +77,33 @@ pub(super) async fn run(
 
 #[derive(Default)]
 struct Screen {
-    code: String,
+    shown: String,
     lines: usize,
 }
 
 impl Screen {
     fn show(&mut self, pairing: &Value, json: bool) -> Result<()> {
-        let Some(code) = pairing["qr"].as_str().filter(|code| *code != self.code) else {
+        let Some(code) = pairing["qr"].as_str() else {
             return Ok(());
         };
-        code.clone_into(&mut self.code);
+        let drawn = if json {
+            code.to_owned()
+        } else {
+            draw(code, Term::stdout().size_checked())?
+        };
+        if drawn == self.shown {
+            return Ok(());
+        }
+        self.shown.clone_from(&drawn);
         if json {
             return Ok(print_json_line(pairing)?);
         }
-        let drawn = QrCode::with_error_correction_level(code, EcLevel::L)?
-            .render::<Dense1x2>()
-            .build();
-        let rows: String = drawn
-            .lines()
-            .map(|row| format!("{}\n", PAPER.apply_to(row)))
-            .collect();
         if self.lines == 0 {
             output::print(&format!("{STEPS}\n"))?;
         }
         self.clear()?;
         self.lines = drawn.lines().count();
-        Ok(output::print(&rows)?)
+        Ok(output::print(&drawn)?)
     }
 
     fn clear(&self) -> io::Result<()> {
@@ -117,4 +118,41 @@ impl Screen {
 
 fn print_json_line(pairing: &Value) -> io::Result<()> {
     output::print(&output::safe_json(&format!("{pairing}\n")))
+}
+
+/// `window` has the rows and columns of the terminal. No phone reads a code that is cut or wrapped.
+fn draw(code: &str, window: Option<(u16, u16)>) -> Result<String> {
+    let drawn = QrCode::with_error_correction_level(code, EcLevel::L)?
+        .render::<Dense1x2>()
+        .build();
+    let (rows, columns) = (
+        drawn.lines().count() + 1,
+        drawn.chars().take_while(|it| *it != '\n').count(),
+    );
+    if window.is_some_and(|(high, wide)| usize::from(high) < rows || usize::from(wide) < columns) {
+        return Ok(format!(
+            "The code needs {columns} columns and {rows} rows.\nEnlarge the window, or zoom out.\n"
+        ));
+    }
+    Ok(drawn
+        .lines()
+        .map(|row| format!("{}\n", PAPER.apply_to(row)))
+        .collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::draw;
+
+    #[test]
+    fn small_window_gets_a_hint_instead_of_a_cut_code() {
+        let code = "a".repeat(240);
+
+        assert!(
+            draw(&code, Some((24, 80)))
+                .unwrap()
+                .contains("65 columns and 34 rows")
+        );
+        assert!(draw(&code, Some((34, 65))).unwrap().contains('█'));
+    }
 }

@@ -161,6 +161,7 @@ fn problems(instance: &Value) -> Vec<String> {
         let (scope, until) = (format_value(hold, "/scope"), format_value(hold, "/until"));
         let what = match hold["reason"].as_str() {
             Some(reason @ ("invalid_token" | "missing_permission" | "payment_required")) => reason,
+            Some("throttled") if instance["transport"] == "web" => "budget used",
             Some("throttled") => "daily limit",
             _ => "restricted",
         };

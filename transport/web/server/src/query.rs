@@ -74,7 +74,13 @@ impl State {
                 .ok_or(BAD_REQUEST)?,
             ("w:m", "media_conn") => media_host(server),
             ("w:sync:app:state", _) => parent("sync", request.nodes().iter().map(empty_collection)),
-            ("abt", _) => node("props").build(),
+            ("abt", _) => {
+                // Tells the client to add privacy tokens to its messages.
+                let tokens = node("prop")
+                    .attr("config_code", "10518")
+                    .attr("config_value", "true");
+                node("props").children([tokens.build()]).build()
+            }
             ("privacy", "privacy") => node("privacy").build(),
             _ => return Ok(None),
         }))

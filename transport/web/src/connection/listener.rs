@@ -112,8 +112,8 @@ impl Listener {
     }
 
     fn on_receipt(&self, receipt: &Receipt) {
-        // The own phone also confirms its copy of a message to a group.
-        if self.own.has(&receipt.source.sender) && !self.own.has(&receipt.source.chat) {
+        // The own phone also confirms its copy of a message.
+        if self.own.has(&receipt.source.sender) {
             return;
         }
         // The server's time has whole seconds, and could lie before that of the ack.

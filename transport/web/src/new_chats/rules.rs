@@ -32,6 +32,7 @@ pub(crate) enum Event {
     Locked(Option<Timestamp>),
     Unlocked,
     Quota(ChatQuota),
+    NoQuota,
     /// With the end of the cycle.
     QuotaUsed(Option<Timestamp>),
     /// A first contact was acked.
@@ -61,8 +62,19 @@ impl Limits {
             }
             Event::Unlocked => self.locked_until = None,
             Event::Quota(quota) => {
-                self.quota = Some(quota);
+                if self
+                    .quota
+                    .replace(quota)
+                    .is_some_and(|old| old.limit < quota.limit)
+                {
+                    self.quota_used_until = None;
+                }
                 self.expire(now);
+            }
+            Event::NoQuota => {
+                if self.quota.take().is_some() {
+                    self.quota_used_until = None;
+                }
             }
             Event::QuotaUsed(end) => self.hold_for_cycle(end, now),
             Event::Started => {
@@ -111,7 +123,6 @@ impl Limits {
         }
         let hold = self.hold(now);
         if hold != before.hold(now) {
-            // Of the causes, only a time lock ends early.
             let lifted = SessionEvent::Lifted {
                 scope: HoldScope::FirstContacts,
                 template: None,

@@ -16,6 +16,9 @@ pub(super) fn read(data: &Value) -> Vec<Event> {
         } else if name.contains("capping_info") {
             let resets_at = time(&fields["cycle_end_timestamp"]);
             events.extend(quota(fields, resets_at).map(Event::Quota));
+            if number(&fields["total_quota"]).is_some_and(|total| total <= 0) {
+                events.push(Event::NoQuota);
+            }
             if fields["capping_status"] == "CAPPED" {
                 events.push(Event::QuotaUsed(resets_at));
             }

@@ -69,3 +69,18 @@ fn empty_answer_does_not_unlock() {
     let data = json!({ "xwa2_fetch_account_reachout_timelock": null });
     assert_eq!(statements::read(&data), []);
 }
+
+#[test]
+fn higher_or_removed_quota_ends_its_hold() {
+    let higher = Quota(ChatQuota {
+        limit: 3,
+        used: 2,
+        resets_at: None,
+    });
+    assert_eq!(hold_after(&[quota(2, 90), higher]), None);
+    assert_eq!(hold_after(&[quota(2, 90), Event::NoQuota]), None);
+    assert_eq!(
+        hold_after(&[QuotaUsed(None), Event::NoQuota]),
+        Some((475, DAY))
+    );
+}

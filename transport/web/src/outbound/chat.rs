@@ -67,9 +67,7 @@ pub(super) async fn check_opt_outs(
         .store_events(vec![TransportEvent::Linked(person)])
         .await
         .ok();
-    Err(Outcome::temporary(
-        "The recipient has opted out under another address.",
-    ))
+    Err(Outcome::temporary("The recipient has opted out meanwhile."))
 }
 
 async fn prepare_group(

@@ -54,6 +54,7 @@ pub(super) async fn build(
                 change(connection, chat, edit.target, Some(&edit.text)).await?
         }
         Payload::Delete(target) => {
+            reference::forget(connection, chat, &target.to_string()).await?;
             content.protocol_message = change(connection, chat, **target, None).await?
         }
         Payload::Template(_) => {

@@ -72,7 +72,7 @@ impl Outcome {
             }
             LOCKED => (
                 Reason::NotAllowed,
-                "WhatsApp does not let this number start a chat with this person.",
+                "WhatsApp does not let this number start a new chat.",
             ),
             401 | 403 if is_group => (
                 Reason::NotAllowed,

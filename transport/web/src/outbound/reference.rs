@@ -67,6 +67,13 @@ pub(super) async fn quote(
     })
 }
 
+/// Keeps a deleted message from coming back, in a quote or when a phone asks for it again.
+pub(super) async fn forget(connection: &Connection, chat: &Chat, id: &str) -> Result<()> {
+    let partner = person(connection, &chat.jid).await?;
+    let mut chats = partner.jids().chain([&chat.jid]);
+    chats.try_for_each(|jid| connection.store.forget_sent_message(&jid.to_string(), id))
+}
+
 struct Earlier {
     id: String,
     author: Person,

@@ -8,12 +8,15 @@ use tokio::time::{sleep, timeout};
 use whatsapp_rust::wacore::types::events::Event;
 use zajil_transport::SessionEvent;
 
-use crate::connection::{Connection, Notices, own_addresses};
+use crate::connection::{Connection, Ending, Notices, own_addresses};
 use crate::inbound::Inbox;
 use crate::new_chats;
 
-/// The first messages wait no longer for the server's settings.
+/// Many round trips. Without the server's settings, the session connects again.
 const SETTINGS_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// A number to which people write without a pause has to send some time.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The phone also uses up the quota of new chats, and the server does not always announce that.
 const REFRESH_INTERVAL: Duration = Duration::from_secs(3_600);
@@ -24,7 +27,7 @@ const ANNOUNCEMENT_WAIT: Duration = Duration::from_secs(1);
 /// Returns only if the store has failed.
 pub(super) async fn serve(connection: &Arc<Connection>, notices: Notices) {
     let inbox = Inbox::new(&connection.session, connection.store.clone());
-    let has_caught_up = Notify::new();
+    let has_caught_up = Arc::new(Notify::new());
     let own = own_addresses(&connection.client);
     let online = async {
         has_caught_up.notified().await;
@@ -46,12 +49,25 @@ async fn read_notices(
     connection: &Connection,
     mut notices: Notices,
     inbox: &Inbox,
-    has_caught_up: &Notify,
+    has_caught_up: &Arc<Notify>,
 ) {
     while let Some(notice) = notices.recv().await {
         match &*notice {
             // `Connected` also waits for the phone's settings, which may take minutes.
-            Event::OfflineSyncCompleted(_) => has_caught_up.notify_one(),
+            Event::OfflineSyncCompleted(missed) => {
+                let (receiving, has_caught_up) =
+                    (connection.session.receiving.clone(), has_caught_up.clone());
+                // The library reports this before it has passed on all messages. One may be a STOP.
+                let patience = if missed.count > 0 {
+                    CATCH_UP_TIMEOUT
+                } else {
+                    Duration::ZERO
+                };
+                connection.scope.start(async move {
+                    timeout(patience, receiving.until_quiet()).await.ok();
+                    has_caught_up.notify_one();
+                });
+            }
             Event::Connected(_) => withdraw_presence(connection, Duration::ZERO),
             Event::SelfPushNameUpdated(_) => withdraw_presence(connection, ANNOUNCEMENT_WAIT),
             Event::MexNotification(notice) => new_chats::on_notice(connection, &notice.payload),
@@ -73,7 +89,10 @@ async fn go_online(connection: &Arc<Connection>) {
     new_chats::refresh(connection).await;
     // The library adds no privacy token to a message before it has these settings.
     let settings = Box::pin(connection.client.fetch_props());
-    timeout(SETTINGS_TIMEOUT, settings).await.ok();
+    if !matches!(timeout(SETTINGS_TIMEOUT, settings).await, Ok(Ok(()))) {
+        let reason = "WhatsApp did not give its settings, without which it would refuse messages.";
+        return connection.scope.end(Ending::Lost(reason.to_owned()));
+    }
     *session.online.lock() = Arc::downgrade(connection);
     let phone = own_addresses(&connection.client).phone();
     session.report(SessionEvent::Online { phone });

@@ -51,6 +51,17 @@ impl Store {
         self.change_contact(jid, |it| it.has_chat = true).await
     }
 
+    /// Returns whether the person is known nevertheless, by their privacy token.
+    pub(crate) async fn forget_chat(&self, address: &Address) -> Result<bool> {
+        if let Some(jid) = jid_of(address) {
+            let person = Person::of(&[Some(&self.registered(jid).await?)]);
+            for jid in self.complete(person).await?.jids() {
+                self.change_contact(jid, |it| it.has_chat = false).await?;
+            }
+        }
+        self.knows(address).await
+    }
+
     /// Returns the address as WhatsApp spells it.
     pub(crate) async fn registered(&self, jid: Jid) -> Result<Jid> {
         Ok(self.contact(&jid).await?.registered_as.map_or(jid, Jid::pn))

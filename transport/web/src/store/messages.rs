@@ -14,6 +14,10 @@ impl Store {
         self.device.derive(key(&["poll", id]).as_bytes())
     }
 
+    pub(crate) fn forget_sent_message(&self, chat: &str, id: &str) -> Result<()> {
+        self.delete(Table::SentMessages, key(&[chat, id]))
+    }
+
     pub(crate) async fn sent_message(&self, chat: &str, id: &str) -> Result<Option<Vec<u8>>> {
         self.get(Table::SentMessages, key(&[chat, id]).as_bytes())
             .await

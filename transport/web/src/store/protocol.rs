@@ -111,8 +111,23 @@ impl ProtocolStore for Store {
         self.delete(Table::DeviceLists, user)
     }
 
+    /// The library asks only for the hidden id, but the token may have come under the number.
     async fn get_tc_token(&self, user: &str) -> Result<Option<TcTokenEntry>> {
-        self.privacy_token(user).await
+        let own = self.privacy_token(user).await?;
+        let Some(link) = self.link(Table::LinksByHiddenId, user).await? else {
+            return Ok(own);
+        };
+        let sent_at = own.as_ref().and_then(|it| it.sender_timestamp);
+        let both = self
+            .privacy_token(&link.phone_number)
+            .await?
+            .into_iter()
+            .chain(own);
+        let newest = both.max_by_key(|it| (!it.token.is_empty(), it.token_timestamp));
+        Ok(newest.map(|it| TcTokenEntry {
+            sender_timestamp: it.sender_timestamp.max(sent_at),
+            ..it
+        }))
     }
 
     async fn put_tc_token(&self, user: &str, entry: &TcTokenEntry) -> Result<()> {

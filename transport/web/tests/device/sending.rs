@@ -68,10 +68,18 @@ async fn phone_reads_every_kind() {
     ] {
         assert_eq!(rig.deliver(message(ALI, &payload)).await.body, body);
     }
-    let mut quote = text(&hidden(ALI));
-    quote.reply_to = Some(target().into());
-    let context = &rig.deliver(quote).await.raw["extendedTextMessage"]["contextInfo"];
-    assert_eq!(context["quotedMessage"]["conversation"], "مرحبا");
+    let (deleted, kept) = (target(), rig.deliver(text(ALI)).await.id);
+    for (quoted, shown) in [(kept, "مرحبا"), (deleted, "")] {
+        let mut quote = text(&hidden(ALI));
+        quote.reply_to = Some(quoted.into());
+        let context = &rig.deliver(quote).await.raw["extendedTextMessage"]["contextInfo"];
+        assert_eq!(
+            context["quotedMessage"]["conversation"]
+                .as_str()
+                .unwrap_or_default(),
+            shown
+        );
+    }
 }
 
 #[tokio::test]
@@ -99,6 +107,22 @@ async fn receipts_are_handled_after_a_move() {
     assert_eq!(rig.server.ledger().await.delivered[1].id, id);
     rig.server.receipt(ALI, &id, Receipt::Read).unwrap();
     assert_eq!(take!(rig, Read { wa_id, .. } => wa_id.to_string()), id);
+}
+
+#[tokio::test]
+async fn token_from_the_history_goes_with_the_message() {
+    let rig = Rig::with_phones().await;
+    rig.server
+        .sync_history(OWN, &[ALI.to_owned()])
+        .await
+        .unwrap();
+    for _ in 0..3_000 {
+        if rig.transport().knows(&address(ALI)).await {
+            break;
+        }
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+    assert!(rig.deliver(text(ALI)).await.privacy_token);
 }
 
 #[tokio::test]

@@ -163,8 +163,9 @@ impl SessionManager {
                 self.open_at = Some(until);
             }
         }
-        if self.close_reason.is_some() {
+        if self.close_reason.is_some() && device.pairing.is_some() {
             device.interrupt_pairing();
+            me.context.devices.discard(me.id(), me.epoch(), || {});
         }
         let is_unpaired = device.phone.is_none() && device.pairing.is_none();
         self.close_reason

@@ -23,8 +23,11 @@ use actor::BatchMsg;
 use kind::{BatchKind, LoadedBatch};
 use rate::RateMeter;
 use upload::UploadCache;
+use zajil_model::results::ResultCounts;
 
 mod actor;
+pub(crate) mod change;
+mod chunks;
 pub(crate) mod command;
 pub(crate) mod copy;
 mod create;
@@ -44,15 +47,18 @@ pub(crate) mod remote_upload;
 mod reports;
 mod retry;
 mod row_conversion;
+mod row_lookup;
 mod source;
 mod store;
 mod types;
 mod upload;
 mod watch;
 mod wording;
+mod zones;
 
+pub use change::BatchSettings;
 pub use figures::BatchFigures;
-pub use port::{BatchInstances, PartContent, PartOutlook, PartPhase, PartState};
+pub use port::{BatchInstances, PartContent, PartOutlook, PartPhase, PartRules, PartState};
 pub use preview::{BatchPreview, SAMPLED_PEOPLE};
 pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, RefusedRow};
 pub use remote_upload::Upload;
@@ -60,11 +66,14 @@ pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
 pub use retry::RetryPlan;
 pub use row_conversion::{NewRow, RowErrors};
+pub use row_lookup::MAX_TEST_ROW;
 pub use source::{RowSource, UploadRow};
 pub use store::part_state;
+pub(crate) use store::recent_rows_from;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
 pub use upload::{BLOCK_ROWS, UploadProgress};
 pub use wording::Wording;
+pub use zones::ZoneRows;
 
 /// Maximum number of concurrent uploads on a node. Each holds up to 1,000 rows in memory, and
 /// writes as fast as the disk allows.
@@ -99,6 +108,7 @@ struct BatchShared {
     progress: Mutex<Progress>,
     /// Number of messages by status, as last counted. All are 0 until the first count.
     counts: Mutex<StatusCounts>,
+    results: Mutex<ResultCounts>,
     rate: Mutex<RateMeter>,
     /// Locked by the running upload.
     upload: Arc<tokio::sync::Mutex<UploadCache>>,
@@ -119,6 +129,7 @@ impl BatchShared {
             record: RwLock::new(record),
             progress: Mutex::new(progress),
             counts: Mutex::default(),
+            results: Mutex::default(),
             rate: Mutex::default(),
             upload: Arc::default(),
             block: Arc::default(),

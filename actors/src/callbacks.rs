@@ -34,6 +34,7 @@ use intake::Intakes;
 use report::ReportEvents;
 
 mod answered;
+mod attribution;
 mod confirmation;
 mod group;
 mod intake;
@@ -42,6 +43,7 @@ mod reply;
 pub(crate) mod report;
 mod times;
 mod unrepeated;
+mod warnings;
 
 pub use report::STORE_TIMEOUT;
 

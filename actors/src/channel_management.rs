@@ -5,12 +5,13 @@
 
 use std::sync::Arc;
 
-use zajil_model::channel_template::ChannelTemplate;
+use zajil_model::channel_template::{ChannelTemplate, HeaderFile, TemplateCommand};
 use zajil_model::instance::{Instance, TransportKind};
+use zajil_model::message::MediaFile;
 use zajil_model::wa_id::WaId;
-use zajil_storage::StoreError;
+use zajil_storage::{StoreError, StoredFormat};
 use zajil_transport::{
-    Check, Management, ManagementError, Secrets, SecretsError, TransportFactory,
+    Check, Management, ManagementError, MediaBytes, Secrets, SecretsError, TransportFactory,
 };
 
 use crate::channel::{self, Channels};
@@ -23,7 +24,7 @@ pub(crate) mod support;
 #[derive(Debug, thiserror::Error)]
 pub enum ChannelError {
     /// The channel has no [`Management`].
-    #[error("the channel {channel} has no templates or checks")]
+    #[error("the channel {channel} cannot do this")]
     Unsupported {
         channel: TransportKind,
         /// Channels of this node that have a [`Management`].
@@ -40,6 +41,14 @@ pub enum ChannelError {
     Engine(#[from] EngineError),
 }
 
+/// The stored file of a header in a draft.
+#[derive(Debug)]
+pub struct ExampleFile {
+    pub header: HeaderFile,
+    pub file: Arc<MediaFile>,
+    pub bytes: MediaBytes,
+}
+
 #[derive(Clone, Debug)]
 pub struct ChannelManagement {
     node: Arc<NodeContext>,
@@ -54,6 +63,11 @@ impl ChannelManagement {
             channels: directory.channels().clone(),
             directory,
         }
+    }
+
+    /// Whether all nodes can send the content that version 0.2 does not know.
+    pub fn are_nodes_upgraded(&self) -> bool {
+        self.node.format() >= StoredFormat::V3
     }
 
     /// Checks whether an instance can send and receive.
@@ -114,6 +128,38 @@ impl ChannelManagement {
         Ok(management
             .templates(&instance.settings, &secrets, name)
             .await?)
+    }
+
+    /// Uploads the files of a draft, and then submits the change.
+    pub(crate) async fn change_template(
+        &self,
+        instance: &Instance,
+        command: &mut TemplateCommand,
+        files: Vec<ExampleFile>,
+    ) -> Result<(), ChannelError> {
+        let (channel, secrets) = self.channel_with_secrets(instance)?;
+        let (management, settings) = (self.management_of(&*channel, instance)?, &instance.settings);
+        if let Some(draft) = command.draft_mut() {
+            for ExampleFile {
+                header,
+                file,
+                bytes,
+            } in files
+            {
+                let handle = management
+                    .upload_example(settings, &secrets, &file, bytes)
+                    .await?;
+                draft.set_handle(&header, &handle);
+            }
+        }
+        Ok(management
+            .change_template(settings, &secrets, command)
+            .await?)
+    }
+
+    /// Returns the templates that a simulated channel begins with. `None` for a real one.
+    pub(crate) fn sample_templates(&self, instance: &Instance) -> Option<&[ChannelTemplate]> {
+        self.channels.get(instance.transport)?.sample_templates()
     }
 
     /// Fails if the channel has no such operations, or the secrets cannot be decrypted.

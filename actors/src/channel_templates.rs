@@ -12,7 +12,6 @@ use zajil_model::channel_template::{ChannelTemplate, ReadCause};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::StoredFormat;
 use zajil_transport::ManagementError;
 
 use crate::channel_management::{ChannelError, ChannelManagement};
@@ -23,7 +22,9 @@ use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
 use read::Turn;
 
+mod change;
 pub(crate) mod read;
+mod simulated;
 
 /// Minimum time between two reads in the background that a node asks for with the same cause. Every
 /// message of a batch may give that cause.
@@ -104,11 +105,6 @@ impl ChannelTemplates {
     ) -> Result<Vec<ChannelTemplate>, ChannelError> {
         self.read(instance, ReadCause::Asked).await?;
         Ok(self.stored(instance, None, None).await?)
-    }
-
-    /// Whether all nodes can send a template whose header is a stored file.
-    pub fn takes_stored_files(&self) -> bool {
-        self.node.format() >= StoredFormat::V3
     }
 
     /// Reads the templates whose change the channel announced. A name of `None` stands for a refusal

@@ -23,7 +23,9 @@ use sessions::LoginLimiter;
 mod accounts;
 mod bootstrap;
 mod callback_times;
+mod campaign_settings;
 mod channel_templates;
+mod channel_warnings;
 mod contacts;
 mod instance_count;
 mod instances;
@@ -36,6 +38,8 @@ mod sessions;
 mod templates;
 
 pub use accounts::check_user;
+pub use campaign_settings::CampaignSettings;
+pub use contacts::groups::{ContactGroup, GroupMembers};
 pub(crate) use instances::instance_shards;
 pub use instances::{InstanceFeeds, check_instance_name};
 pub use records::{

@@ -66,17 +66,19 @@ pub enum FeedType {
     Received,
     OptedOut,
     Instance,
+    Warning,
     Batch,
     /// A webhook endpoint was disabled. Only the other endpoints of the account get this event.
     Endpoint,
 }
 
 impl FeedType {
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::Status,
         Self::Received,
         Self::OptedOut,
         Self::Instance,
+        Self::Warning,
         Self::Batch,
         Self::Endpoint,
     ];
@@ -85,6 +87,10 @@ impl FeedType {
         match event {
             AccountEvent::Received { .. } => Self::Received,
             AccountEvent::OptedOut { .. } => Self::OptedOut,
+            AccountEvent::Instance {
+                event: events::InstanceEvent::Warned(_),
+                ..
+            } => Self::Warning,
             AccountEvent::Instance { .. } => Self::Instance,
             AccountEvent::Batch(_) => Self::Batch,
             AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => Self::Endpoint,

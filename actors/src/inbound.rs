@@ -4,7 +4,7 @@
 //! stored together or not at all, and need no conditions.
 
 use serde::{Deserialize, Serialize};
-use zajil_model::id::{AccountId, InstanceId, MessageId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError};
@@ -36,6 +36,9 @@ pub struct InboundRecord {
     /// Our message to which this one replies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reply_to: Option<MessageId>,
+    /// The batch for which it counts as a reply.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<BatchId>,
 }
 
 /// # Errors

@@ -16,7 +16,6 @@ use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
 use actor::InstanceMsg;
 use actor::handle::{InstanceGuard, InstanceHandle};
-use batch_starts::BatchStarts;
 use context::InstanceContext;
 use registry::{InstanceKind, InstanceRegistry};
 
@@ -32,6 +31,7 @@ mod figures;
 mod gauges;
 mod opt_out_barrier;
 mod particulars;
+mod phone;
 mod registry;
 mod reports;
 pub(crate) mod restore_hold;
@@ -61,7 +61,6 @@ pub struct Instances {
     /// Running actors of this node.
     registry: InstanceRegistry,
     management: ChannelManagement,
-    batch_starts: Arc<BatchStarts>,
 }
 
 impl Instances {
@@ -69,7 +68,6 @@ impl Instances {
         let (node, context) = (context.node.clone(), Arc::new(context));
         Self {
             registry: InstanceRegistry::start(InstanceKind(context.clone()), node.tasks.clone()),
-            batch_starts: Arc::default(),
             node,
             context,
             management,

@@ -2,6 +2,7 @@
 
 use metrics::{Counter, Unit, counter, describe_counter};
 use zajil_model::batch::auto_pause::PauseRule;
+use zajil_model::channel_warning::WarningKind;
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::refusal::Reason;
@@ -9,6 +10,7 @@ use zajil_model::refusal::Reason;
 mod accepted;
 mod claims;
 mod gauges;
+mod results;
 mod waits;
 
 pub use accepted::AcceptedMetrics;
@@ -25,6 +27,7 @@ const AMBIGUOUS: &str = "zajil_ambiguous_total";
 const UNKNOWN_IDS: &str = "zajil_unknown_ids_total";
 const INBOUND: &str = "zajil_inbound_messages_total";
 const REFUSED_REPLIES: &str = "zajil_inbound_refused_total";
+const WARNINGS: &str = "zajil_channel_warnings_total";
 const SLOWED: &str = "zajil_sending_pauses_total";
 const UNROUTED: &str = "zajil_webhook_events_unrouted_total";
 const REFUSED_CALLBACKS: &str = "zajil_webhook_posts_refused_total";
@@ -45,6 +48,7 @@ pub struct Metrics {
     inbound: Counter,
     refused_replies: Counter,
     slowed: Counter,
+    warnings: [Counter; WarningKind::ALL.len()],
     failures: FailureCounters,
     transitions: [Counter; 3],
     auto_pauses: [Counter; PauseRule::ALL.len()],
@@ -122,6 +126,11 @@ fn describe() {
         "inbound messages that were refused because too many waited; the channel repeats them"
     );
     describe_counter!(
+        WARNINGS,
+        Unit::Count,
+        "warnings of channels before a restriction or ban, for each instance that they concern"
+    );
+    describe_counter!(
         SLOWED,
         Unit::Count,
         "short pauses of sending because callbacks backed up"
@@ -163,6 +172,7 @@ impl Metrics {
     /// Registers all metrics, so that every series exists from the start.
     pub fn new() -> Self {
         describe();
+        results::register();
         let end = |outcome: &'static str| counter!(FINISHED, "outcome" => outcome);
         Self {
             accepted: AcceptedMetrics::new(),
@@ -182,6 +192,7 @@ impl Metrics {
             inbound: counter!(INBOUND),
             refused_replies: counter!(REFUSED_REPLIES),
             slowed: counter!(SLOWED),
+            warnings: WarningKind::ALL.map(|kind| counter!(WARNINGS, "kind" => kind.label())),
             failures: FailureCounters {
                 unknown_ids: counter!(UNKNOWN_IDS),
                 unrouted: counter!(UNROUTED),
@@ -222,6 +233,7 @@ impl Metrics {
             MessageEvent::Cancelled => self.finished.cancelled.increment(1),
             MessageEvent::Suppressed => self.finished.suppressed.increment(1),
             MessageEvent::Unknown => self.finished.unknown.increment(1),
+            MessageEvent::Result(result) => results::count(*result),
             MessageEvent::Attempt(_) | MessageEvent::Scheduled(_) | MessageEvent::Due => {}
         }
     }
@@ -240,6 +252,10 @@ impl Metrics {
 
     pub fn replies_refused(&self, replies: usize) {
         self.refused_replies.increment(replies as u64);
+    }
+
+    pub fn channel_warned(&self, kind: WarningKind) {
+        self.warnings[kind as usize].increment(1);
     }
 
     pub fn sending_slowed(&self) {

@@ -1,8 +1,9 @@
-//! Routes that only the Dashboard API has: login, API keys, audit log, and changes of instances.
+//! Routes that only the Dashboard API has: login, account, keys, audit log, changes of instances.
 //!
 //! Routes that both APIs have are in `integration`. Users authenticate with the token of their
 //! session, and operators with the operator's token.
 
+pub(crate) mod account;
 pub(crate) mod api_keys;
 pub(crate) mod audit;
 pub(crate) mod instances;

@@ -367,7 +367,7 @@ impl From<BatchError> for ApiError {
             BatchError::Outdated => Self::WrongState(
                 "The batch was changed by another request. Reload it and try again.".into(),
             ),
-            BatchError::NoRetry(why) => Self::WrongState(why.into()),
+            BatchError::NotPossible(why) => Self::WrongState(why.into()),
             BatchError::TakesNoRows => Self::WrongState("The batch accepts no more rows.".into()),
             BatchError::Moved => Self::unavailable("the batch is moving to another node"),
             BatchError::Unavailable(why) => Self::unavailable(why),
@@ -430,8 +430,7 @@ impl From<ChannelError> for ApiError {
             ChannelError::Unsupported { channel, others } => {
                 let others: Vec<String> = others.iter().map(ToString::to_string).collect();
                 Self::UnsupportedByChannel(format!(
-                    "The channel {channel} of this instance has no templates or checks, and cannot do \
-                     this. Channels that can: {}.",
+                    "The channel {channel} of this instance cannot do this. Channels that can: {}.",
                     others.join(", ")
                 ))
             }
@@ -440,7 +439,8 @@ impl From<ChannelError> for ApiError {
             ChannelError::Channel(ManagementError::Unreachable(reason)) => {
                 Self::unavailable(format!("the channel cannot be reached ({reason})"))
             }
-            ChannelError::Channel(error @ ManagementError::Refused { .. }) => {
+            ChannelError::Channel(ManagementError::Refused { message, .. }) => {
+                let error = message.trim_end_matches('.');
                 Self::WrongState(format!("The channel refused the request: {error}.").into())
             }
             ChannelError::Secrets(error) => {

@@ -92,6 +92,7 @@ enum InstanceIdOrName {
         (name = "Instances", description = "Your WhatsApp numbers."),
         (name = "Webhooks", description = "URLs of yours that get events."),
         (name = "API keys", description = "Keys for the Integration API."),
+        (name = "Account", description = "Default rules for batches, and your prices."),
         (name = "Audit", description = "Who changed what."),
         (name = "General", description = "Test the API key, and count messages."),
     )

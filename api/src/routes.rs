@@ -7,7 +7,7 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 use crate::auth::AuthScheme;
 use crate::dashboard::instances::{channel as instance_channel, pairing};
-use crate::dashboard::{api_keys, audit, instances as own_instances, login, pacing};
+use crate::dashboard::{account, api_keys, audit, instances as own_instances, login, pacing};
 use crate::integration::batches::{create, preview, retry};
 use crate::integration::contacts::import as contact_import;
 use crate::integration::instances::commands as instance_commands;
@@ -121,6 +121,7 @@ fn dashboard_routes(classes: &mut RouteClasses) -> OpenApiRouter<ApiState> {
         ),
         route!(pacing::get_pacing, pacing::set_pacing),
         route!(audit::list_audit),
+        route!(account::get_account, account::update_account),
     ];
     let mut routes = collected(DASHBOARD, own, classes).merge(shared);
     openapi::finish(routes.get_openapi_mut(), ApiSide::Dashboard, false);
@@ -192,13 +193,32 @@ fn shared_routes() -> Vec<Route> {
         ("/media", media),
         ("/instances", instances),
         ("/contacts", contacts),
+        (
+            "/contact-groups",
+            vec![
+                route!(
+                    contacts::groups::list_contact_groups,
+                    contacts::groups::create_contact_group
+                ),
+                route!(
+                    contacts::groups::name_contact_group,
+                    contacts::groups::delete_contact_group
+                ),
+            ],
+        ),
         ("/suppressions", suppressions),
         ("/people", vec![route!(people::get_person)]),
         ("/templates", templates),
         (
             "/channel-templates",
             vec![
-                route!(channel_templates::list_channel_templates),
+                route!(
+                    channel_templates::list_channel_templates,
+                    channel_templates::submit::create_channel_template
+                ),
+                route!(channel_templates::submit::edit_channel_template),
+                route!(channel_templates::change::unpause_channel_template),
+                route!(channel_templates::change::delete_channel_template),
                 route!(channel_templates::sync_channel_templates),
             ],
         ),
@@ -215,7 +235,9 @@ fn shared_routes() -> Vec<Route> {
 fn batch_routes() -> Vec<Route> {
     vec![
         route!(batches::list_batches, create::create_batch),
-        route!(batches::get_batch),
+        route!(batches::get_batch, batches::update::update_batch),
+        route!(batches::test_send::test_batch).class(AcceptsMessages),
+        route!(batches::audience::add_batch_audience).class(NoTimeout),
         route!(preview::preview_batch).class(NoTimeout),
         route!(upload::upload_recipients).class(NoTimeout),
         route!(batches::start_batch),

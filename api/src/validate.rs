@@ -175,6 +175,19 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         }
     }
 
+    /// Refuses the remaining fields for which `meant` names another.
+    pub(crate) fn refuse_similar(&mut self, meant: impl Fn(&str) -> Option<&'static str>) {
+        for (name, value) in std::mem::take(&mut self.members) {
+            match meant(&name).filter(|_| !value.is_blank()) {
+                Some(right) => self.error(
+                    &name,
+                    format!("is not known: the field for this is {right}."),
+                ),
+                None => self.members.push((name, value)),
+            }
+        }
+    }
+
     /// Refuses the remaining fields, where ignoring one would do harm.
     pub(crate) fn refuse_others(&mut self, error: &'static str) {
         for (name, _) in std::mem::take(&mut self.members) {

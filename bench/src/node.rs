@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::lifecycle::Status;
 
 use crate::measure::{self, Measurement};
+use crate::runs::sending_hours;
 use crate::test_node::{Speed, StoreKind, TestNode, TestTransport};
 use crate::worker::{ChildProcess, ChildTask, next_command};
 
@@ -33,6 +34,8 @@ pub(crate) enum NodeCommand {
     /// Accept messages and distribute them evenly over the first instances. The first number counts
     /// the instances, the second counts all messages.
     Fill(usize, usize),
+    /// Start a batch with this many rows in 20 zones. With `true`, half of them are closed.
+    Zones(u64, bool),
     /// Pause (`true`) or resume all instances.
     Pause(bool),
     /// Wait until this many messages were sent.
@@ -144,6 +147,9 @@ async fn execute(node: &mut Arc<TestNode>, command: NodeCommand) -> Result<Strin
             };
             let node = Arc::get_mut(node).context("the node is still in use")?;
             node.populate(count, speed, false).await?;
+        }
+        NodeCommand::Zones(rows, has_hours) => {
+            sending_hours::start_batch(node, rows, has_hours).await?
         }
         NodeCommand::Key => return node.new_key().await,
         NodeCommand::Fill(instances, messages) => {

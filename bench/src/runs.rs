@@ -10,6 +10,7 @@ use crate::result::BenchResult;
 
 mod accept;
 mod backlog;
+mod batch_rate;
 mod campaign;
 mod campaign_faults;
 mod cloud_send;
@@ -34,6 +35,7 @@ mod placement;
 mod restart;
 mod rounds;
 mod send_template;
+pub(crate) mod sending_hours;
 mod stalls;
 mod webhooks;
 
@@ -117,6 +119,16 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "paced_10k",
         what: "10,000 instances at 1 message a second, a tenth of them changed meanwhile",
         run: |run| Box::pin(paced::ten_thousand(run)),
+    },
+    Benchmark {
+        name: "sending_hours",
+        what: "a million rows in 20 zones, half of them closed, beside the same without hours",
+        run: |run| Box::pin(sending_hours::run(run)),
+    },
+    Benchmark {
+        name: "batch_rate",
+        what: "a batch at 600 a minute over 10 instances on three nodes, one of which is killed",
+        run: |_| Box::pin(batch_rate::run()),
     },
     Benchmark {
         name: "fairness",

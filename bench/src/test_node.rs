@@ -37,6 +37,7 @@ use crate::concurrent;
 use crate::instant_transport::{InstantTransports, SubmitLog};
 use crate::workload::{BULK, MessageGenerator, instance_name};
 
+mod batch;
 mod transport;
 
 pub(crate) use transport::{TestTransport, cloud_factory};

@@ -103,6 +103,14 @@ groups:
           description: Their messages wait until somebody acts. `zajil instance show NAME` has the remedy.
           runbook_url: docs/OPERATIONS.md#zajilsendingblocked
 
+      - alert: ZajilChannelWarning
+        expr: sum by (kind) (increase(zajil_channel_warnings_total[1d])) > 0
+        labels: { severity: ticket }
+        annotations:
+          summary: "WhatsApp has warned a sender ({{ $labels.kind }})."
+          description: A restriction or ban may follow. `zajil status` names the instances.
+          runbook_url: docs/OPERATIONS.md#zajilchannelwarning
+
       - alert: ZajilInstanceStalled
         expr: sum(zajil_instances_stalled) > 0
         for: 1m

@@ -209,6 +209,27 @@ tests:
     alert_rule_test:
       - { eval_time: 10m, alertname: ZajilSendingBlocked, exp_alerts: [] }
 
+  - name: ZajilChannelWarning fires after one warning
+    interval: 1m
+    input_series:
+      - { series: 'zajil_channel_warnings_total{kind="ban_scheduled",instance="a"}', values: 0x5 1x30 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZajilChannelWarning
+        exp_alerts:
+          - exp_labels: { severity: ticket, kind: ban_scheduled }
+            exp_annotations:
+              summary: WhatsApp has warned a sender (ban_scheduled).
+              description: A restriction or ban may follow. `zajil status` names the instances.
+              runbook_url: docs/OPERATIONS.md#zajilchannelwarning
+
+  - name: ZajilChannelWarning ignores earlier warnings
+    interval: 1m
+    input_series:
+      - { series: 'zajil_channel_warnings_total{kind="ban_scheduled",instance="a"}', values: 1x30 }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: ZajilChannelWarning, exp_alerts: [] }
+
   - name: ZajilInstanceStalled fires when instances send nothing without a reason
     interval: 1m
     input_series:

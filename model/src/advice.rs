@@ -46,9 +46,9 @@ impl Advice {
             ),
             Reason::TemplateUnavailable => (
                 Yes,
-                "Read the status of the template in WhatsApp Manager, and unpause or repair it there. \
-                 Zajil notices its approval, at the latest with `zajil template channel --instance \
-                 NAME --sync`. To use another template, cancel the waiting messages.",
+                "`zajil template channel --instance NAME --sync` shows its status. Unpause or edit it \
+                 with the subcommands of `zajil template channel`. To use another template, cancel \
+                 the waiting messages.",
             ),
             Reason::Restricted => (
                 Yes,

@@ -16,9 +16,15 @@ use crate::time::Timestamp;
 
 pub mod auto_pause;
 mod distribution;
+pub mod hours;
+mod open_time;
+pub mod rate;
 pub mod retry;
+mod rules;
 
 pub use distribution::{DailyLimit, MAX_ETA, RemainingPart, estimate_duration, pick_instance};
+pub use open_time::end_within_hours;
+pub use rules::BatchRules;
 
 /// Age at which an unfinished batch is cancelled. A batch may start up to 30 days after its
 /// creation, and its messages live for up to 7 more days.
@@ -208,6 +214,12 @@ impl Batch {
             self.commands += 1;
         }
         Ok(effect)
+    }
+
+    /// Counts a change of the settings like a command, so that a late copy cannot undo a newer one.
+    pub const fn count_change(&mut self) {
+        self.commands += 1;
+        self.revision += 1;
     }
 
     pub fn start(&mut self, now: Timestamp) -> Result<CommandEffect, WrongState> {

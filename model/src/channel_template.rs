@@ -6,12 +6,26 @@ use serde::{Deserialize, Serialize};
 use crate::message::Purpose;
 
 mod changes;
+mod command;
+mod draft;
+mod pattern;
 mod reads;
 mod slots;
 
 pub use changes::{MovedToMarketing, TemplateChanges};
+pub use command::TemplateCommand;
+pub use draft::{HeaderFile, TemplateDraft};
+pub use pattern::{ComponentsPattern, MAX_COMPONENTS, PatternError};
 pub use reads::{ReadCause, TemplateReads};
 pub use slots::{FILE_NAME, HEADER, NOT_A_FILE, ParameterFault, TemplateSlots, check_value};
+
+/// Meta's limit for the name of a template.
+pub const MAX_NAME: usize = 512;
+
+/// Meta's limits in characters, before and after the variables are filled.
+const MAX_HEADER: usize = 60;
+const MAX_BODY: usize = 1_024;
+const MAX_URL: usize = 2_000;
 
 /// Category that the channel assigned to a template.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,4 +107,46 @@ pub struct ChannelTemplate {
     pub status: TemplateStatus,
     /// JSON array in the format of the channel.
     pub components: Box<str>,
+    #[serde(default)]
+    pub details: TemplateDetails,
+}
+
+/// What the channel has added to a template. Version 0.2 stored none of it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct TemplateDetails {
+    pub id: Option<Box<str>>,
+    /// `high`, `medium` or `low`, once enough recipients have reacted.
+    pub quality: Option<Box<str>>,
+    /// The channel's word in lower case, such as `incorrect_category`.
+    pub rejection_reason: Option<Box<str>>,
+}
+
+impl ChannelTemplate {
+    /// Returns what to do about a template that cannot be sent, or is about to be paused.
+    pub fn remedy(&self) -> Option<&'static str> {
+        use TemplateStatus::{Approved, Disabled, Paused, Pending, Rejected};
+        Some(
+            match (self.status, self.details.rejection_reason.as_deref()) {
+                (Approved, _) if self.details.quality.as_deref() == Some("low") => {
+                    "WhatsApp may soon pause it. Send it only to people who expect it, or edit it."
+                }
+                (Approved, _) => return None,
+                (Pending, _) => "Wait for WhatsApp's review, which can take a day.",
+                (Rejected, Some("incorrect_category" | "tag_content_mismatch")) => {
+                    "Edit it: the text does not fit the category. Any offer makes it marketing."
+                }
+                (Rejected, Some("invalid_format")) => {
+                    "Edit it: check its variables and examples. No two templates share a text."
+                }
+                (Rejected, _) => {
+                    "Edit it to follow WhatsApp's policies, or appeal in WhatsApp Manager."
+                }
+                (Paused, _) => {
+                    "Recipients have complained. Edit it, or unpause it for other people."
+                }
+                (Disabled, _) => "Create another template, with a new name and text.",
+            },
+        )
+    }
 }

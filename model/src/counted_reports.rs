@@ -1,4 +1,4 @@
-//! Counts each message once as sent, delivered, read or rejected, however its channel reports that.
+//! Counts each message once as sent, delivered, read, rejected or billed, however that is reported.
 //!
 //! Meta confirms a message in its response and again in a callback, repeats callbacks, and leaves
 //! out `delivered` if the person reads at once.
@@ -7,6 +7,7 @@ use rustc_hash::FxHashMap;
 
 use crate::id::{MessageId, SHARD_BITS};
 use crate::lifecycle::MessageEvent;
+use crate::results::MessageResult;
 
 /// Pages in each of the two generations, which take 4 MB each. A page holds up to 32 messages that
 /// were accepted together, so the last 100,000 single messages or 3 million rows are remembered.
@@ -21,6 +22,7 @@ const DELIVERED: usize = 1;
 const READ: usize = 2;
 const REJECTED: usize = 3;
 const UNKNOWN: usize = 4;
+const BILLED: usize = 5;
 
 const LEVELS: [MessageEvent; 3] = [
     MessageEvent::Acked,
@@ -29,7 +31,7 @@ const LEVELS: [MessageEvent; 3] = [
 ];
 
 /// For each of the above, one bit for each place.
-type Page = [u32; 5];
+type Page = [u32; 6];
 
 /// What was counted for the recent messages of a node.
 #[derive(Debug, Default)]
@@ -53,13 +55,14 @@ impl CountedReports {
             MessageEvent::Read => (READ, true),
             MessageEvent::Rejected(_) => (REJECTED, false),
             MessageEvent::Unknown => (UNKNOWN, false),
+            MessageEvent::Result(MessageResult::Billed(_)) => (BILLED, false),
             _ => return [Some(event), None, None].into_iter().flatten(),
         };
         let page = self.page(id.get() & !PLACE_MASK);
         let bit = 1 << ((id.get() & PLACE_MASK) >> SHARD_BITS);
         let is_forgotten = !is_unsettled && page.iter().all(|marks| marks & bit == 0);
         // A message that reached the phone stays delivered.
-        let is_overruled = !level && page[DELIVERED] & bit != 0;
+        let is_overruled = !level && mark != BILLED && page[DELIVERED] & bit != 0;
         let mut is_new = |mark: usize| {
             let before = page[mark];
             page[mark] |= bit;

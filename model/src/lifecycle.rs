@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::MessageId;
 use crate::refusal::{Failure, Reason};
+use crate::results::{MessageResult, MessageResults};
 use crate::time::Timestamp;
 
 /// Status of a message, as clients see it.
@@ -137,6 +138,8 @@ pub enum MessageEvent {
     /// The channel accepted the message, but decides only later whether to send it. Stored from
     /// format 3 on.
     HeldBack,
+    /// Leaves the status as it is.
+    Result(MessageResult),
 }
 
 impl MessageEvent {
@@ -182,6 +185,8 @@ pub struct MessageState {
     pub read_at: Option<Timestamp>,
     /// When the message ended as failed, expired, cancelled, suppressed or unknown.
     pub ended_at: Option<Timestamp>,
+    #[serde(default)]
+    pub results: MessageResults,
 }
 
 impl Default for MessageState {
@@ -200,6 +205,7 @@ impl Default for MessageState {
             delivered_at: None,
             read_at: None,
             ended_at: None,
+            results: MessageResults::default(),
         }
     }
 }
@@ -257,6 +263,7 @@ impl MessageState {
                 self.forgiven += u8::from(was_prepared);
                 self.unsettled(Status::Pending, None);
             }
+            MessageEvent::Result(result) => self.results.add(result, at),
             MessageEvent::HeldBack => {
                 let is_first = self.seq(self.status) < rank(Status::Sent, false);
                 earliest(&mut self.sent_at, at);

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::address::Address;
 use crate::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use crate::time::Timestamp;
+use crate::zone::Zone;
 
 pub mod file_name;
 pub mod limits;
@@ -56,8 +57,11 @@ impl Lane {
 pub enum Queue {
     High,
     Normal,
-    /// Rows of this batch that the instance sends.
+    /// Rows of this batch that the instance sends, unless they have a zone.
     Part(BatchId),
+    /// Rows of a part whose recipients are in one zone, so that a zone outside of its sending hours
+    /// blocks no other. Stored from format 3 on.
+    Zone(BatchId, Zone),
 }
 
 impl Queue {
@@ -65,8 +69,31 @@ impl Queue {
         match self {
             Self::High => Lane::High,
             Self::Normal => Lane::Normal,
-            Self::Part(_) => Lane::Bulk,
+            Self::Part(_) | Self::Zone(..) => Lane::Bulk,
         }
+    }
+
+    pub fn of_rows(batch: BatchId, zone: Option<Zone>) -> Self {
+        zone.map_or(Self::Part(batch), |zone| Self::Zone(batch, zone))
+    }
+
+    pub const fn batch(self) -> Option<BatchId> {
+        match self {
+            Self::Part(batch) | Self::Zone(batch, _) => Some(batch),
+            Self::High | Self::Normal => None,
+        }
+    }
+
+    pub const fn zone(self) -> Option<Zone> {
+        match self {
+            Self::Zone(_, zone) => Some(zone),
+            Self::High | Self::Normal | Self::Part(_) => None,
+        }
+    }
+
+    /// Whether a cancel of this queue covers another: a part includes its zones.
+    pub fn includes(self, other: Self) -> bool {
+        self == other || other.batch().map(Self::Part) == Some(self)
     }
 }
 
@@ -116,7 +143,7 @@ impl Purpose {
     pub const fn default_for(queue: Queue) -> Self {
         match queue {
             Queue::High | Queue::Normal => Self::Service,
-            Queue::Part(_) => Self::Marketing,
+            Queue::Part(_) | Queue::Zone(..) => Self::Marketing,
         }
     }
 }
@@ -261,7 +288,7 @@ impl Chunk {
     /// Returns the id by which clients can filter: of the batch, or of the bulk request.
     pub const fn batch(&self) -> Option<BatchId> {
         match self.queue {
-            Queue::Part(batch) => Some(batch),
+            Queue::Part(batch) | Queue::Zone(batch, _) => Some(batch),
             Queue::High | Queue::Normal => self.bulk,
         }
     }

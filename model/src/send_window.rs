@@ -24,7 +24,7 @@ use std::time::Duration;
 use rustc_hash::FxHashMap;
 
 use crate::address::Address;
-use crate::id::MessageId;
+use crate::id::{BatchId, MessageId};
 use crate::message::{Lane, Queue};
 use crate::time::Timestamp;
 
@@ -220,7 +220,7 @@ impl<T> SendWindow<T> {
     /// otherwise the time at which the next message becomes ready or expires. `None` if only
     /// another event can make a message ready.
     pub fn next_wake_at(&self, now: Timestamp) -> Option<Timestamp> {
-        if self.queues.ready_count() > 0 {
+        if self.queues.ready_lanes().contains(&true) {
             return Some(now);
         }
         let delayed = self.delayed.first().map(|(at, _)| *at);
@@ -340,6 +340,11 @@ impl<T> SendWindow<T> {
         slots.retain(|at| self.recipients.slot(*at).entry.id <= last);
         slots.sort_unstable_by_key(|at| self.recipients.slot(*at).entry.id);
         slots.into_iter().map(|at| self.take_out(at)).collect()
+    }
+
+    /// Lets a batch part lose its turns, or take them again. Its messages stay ready.
+    pub fn set_slowed(&mut self, batch: BatchId, is_slowed: bool) {
+        self.queues.set_slowed(batch, is_slowed);
     }
 
     /// Pauses or resumes a queue. Its messages stay in the window.

@@ -27,10 +27,12 @@ pub enum WaitReason {
     Paused,
     /// The channel does not accept such messages now.
     Restricted,
+    /// The local time of a row is outside the sending hours of its batch.
+    SendingHours,
 }
 
 impl WaitReason {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Pace,
         Self::Order,
         Self::Offline,
@@ -38,6 +40,7 @@ impl WaitReason {
         Self::Schedule,
         Self::Paused,
         Self::Restricted,
+        Self::SendingHours,
     ];
 
     /// Value in API responses.
@@ -50,6 +53,7 @@ impl WaitReason {
             Self::Schedule => "schedule",
             Self::Paused => "paused",
             Self::Restricted => "restricted",
+            Self::SendingHours => "sending_hours",
         }
     }
 }
@@ -68,6 +72,8 @@ pub struct WaitStatus {
 pub enum WaitDetail {
     /// The pace is lower than that of the instance, because callbacks back up.
     Slowed,
+    /// The pace is that of the batch.
+    BatchRate,
     /// Attempts end without an outcome, so the instance probes the channel.
     Outage,
     /// Attempts are in flight, and none has got an answer for seconds.

@@ -95,7 +95,7 @@ pub enum Command {
     Suppression(SharedArgs<suppression::SuppressionAction>),
     /// Show everything about one person: messages, reply windows and opt-outs.
     Person(SharedArgs<person::PersonAction>),
-    /// Manage templates: message texts with variables.
+    /// Manage texts with variables, and the templates that WhatsApp approves.
     Template(SharedArgs<template::TemplateAction>),
     /// Create and manage webhooks: URLs that get the events of an account.
     Webhook(SharedArgs<webhook::WebhookAction>),

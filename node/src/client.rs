@@ -316,9 +316,11 @@ impl Client {
         let is_api = [DASHBOARD, INTEGRATION]
             .iter()
             .any(|root| url.starts_with(&format!("{}{root}/", self.api)));
-        // Operator commands can take long, for example a backup, and so can the retry of a batch.
-        let is_retry = url.ends_with("/retry") || url.ends_with("/retry/preview");
-        let slow = method == Method::POST && (!is_api || is_retry);
+        // Operator commands can take long, for example a backup, and so can the copying of rows.
+        let copies_rows = ["/retry", "/retry/preview", "/audience"]
+            .iter()
+            .any(|end| url.ends_with(end));
+        let slow = method == Method::POST && (!is_api || copies_rows);
         let upload_time = Duration::from_secs(bytes / UPLOAD_RATE);
         let mut request = Request::builder()
             .method(method)

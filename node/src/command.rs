@@ -33,6 +33,7 @@ pub mod manual;
 pub mod media;
 pub mod message;
 pub mod person;
+mod rate;
 pub mod ready;
 pub mod restore;
 mod secrets;

@@ -45,6 +45,16 @@ pub(crate) fn read_file(file: &Path) -> Result<String> {
     Ok(text)
 }
 
+pub(crate) fn json_file(file: &Path) -> Result<serde_json::Value> {
+    let parsed = serde_json::from_str(&read_file(file)?);
+    parsed.with_context(|| format!("{} is not JSON", name(file)))
+}
+
+/// Parses the path of a JSON file to its content.
+pub(crate) fn named_json_file() -> impl TypedValueParser<Value = serde_json::Value> {
+    named_file().try_map(|file| json_file(&file).map_err(|error| format!("{error:#}")))
+}
+
 /// Returns a text argument. For `-`, reads it from standard input, without the line end that `echo`
 /// adds.
 pub(crate) fn text(argument: String) -> Result<String> {

@@ -23,6 +23,7 @@ pub(crate) mod outcomes;
 pub(crate) mod varint;
 
 use varint::Reader;
+use zajil_model::zone::Zone;
 
 const FIRST: u8 = 1;
 
@@ -242,6 +243,11 @@ pub(crate) fn put_queue(out: &mut Vec<u8>, queue: Queue) {
             out.push(2);
             varint::put(out, batch.get());
         }
+        Queue::Zone(batch, zone) => {
+            out.push(3);
+            varint::put(out, batch.get());
+            out.extend(zone.0.to_be_bytes());
+        }
     }
 }
 
@@ -249,13 +255,18 @@ pub(crate) fn read_queue(reader: &mut Reader<'_>) -> Result<Queue, StoreError> {
     Ok(match reader.byte()? {
         0 => Queue::High,
         1 => Queue::Normal,
-        2 => {
-            let number = reader.number()?;
-            let batch = BatchId::new(number);
-            Queue::Part(batch.ok_or_else(|| reader.fault("a batch id out of range"))?)
-        }
+        2 => Queue::Part(read_batch(reader)?),
+        3 => Queue::Zone(
+            read_batch(reader)?,
+            Zone(u16::from_be_bytes(reader.array()?)),
+        ),
         other => return Err(reader.fault(format!("queue {other}"))),
     })
+}
+
+fn read_batch(reader: &mut Reader<'_>) -> Result<BatchId, StoreError> {
+    let number = reader.number()?;
+    BatchId::new(number).ok_or_else(|| reader.fault("a batch id out of range"))
 }
 
 pub(crate) fn read_instance(reader: &mut Reader<'_>) -> Result<InstanceId, StoreError> {

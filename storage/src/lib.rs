@@ -45,7 +45,7 @@ pub use message_queries::MessageQueries;
 pub use projection::Budgets;
 pub use query::{
     ChangePage, Cursor, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,
-    StatusCounts, Totals, TotalsFilter,
+    StatusCounts, Totals, TotalsFilter, ZoneBacklog,
 };
 pub use row::{Condition, Row, RowKey, RowWrite, Table, WriteResult};
 pub use row_store::RowStore;

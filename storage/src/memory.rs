@@ -341,11 +341,7 @@ impl MessageQueries for MemoryStore {
         after: Option<MessageId>,
         limit: usize,
     ) -> Result<Vec<(MessageId, Address)>, StoreError> {
-        let queue = QueueKey {
-            instance,
-            queue: Queue::Part(batch),
-        };
-        self.projection.recipients(queue, after, limit)
+        self.projection.recipients(instance, batch, after, limit)
     }
 }
 

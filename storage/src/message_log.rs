@@ -168,7 +168,7 @@ pub enum Entry {
         account: AccountId,
         /// Instance whose messages are cancelled.
         instance: InstanceId,
-        /// Cancels only this queue; `None` cancels all queues of the instance.
+        /// Cancels only what this queue [includes](Queue::includes); `None` cancels all queues.
         queue: Option<Queue>,
         /// Highest id that is cancelled.
         last: MessageId,

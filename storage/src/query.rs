@@ -8,7 +8,9 @@ use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::{Chunk, Message};
+use zajil_model::results::ResultCounts;
 use zajil_model::time::{Day, Timestamp};
+use zajil_model::zone::Zone;
 
 /// Number of messages by status, indexed by `Status as usize`.
 pub type StatusCounts = [u64; Status::COUNT];
@@ -93,6 +95,28 @@ pub struct Totals {
     /// Only for a batch: `sent` messages that the channel holds back.
     #[serde(default)]
     pub held_back: u64,
+    /// Only for a batch.
+    #[serde(default)]
+    pub results: ResultCounts,
+    /// Only for a batch: the zones that have unsettled rows.
+    #[serde(default)]
+    pub zones: Vec<ZoneBacklog>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ZoneBacklog {
+    pub instance: InstanceId,
+    pub zone: Zone,
+    pub unsettled: u64,
+    /// Those of the unsettled rows that have an attempt without an outcome.
+    pub processing: u64,
+}
+
+impl ZoneBacklog {
+    pub(crate) fn add(&mut self, counts: &StatusCounts) {
+        self.unsettled += counts[..=Status::Processing as usize].iter().sum::<u64>();
+        self.processing += counts[Status::Processing as usize];
+    }
 }
 
 impl Totals {
@@ -105,6 +129,8 @@ impl Totals {
         self.failures.add_all(&part.failures);
         self.failures_by_instance.extend(part.failures_by_instance);
         self.held_back += part.held_back;
+        self.results.add_all(&part.results);
+        self.zones.extend(part.zones);
     }
 
     pub const fn of(&self, status: Status) -> u64 {

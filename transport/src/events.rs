@@ -1,6 +1,7 @@
 //! What a transport reports: outcomes of messages, inbound messages, and changes of its session.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::channel_warning::ChannelWarning;
 use zajil_model::first_contacts::ChatQuota;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::inbound::{InboundMessage, Sender};
@@ -8,6 +9,7 @@ use zajil_model::instance::Ban;
 use zajil_model::pairing::Pairing;
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{ChannelError, Refusal};
+use zajil_model::results::Charge;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 
@@ -78,6 +80,13 @@ pub enum TransportEvent {
         /// Time of the playing.
         at: Timestamp,
     },
+    /// The channel charges for a delivered message.
+    Billed {
+        /// WhatsApp id of the message.
+        wa_id: WaId,
+        /// Category and country.
+        charge: Charge,
+    },
     /// The channel assigned its own id to a message. Replies from people refer to this id.
     Named {
         /// WhatsApp id of the message.
@@ -109,6 +118,8 @@ pub enum TransportEvent {
     Linked(Sender),
     /// The channel rated the number or changed its limits.
     Quality(Quality),
+    /// The channel warns that it may restrict the sender. Known from format 3 on.
+    Warned(Box<ChannelWarning>),
     /// The status of the session changed.
     Session(SessionEvent),
 }

@@ -23,6 +23,7 @@ use zajil_model::suppression::Cleared;
 use zajil_model::wa_id::WaId;
 
 use device::{CallError, Device, DeviceAnswer, DeviceCall};
+use zajil_model::channel_template::ChannelTemplate;
 
 pub mod callback;
 pub mod device;
@@ -248,6 +249,17 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     /// Functions other than sending, if the channel has any.
     fn management(&self) -> Option<&dyn Management> {
         None
+    }
+
+    /// Set if the channel is simulated and keeps no templates. Zajil then keeps them itself,
+    /// beginning with these, and approves every change.
+    fn sample_templates(&self) -> Option<&[ChannelTemplate]> {
+        None
+    }
+
+    /// Whether an instance can send templates whose header is a GIF.
+    fn sends_gifs(&self, _settings: &TransportSettings) -> bool {
+        true
     }
 
     /// The parser for callbacks, if the channel has them.

@@ -6,7 +6,7 @@ use std::fmt;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
-use zajil_model::channel_template::ChannelTemplate;
+use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
 use zajil_model::time::Timestamp;
@@ -84,6 +84,28 @@ pub trait Management: Send + Sync + fmt::Debug {
         secrets: &Secrets,
         name: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ManagementError>;
+
+    /// Creates, edits, unpauses or deletes a template of the business account.
+    async fn change_template(
+        &self,
+        _settings: &TransportSettings,
+        _secrets: &Secrets,
+        _command: &TemplateCommand,
+    ) -> Result<(), ManagementError> {
+        let message = "the channel cannot change templates".to_owned();
+        Err(ManagementError::Refused { code: 0, message })
+    }
+
+    /// Uploads the example of a template's header, and returns its handle.
+    async fn upload_example(
+        &self,
+        _settings: &TransportSettings,
+        _secrets: &Secrets,
+        _file: &MediaFile,
+        _bytes: MediaBytes,
+    ) -> Result<Box<str>, ManagementError> {
+        Err(no_media())
+    }
 
     /// Uploads a file, so that messages of the instance can refer to it.
     async fn upload_media(

@@ -70,10 +70,10 @@ impl TransportMetrics {
                 TransportEvent::Session(_) => 5,
                 TransportEvent::Played { .. } => 6,
                 TransportEvent::Inbound(_) | TransportEvent::Preference { .. } => 7,
-                TransportEvent::Quality(_) => 8,
+                TransportEvent::Quality(_) | TransportEvent::Warned(_) => 8,
                 // Comes with an ack or a refusal, which is already counted.
                 TransportEvent::Named { .. } | TransportEvent::Explained { .. } => continue,
-                TransportEvent::Linked(_) => continue,
+                TransportEvent::Linked(_) | TransportEvent::Billed { .. } => continue,
                 // Comes with a refusal, which is already counted.
                 TransportEvent::Template { .. } => continue,
             };

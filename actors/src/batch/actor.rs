@@ -17,7 +17,8 @@ use zajil_model::batch::{BatchCommand, BatchState, CommandEffect};
 use zajil_model::time::Mono;
 use zajil_storage::{StoreError, Totals, WriteResult};
 
-use super::job::{BatchJob, BatchReply};
+use super::create::check_end;
+use super::job::BatchJob;
 use super::outlook::Outlooks;
 use super::record::BatchRecord;
 use super::reports::BatchReports;
@@ -39,8 +40,7 @@ const NOTIFY_RETRY_DELAY: Duration = Duration::from_secs(5);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) enum BatchMsg {
-    /// A command, and the number of commands that the batch had executed when this one was issued.
-    Command(BatchCommand, u64, BatchReply),
+    Command(BatchJob),
     /// Regular check, which the node requests every second.
     Review,
     Counted(Result<Box<(Totals, Outlooks)>, BatchError>),
@@ -68,7 +68,7 @@ pub(super) struct BatchActorState {
     /// An update is being stored, or instances are being notified.
     busy: bool,
     counting: bool,
-    waiting: VecDeque<(BatchCommand, u64, BatchReply)>,
+    waiting: VecDeque<BatchJob>,
     /// When to notify the instances that have not confirmed; `None` if all have.
     notify_at: Option<Mono>,
     reports: BatchReports,
@@ -110,16 +110,16 @@ impl Actor for BatchActor {
         state: &mut BatchActorState,
     ) -> Result<(), ActorProcessingErr> {
         match message {
-            BatchMsg::Command(command, after, reply) if state.busy => {
+            BatchMsg::Command(job) if state.busy => {
                 if state.waiting.len() < MAX_QUEUED_COMMANDS {
-                    state.waiting.push_back((command, after, reply));
+                    state.waiting.push_back(job);
                 } else {
                     let busy = BatchError::Unavailable("too many commands for one batch");
-                    reply.send(Err(busy)).ok();
+                    job.answer(Err(busy));
                 }
             }
-            BatchMsg::Command(command, after, reply) => {
-                self.begin(&myself, state, BatchJob::Command(command, after, reply), 0);
+            BatchMsg::Command(job) => {
+                self.begin(&myself, state, job, 0);
             }
             BatchMsg::Review => self.on_tick(&myself, state),
             BatchMsg::Counted(totals) => self.on_counted(&myself, state, totals),
@@ -178,8 +178,14 @@ impl BatchActor {
             BatchJob::Command(command, after, _) => {
                 if *command == BatchCommand::Start && was == BatchState::Draft {
                     retry::check_start(record, now)?;
+                    check_end(record.rules.end_at, None, now)?;
                 }
                 record.life.command_after(*after, *command, now)?
+            }
+            BatchJob::Change(change, _) => change.apply(record, now)?,
+            // Another node may have moved the start.
+            BatchJob::Start if record.start_at.is_none_or(|at| at > now) => {
+                CommandEffect::Unchanged
             }
             BatchJob::Start => record.life.start(now)?,
             BatchJob::Tick(unsettled) => record.life.on_tick(*unsettled, now),
@@ -294,8 +300,8 @@ impl BatchActor {
         job: BatchJob,
         error: BatchError,
     ) {
-        for (_, _, reply) in state.waiting.drain(..) {
-            reply.send(Err(error.clone())).ok();
+        for waiting in state.waiting.drain(..) {
+            waiting.answer(Err(error.clone()));
         }
         job.answer(Err(error));
         myself.stop(None);
@@ -349,8 +355,8 @@ impl BatchActor {
         state.busy = false;
         if let Some(cause) = state.must_pause.take() {
             self.begin(myself, state, BatchJob::Pause(cause), 0);
-        } else if let Some((command, after, reply)) = state.waiting.pop_front() {
-            self.begin(myself, state, BatchJob::Command(command, after, reply), 0);
+        } else if let Some(job) = state.waiting.pop_front() {
+            self.begin(myself, state, job, 0);
         }
     }
 
@@ -427,6 +433,7 @@ impl BatchActor {
         };
         let counts = totals.all;
         *self.shared.counts.lock() = counts;
+        self.shared.results.lock().clone_from(&totals.results);
         let (now, accepted_rows) = (self.ports.clock.mono(), self.accepted_rows());
         let record = self.shared.record();
         let settled = rate::settled(&counts);

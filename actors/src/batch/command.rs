@@ -9,6 +9,7 @@ use zajil_model::batch::BatchCommand;
 use zajil_model::id::{AccountId, BatchId};
 
 use super::actor::BatchMsg;
+use super::job::{BatchJob, BatchReply};
 use super::{BatchError, BatchUpdate, Batches, store};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
@@ -41,40 +42,10 @@ impl OwnerRequest for RunBatchCommand {
     type Owner = Batches;
 
     async fn execute(self, batches: &Batches) -> Self::Response {
-        let (shard, open_batches) = (self.id.shard(), &batches.0.open);
-        for _ in 0..MAX_FIND_ATTEMPTS {
-            let handle = batches.find(self.account, self.id).await?;
-            if handle.shared.record().life.commands < self.after {
-                // The batch has executed more commands than the actor knows: a former owner changed
-                // the batch after this node had read it. Read it again.
-                handle.actor.stop(None);
-                open_batches.wait_ended(self.id, &handle.actor).await;
-                continue;
-            }
-            let (reply, response) = oneshot::channel();
-            let command = BatchMsg::Command(self.command, self.after, reply);
-            if handle.actor.send_message(command).is_err() {
-                open_batches.wait_ended(self.id, &handle.actor).await;
-                continue;
-            }
-            match tokio::time::timeout(COMMAND_TIMEOUT, response).await {
-                Ok(Ok(result)) => {
-                    // If the lease has expired, the next owner may have changed the batch.
-                    if !batches.0.ports.may_answer(shard, handle.epoch) {
-                        return Err(BatchError::Moved);
-                    }
-                    let barrier = result?;
-                    return Ok(BatchUpdate {
-                        view: batches.view(&handle.shared).await?,
-                        barrier,
-                    });
-                }
-                // The actor stopped before it replied. Repeating the command is safe.
-                Ok(Err(_)) => open_batches.wait_ended(self.id, &handle.actor).await,
-                Err(_) => break,
-            }
-        }
-        Err(BatchError::Unavailable("the batch does not respond"))
+        let job = |reply| BatchJob::Command(self.command, self.after, reply);
+        batches
+            .run_job((self.account, self.id), self.after, job)
+            .await
     }
 
     fn is_redirect(response: &Self::Response) -> bool {
@@ -105,9 +76,65 @@ impl Batches {
             command,
             after: record.life.commands,
         };
+        self.ask_owner(id, request).await
+    }
+
+    /// Passes a job to the actor of a batch that has executed at least `after` commands.
+    pub(super) async fn run_job(
+        &self,
+        (account, id): (AccountId, BatchId),
+        after: u64,
+        job: impl Fn(BatchReply) -> BatchJob,
+    ) -> Result<BatchUpdate, BatchError> {
+        let (shard, open_batches) = (id.shard(), &self.0.open);
+        for _ in 0..MAX_FIND_ATTEMPTS {
+            let handle = self.find(account, id).await?;
+            if handle.shared.record().life.commands < after {
+                // The batch has executed more commands than the actor knows: a former owner changed
+                // the batch after this node had read it. Read it again.
+                handle.actor.stop(None);
+                open_batches.wait_ended(id, &handle.actor).await;
+                continue;
+            }
+            let (reply, response) = oneshot::channel();
+            let command = BatchMsg::Command(job(reply));
+            if handle.actor.send_message(command).is_err() {
+                open_batches.wait_ended(id, &handle.actor).await;
+                continue;
+            }
+            match tokio::time::timeout(COMMAND_TIMEOUT, response).await {
+                Ok(Ok(result)) => {
+                    // If the lease has expired, the next owner may have changed the batch.
+                    if !self.0.ports.may_answer(shard, handle.epoch) {
+                        return Err(BatchError::Moved);
+                    }
+                    let barrier = result?;
+                    return Ok(BatchUpdate {
+                        view: self.view(&handle.shared).await?,
+                        barrier,
+                    });
+                }
+                // The actor stopped before it replied. Repeating the command is safe.
+                Ok(Err(_)) => open_batches.wait_ended(id, &handle.actor).await,
+                Err(_) => break,
+            }
+        }
+        Err(BatchError::Unavailable("the batch does not respond"))
+    }
+
+    pub(super) async fn ask_owner<R>(
+        &self,
+        id: BatchId,
+        request: R,
+    ) -> Result<BatchUpdate, BatchError>
+    where
+        R: OwnerRequest<Owner = Self, Response = Result<BatchUpdate, BatchError>> + Clone,
+    {
         for _ in 0..MAX_FIND_ATTEMPTS {
             let shard_router = &self.0.ports.shard_router;
-            let answer = shard_router.execute(id.shard(), request, self).await?;
+            let answer = shard_router
+                .execute(id.shard(), request.clone(), self)
+                .await?;
             if !matches!(answer, Err(BatchError::Moved)) {
                 return answer;
             }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
 use zajil_model::message::Message;
+use zajil_model::zone::Zone;
 
 use super::record::{BatchRecord, Progress};
 use super::row_conversion::ConvertedRows;
@@ -17,6 +18,8 @@ pub struct CopiedRow {
     pub source: MessageId,
     pub instance: InstanceId,
     pub message: Message,
+    #[serde(default)]
+    pub zone: Option<Zone>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -72,6 +75,9 @@ pub(super) fn convert(
             progress.suppressed += 1;
         } else {
             progress.accepted += 1;
+            converted
+                .zones
+                .extend(row.zone.map(|zone| (progress.rows_received, zone)));
             let of_instance = converted.messages.entry(row.instance).or_default();
             of_instance.push((progress.rows_received, row.message));
         }

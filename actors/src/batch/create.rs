@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
-use zajil_model::batch::auto_pause::AutoPause;
 use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{check_due, check_template, check_ttl};
@@ -63,6 +62,20 @@ pub(super) fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
         let ttl = new.ttl_seconds.unwrap_or(DEFAULT_ROW_TTL_SECONDS);
         check_due("start_at", at, ttl, now).map_err(|fault| field("start_at", fault))?;
     }
+    check_end(new.rules.end_at, new.start_at, now)
+}
+
+pub(super) fn check_end(
+    end_at: Option<Timestamp>,
+    start_at: Option<Timestamp>,
+    now: Timestamp,
+) -> Result<(), BatchError> {
+    if end_at.is_some() && end_at <= start_at.max(Some(now)) {
+        return Err(field(
+            "end_at",
+            "The end at field must be in the future, and after the start: change or remove it.",
+        ));
+    }
     Ok(())
 }
 
@@ -93,7 +106,8 @@ impl NewBatch {
             country: self.country,
             recipient_column: self.recipient_column,
             life: Batch::draft(now),
-            auto_pause: self.auto_pause,
+            has_zones: self.rules.needs_zones(),
+            rules: self.rules,
             pause_cause: None,
             retry_of: None,
         }
@@ -101,6 +115,25 @@ impl NewBatch {
 }
 
 impl Batches {
+    /// Refuses a field that is set, if a node would ignore it.
+    ///
+    /// # Errors
+    /// `Field` while a node of an earlier version is live.
+    pub async fn ensure_followed(&self, name: Option<&'static str>) -> Result<(), BatchError> {
+        match name {
+            Some(name) if !self.0.ports.instances.are_upgraded().await => {
+                let words = name.replace('_', " ");
+                Err(field(
+                    name,
+                    format!(
+                        "The {words} field needs version 0.3 on all nodes: finish the upgrade."
+                    ),
+                ))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Creates a batch as a draft.
     ///
     /// # Errors
@@ -108,11 +141,7 @@ impl Batches {
     pub async fn create(&self, account: AccountId, new: NewBatch) -> Result<BatchView, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;
-        if new.auto_pause != AutoPause::default() && !self.0.ports.instances.are_upgraded().await {
-            let message =
-                "The auto pause field needs version 0.3 on all nodes: finish the upgrade.";
-            return Err(field("auto_pause", message));
-        }
+        self.ensure_followed(new.rules.first_field()).await?;
         let record = new.into_record(self.0.ports.ids.allocate().await?, account, now);
         let id = record.id;
         match self.store().write(store::new_rows(&record)).await? {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use zajil_model::batch::BatchState;
 use zajil_model::id::BatchId;
 use zajil_model::lifecycle::Status;
+use zajil_model::results::ResultCounts;
 use zajil_model::time::Mono;
 use zajil_storage::StatusCounts;
 
@@ -22,6 +23,7 @@ pub struct BatchFigures {
     pub counts: StatusCounts,
     /// Messages per second that were settled recently.
     pub rate: f64,
+    pub results: ResultCounts,
 }
 
 impl Batches {
@@ -57,6 +59,7 @@ impl BatchShared {
             state: record.life.state,
             counts,
             rate,
+            results: self.results.lock().clone(),
         }
     }
 }

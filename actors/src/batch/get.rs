@@ -10,6 +10,7 @@ use zajil_model::id::{AccountId, BatchId};
 use zajil_storage::StoreError;
 
 use super::outlook::Outlooks;
+use super::zones::UnsettledZones;
 use super::{BatchError, BatchFailure, BatchShared, BatchView, Batches, rate};
 use crate::channel::errors;
 use crate::rows::read_all;
@@ -53,6 +54,7 @@ impl Batches {
         let outlooks = Outlooks::ask(&self.0.ports, &record).await?;
         let totals = self.0.ports.queries.totals(record.totals_filter()).await?;
         *shared.counts.lock() = totals.all;
+        shared.results.lock().clone_from(&totals.results);
         let now = self.0.ports.clock.mono();
         let rate = {
             let mut meter = shared.rate.lock();
@@ -64,8 +66,10 @@ impl Batches {
                 0.0
             }
         };
-        let eta = outlooks.eta(&record, &totals, self.0.ports.clock.now());
-        let waiting = outlooks.waiting(&record, &totals);
+        let from = record.sends_from(self.0.ports.clock.now());
+        let zones = UnsettledZones::new(&record, &totals, from);
+        let eta = outlooks.eta(&record, &totals, &zones, from);
+        let waiting = outlooks.waiting(&record, &totals, &zones);
         let failures = self.failures(&totals.failures).await?;
         let retries = self.retries_of(&record).await?;
         let progress = *shared.progress.lock();
@@ -81,6 +85,8 @@ impl Batches {
             failures,
             held_back: totals.held_back,
             retries,
+            results: totals.results,
+            zones: zones.rows,
         })
     }
 

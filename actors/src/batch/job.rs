@@ -5,6 +5,7 @@ use zajil_model::batch::BatchCommand;
 use zajil_model::batch::auto_pause::PauseCause;
 
 use super::BatchError;
+use super::change::ChangeBatch;
 use crate::runtime::Barrier;
 
 pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
@@ -12,6 +13,7 @@ pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
 pub(super) enum BatchJob {
     /// A command, and the number of commands that the batch had executed when this one was issued.
     Command(BatchCommand, u64, BatchReply),
+    Change(Box<ChangeBatch>, BatchReply),
     /// The start time has come.
     Start,
     /// Regular check, with the number of unsettled messages.
@@ -27,7 +29,9 @@ impl BatchJob {
     /// caller.
     pub(super) fn answer(self, answer: Result<Barrier, BatchError>) {
         match (self, answer) {
-            (Self::Command(_, _, reply), answer) => drop(reply.send(answer)),
+            (Self::Command(_, _, reply) | Self::Change(_, reply), answer) => {
+                drop(reply.send(answer))
+            }
             (Self::Start | Self::Tick(_) | Self::Pause(_) | Self::RetryNotify, Err(error)) => {
                 tracing::warn!(%error, "cannot update a batch");
             }

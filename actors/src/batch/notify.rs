@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use super::port::PartState;
 use super::record::{BatchRecord, Sender};
 use super::{BatchPorts, BatchShared};
 
@@ -32,11 +31,10 @@ pub(super) fn upload_file(ports: &BatchPorts, record: &BatchRecord) {
 /// Notifies every instance of the state of its part. Returns the names of those that have not
 /// confirmed.
 pub(super) async fn notify_instances(ports: &BatchPorts, record: &BatchRecord) -> Vec<String> {
-    let state = record.part_state();
     let confirmations = record
         .senders
         .iter()
-        .map(|sender| notify_instance(ports, record, sender, state));
+        .map(|sender| notify_instance(ports, record, sender));
     join_all(confirmations)
         .await
         .into_iter()
@@ -48,9 +46,8 @@ async fn notify_instance(
     ports: &BatchPorts,
     record: &BatchRecord,
     sender: &Sender,
-    state: PartState,
 ) -> Option<String> {
-    let port = &ports.instances;
+    let (port, state) = (&ports.instances, record.part_state(sender.instance));
     let answer = port.part_state(record.account, sender.instance, record.id, state);
     let confirmed = tokio::time::timeout(CONFIRM_TIMEOUT, answer)
         .await

@@ -4,16 +4,19 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use zajil_model::batch::{BatchState, DailyLimit, RemainingPart, estimate_duration};
+use zajil_model::batch::{
+    BatchState, DailyLimit, RemainingPart, end_within_hours, estimate_duration,
+};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
-use zajil_model::wait::{WaitReason, WaitStatus};
+use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
 use zajil_storage::{StatusCounts, Totals};
 
 use super::port::{PartContent, PartOutlook};
 use super::record::BatchRecord;
+use super::zones::UnsettledZones;
 use super::{BatchError, BatchPorts, PartWait, rate};
 
 /// Assumed rest of the day of a cap whose instance has no actor, and so has not said.
@@ -46,7 +49,12 @@ impl Outlooks {
         ))
     }
 
-    pub(super) fn waiting(&self, record: &BatchRecord, totals: &Totals) -> Vec<PartWait> {
+    pub(super) fn waiting(
+        &self,
+        record: &BatchRecord,
+        totals: &Totals,
+        zones: &UnsettledZones,
+    ) -> Vec<PartWait> {
         if record.life.state.is_ended() {
             return Vec::new();
         }
@@ -54,14 +62,24 @@ impl Outlooks {
             let outlook = self.of(*instance).map(|(_, outlook)| outlook);
             let wait = wait_of(record, outlook, counts);
             let error = outlook.and_then(|outlook| outlook.error.clone());
-            PartWait {
+            let closed = zones.parts.get(instance).and_then(|part| part.closed);
+            let closed = closed
+                .filter(|_| record.life.state == BatchState::Running)
+                .map(|(rows, until)| PartWait {
+                    instance: *instance,
+                    rows,
+                    wait: WaitStatus::new(WaitReason::SendingHours, Some(until)),
+                    error: None,
+                });
+            let others = PartWait {
                 instance: *instance,
-                rows: rate::unsettled(counts),
+                rows: rate::unsettled(counts) - closed.as_ref().map_or(0, |closed| closed.rows),
                 error: error.filter(|_| wait.hold().is_some()),
                 wait,
-            }
+            };
+            std::iter::once(others).chain(closed)
         };
-        let parts = totals.by_instance.iter().map(part);
+        let parts = totals.by_instance.iter().flat_map(part);
         parts.filter(|part| part.rows > 0).collect()
     }
 
@@ -69,12 +87,13 @@ impl Outlooks {
         &self,
         record: &BatchRecord,
         totals: &Totals,
-        now: Timestamp,
+        zones: &UnsettledZones,
+        from: Timestamp,
     ) -> Option<Timestamp> {
         if !matches!(record.life.state, BatchState::Draft | BatchState::Running) {
             return None;
         }
-        let (from, mut parts, mut reports_until) = (record.sends_from(now), Vec::new(), None);
+        let mut end = Some(from);
         for (instance, counts) in &totals.by_instance {
             let rows = rate::unsettled(counts);
             if rows == 0 {
@@ -85,11 +104,28 @@ impl Outlooks {
                 return None;
             }
             if counts[Status::Processing as usize] > outlook.on_their_way {
-                reports_until = reports_until.max(outlook.reports_until);
+                end = end.max(outlook.reports_until);
             }
-            parts.push(remaining(instance, outlook, rows, from));
+            let mut part = remaining(instance, outlook, rows, from);
+            part.rate = record
+                .part_rate(instance.id)
+                .map_or(part.rate, |own| own.per_second().min(part.rate));
+            let mut part_end = from + estimate_duration(&[part])?;
+            if let Some(zones) = zones.parts.get(&instance.id) {
+                // The daily limits let the last row go at `part_end`, but its zone must be open too.
+                let opens = zones
+                    .rows
+                    .iter()
+                    .map(|(hours, _)| hours.span(part_end).opens_at());
+                part_end = opens
+                    .min()
+                    .flatten()
+                    .unwrap_or(part_end)
+                    .max(end_within_hours(&zones.rows, part.rate, from));
+            }
+            end = end.max(Some(part_end));
         }
-        Some(from + estimate_duration(&parts)?).max(reports_until)
+        end
     }
 
     fn of(&self, id: InstanceId) -> Option<&(Arc<Instance>, PartOutlook)> {
@@ -112,6 +148,9 @@ fn wait_of(
         .map(WaitStatus::answer_lost)
         .or(outlook.wait.clone());
     stated.unwrap_or(match (record.life.state, record.start_at) {
+        (BatchState::Running, _) if record.rules.rate.is_some() => {
+            WaitStatus::new(WaitReason::Pace, None).with(WaitDetail::BatchRate)
+        }
         (BatchState::Running, _) => WaitStatus::new(WaitReason::Pace, None),
         (BatchState::Draft, Some(at)) => WaitStatus::new(WaitReason::Schedule, Some(at)),
         _ => WaitStatus::new(WaitReason::Paused, None),

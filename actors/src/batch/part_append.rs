@@ -18,8 +18,9 @@ use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::message::Message;
 use zajil_storage::{Append, Entry, MessageQueries, StoreError};
 
+use super::chunks::{chunk, groups};
 use super::record::BatchRecord;
-use super::upload::{chunk, chunks};
+use super::zones::RowZones;
 use super::{BatchError, BatchPorts, Batches, store};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
@@ -35,6 +36,8 @@ pub struct AppendPartRows {
     pub from: u64,
     /// Messages with their row numbers, in order.
     pub rows: Vec<(u64, Message)>,
+    #[serde(default)]
+    pub zones: RowZones,
 }
 
 impl OwnerRequest for AppendPartRows {
@@ -101,6 +104,7 @@ pub(super) async fn append_parts(
     batches: &Batches,
     record: &BatchRecord,
     messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
+    zones: &RowZones,
     (from, end): (u64, u64),
 ) -> Result<(), BatchError> {
     let appends = messages.into_iter().map(|(instance, rows)| async move {
@@ -110,6 +114,10 @@ pub(super) async fn append_parts(
             instance,
             upto: end,
             from,
+            zones: rows
+                .iter()
+                .filter_map(|(row, _)| Some((*row, *zones.get(row)?)))
+                .collect(),
             rows,
         };
         let shard_router = &batches.0.ports.shard_router;
@@ -141,13 +149,13 @@ async fn append_missing_rows(ports: &BatchPorts, part: AppendPartRows) -> Result
     let rows = part.rows.into_iter();
     let rows = rows.filter(|(row, _)| *row >= complete_from).collect();
     let fresh = missing_rows(&*ports.queries, rows, &stored).await?;
-    let (numbers, messages): (Vec<u64>, Vec<Message>) = fresh.into_iter().unzip();
+    let (numbers, groups) = groups(fresh, &part.zones);
     if let Some(first) = numbers.first().copied() {
         let of = (part.account, batch);
         let (mut entries, mut accepted) = (Vec::new(), Vec::new());
         let mut ids = Vec::with_capacity(numbers.len());
-        for messages in chunks(messages) {
-            let (chunk, chunk_epoch) = chunk(ports, of, instance, first, messages).await?;
+        for group in groups {
+            let (chunk, chunk_epoch) = chunk(ports, of, instance, first, group).await?;
             if chunk_epoch != epoch {
                 return Err(StoreError::NotOpen(shard));
             }

@@ -6,6 +6,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
+use zajil_model::batch::hours::{LocalHours, SendingHours};
+use zajil_model::batch::rate::PartRate;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::HeldContent;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
@@ -15,6 +17,7 @@ use zajil_model::pace::CapUsage;
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::time::Timestamp;
 use zajil_model::wait::WaitStatus;
+use zajil_model::zone::Zone;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -30,7 +33,7 @@ pub enum PartPhase {
 }
 
 /// State of a batch, for the instances that send its rows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct PartState {
     pub phase: PartPhase,
     /// Start of the batch. The time to live of a row counts from this time.
@@ -40,9 +43,30 @@ pub struct PartState {
     /// Rises with each change of state, so that instances can ignore an older state.
     #[serde(default)]
     pub revision: u64,
+    #[serde(default)]
+    pub rules: Arc<PartRules>,
+}
+
+/// The rules of a batch that its instances keep.
+#[derive(Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct PartRules {
+    pub has_zones: bool,
+    pub hours: Option<Arc<SendingHours>>,
+    /// When all rows expire, even those that are not read because of a pause or the sending hours.
+    pub ends_at: Option<Timestamp>,
+    pub rate: Option<PartRate>,
 }
 
 impl PartState {
+    /// Returns the sending hours of a zone, once the batch has started.
+    pub(crate) fn hours_in(&self, zone: Option<Zone>) -> Option<LocalHours> {
+        Some(LocalHours::new(
+            self.rules.hours.as_ref()?,
+            zone,
+            self.started_at?,
+        ))
+    }
+
     /// Returns when a row expires, or `None` while its time to live does not run.
     pub fn expires_at(&self, ttl_seconds: u32) -> Option<Timestamp> {
         let started = self
@@ -118,7 +142,7 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
         Some(PartOutlook::of_settings(instance))
     }
 
-    /// Whether every node knows retries and the sender's rules for pausing.
+    /// Whether every node knows retries and the rules of batches.
     async fn are_upgraded(&self) -> bool {
         true
     }

@@ -1,11 +1,15 @@
 //! Preview of a batch: converts rows to the messages that it would send, and stores nothing.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use rustc_hash::{FxHashMap, FxHashSet};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::message::Message;
+use zajil_model::message::{Message, Payload};
+use zajil_model::phone::Country;
+use zajil_model::time::Timestamp;
+use zajil_model::zone::Zone;
 use zajil_transport::TransportFactory;
 
 use super::create::check;
@@ -14,7 +18,7 @@ use super::row_conversion::RowConverter;
 use super::source::UploadRow;
 use super::upload::channels;
 use super::wording::Wording;
-use super::{BatchError, Batches, NewBatch, SHOWN_REFUSALS};
+use super::{BatchError, Batches, NewBatch, SHOWN_REFUSALS, ZoneRows};
 use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of messages in a preview.
@@ -31,6 +35,9 @@ pub struct BatchPreview {
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     suppressed: Arc<SuppressionSet>,
     recipients: FxHashSet<Address>,
+    zones: BTreeMap<Option<Zone>, u64>,
+    /// Messages by the country of their recipient, if the batch sends a template of the channel.
+    pub countries: FxHashMap<Option<Country>, u64>,
     /// Expected result of the rows so far.
     pub progress: Progress,
     /// The first messages, with their row numbers.
@@ -63,6 +70,8 @@ impl Batches {
             suppressed: ports.opt_outs.suppressions(account).await?,
             record,
             recipients: FxHashSet::default(),
+            zones: BTreeMap::new(),
+            countries: FxHashMap::default(),
             progress: Progress::default(),
             samples: Vec::new(),
             people: Vec::new(),
@@ -74,6 +83,11 @@ impl Batches {
 impl BatchPreview {
     pub const fn record(&self) -> &BatchRecord {
         &self.record
+    }
+
+    pub fn zones(&self, now: Timestamp) -> Vec<ZoneRows> {
+        self.record
+            .zone_rows(&self.zones, self.record.sends_from(now))
     }
 
     /// Adds the next rows to the preview.
@@ -94,6 +108,18 @@ impl BatchPreview {
         let from = self.progress.rows_received;
         let converted = converter.convert(self.progress, from, rows, &mut self.recipients);
         self.progress = converted.progress;
+        for (row, message) in converted.messages.values().flatten() {
+            *self
+                .zones
+                .entry(converted.zones.get(row).copied())
+                .or_default() += 1;
+            if matches!(message.payload, Payload::Template(_)) {
+                *self
+                    .countries
+                    .entry(message.recipient.phone().and_then(Country::of))
+                    .or_default() += 1;
+            }
+        }
         let room = SHOWN_REFUSALS.saturating_sub(self.refused.len());
         self.refused
             .extend(converted.refused.into_iter().take(room));

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::advice::Advice;
-use zajil_model::batch::auto_pause::{AutoPause, PauseCause};
+use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::retry::RetryOf;
-use zajil_model::batch::{Batch, BatchState};
+use zajil_model::batch::{Batch, BatchRules, BatchState};
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
 use zajil_model::instance::TransportKind;
@@ -90,6 +90,9 @@ pub struct ChosenTemplate {
     pub template: ChannelTemplate,
     /// Texts with `{{column}}`, by the template variable that they fill.
     pub parameters: Vec<(String, String)>,
+    /// In place of `parameters`: JSON in the format of the channel, with `{{column}}` in its strings.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub components: Option<Box<str>>,
     /// Whether white space that the channel refuses in a value becomes one space.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces_line_breaks: bool,
@@ -145,7 +148,10 @@ pub struct BatchRecord {
     pub recipient_column: Option<String>,
     pub life: Batch,
     #[serde(default)]
-    pub auto_pause: AutoPause,
+    pub rules: BatchRules,
+    /// Whether rows are queued by the zones of their recipients. It cannot change once there are rows.
+    #[serde(default)]
+    pub has_zones: bool,
     /// Why the batch has paused by itself, until it is resumed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pause_cause: Option<PauseCause>,
@@ -172,15 +178,16 @@ impl BatchRecord {
     }
 
     /// Returns when the unsent rows expire. For a draft, assumes that it starts as early as
-    /// possible. `None` while the batch is paused.
+    /// possible. `None` while a batch without `end_at` is paused.
     pub fn rows_expire_at(&self, now: Timestamp) -> Option<Timestamp> {
-        match self.life.state {
+        let by_ttl = match self.life.state {
             BatchState::Draft => {
                 let ttl = Duration::from_secs(self.ttl_seconds.into());
                 Some(self.sends_from(now) + ttl)
             }
             _ => self.life.row_expires_at(self.ttl_seconds),
-        }
+        };
+        by_ttl.into_iter().chain(self.rules.end_at).min()
     }
 }
 

@@ -54,7 +54,7 @@ impl Batches {
     /// Finds the rows for a retry, and stores nothing.
     ///
     /// # Errors
-    /// `NoRetry` if the batch has not ended, is too old, or has a retry that is still a draft.
+    /// `NotPossible` if the batch has not ended, is too old, or has a retry that is still a draft.
     pub async fn plan_retry(
         &self,
         (account, id): (AccountId, BatchId),
@@ -83,7 +83,7 @@ impl Batches {
             if life.takes_rows() {
                 (plan.interrupted, plan.selection) = (Some(last.batch), last.selection);
             } else if life.state == BatchState::Draft {
-                return Err(BatchError::NoRetry(format!(
+                return Err(BatchError::NotPossible(format!(
                     "Batch {} is a retry of this batch: start it or cancel it.",
                     last.batch
                 )));
@@ -98,7 +98,7 @@ impl Batches {
     /// Creates the retry as a sealed draft.
     ///
     /// # Errors
-    /// `NoRetry` if the plan has no rows, `Field` if `start_at` is too early or too late.
+    /// `NotPossible` if the plan has no rows, `Field` if `start_at` is too early or too late.
     pub async fn retry(
         &self,
         plan: RetryPlan,
@@ -121,6 +121,7 @@ impl Batches {
                 source: record.id(),
                 instance: record.chunk.instance,
                 message: record.message().clone(),
+                zone: record.chunk.queue.zone(),
             });
             let rows = rows.collect();
             let (router, request) = (&self.0.ports.shard_router, CopyRows { account, id, rows });
@@ -138,13 +139,13 @@ impl Batches {
         let (ports, mut source) = (&self.0.ports, self.record(account, id).await?);
         let state = source.life.state;
         if !state.is_ended() {
-            return Err(BatchError::NoRetry(format!(
+            return Err(BatchError::NotPossible(format!(
                 "The batch is {state}. Let it finish, or cancel it, before you retry its rows."
             )));
         }
         // The rows of a retry that never started have gone back to the first batch.
         if let Some(retry) = source.retry_of.filter(|_| source.life.started_at.is_none()) {
-            return Err(BatchError::NoRetry(format!(
+            return Err(BatchError::NotPossible(format!(
                 "This retry was cancelled before its start. Retry batch {} instead.",
                 retry.batch
             )));
@@ -154,7 +155,7 @@ impl Batches {
         }
         if !ports.instances.are_upgraded().await {
             let why = "A retry needs version 0.3 on all nodes: finish the upgrade.";
-            return Err(BatchError::NoRetry(why.to_owned()));
+            return Err(BatchError::NotPossible(why.to_owned()));
         }
         for sender in std::mem::take(&mut source.senders) {
             let instance = ports.directory.instance_of(account, sender.instance);
@@ -178,7 +179,7 @@ impl Batches {
             if current.is_some_and(|it| !slots.has_same_variables(&TemplateSlots::of(it))) {
                 let why = "The template has other variables now. Send the rows as a new batch: the \
                            report of this one lists them.";
-                return Err(BatchError::NoRetry(why.to_owned()));
+                return Err(BatchError::NotPossible(why.to_owned()));
             }
         }
         Ok(())
@@ -245,7 +246,12 @@ impl Batches {
     ) -> Result<BatchId, BatchError> {
         let (ports, source) = (&self.0.ports, &plan.source);
         let retry_of = check(plan, start_at)?;
+        let mut rules = source.rules.clone();
+        rules.end_at = rules
+            .end_at
+            .filter(|end| Some(*end) > start_at.max(Some(plan.not_before)));
         let record = BatchRecord {
+            rules,
             id: ports.ids.allocate().await?,
             start_at,
             deadline: None,
@@ -273,7 +279,7 @@ impl Batches {
 /// Refuses the start of a retry outside of its time.
 pub(super) fn check_start(record: &BatchRecord, now: Timestamp) -> Result<(), BatchError> {
     match record.retry_of {
-        Some(retry) if now < retry.not_before => Err(BatchError::NoRetry(format!(
+        Some(retry) if now < retry.not_before => Err(BatchError::NotPossible(format!(
             "WhatsApp asks for a wait before these people get the message again. Start this retry \
              at {} or later.",
             retry.not_before
@@ -287,7 +293,7 @@ fn check(plan: &RetryPlan, start_at: Option<Timestamp>) -> Result<RetryOf, Batch
     if plan.rows.is_empty() {
         let taken = plan.earlier.last().map(|it| it.batch);
         let taken = taken.map(|id| format!(" Batch {id} is an earlier retry."));
-        return Err(BatchError::NoRetry(format!(
+        return Err(BatchError::NotPossible(format!(
             "No row is left to send again.{} Failures that stay until you remove their cause are \
              taken only if `reasons` (`--reason`) names them, and `unknown` rows never.",
             taken.unwrap_or_default()
@@ -295,7 +301,7 @@ fn check(plan: &RetryPlan, start_at: Option<Timestamp>) -> Result<RetryOf, Batch
     }
     if plan.earlier.len() >= MAX_RETRIES {
         let why = format!("A batch can have {MAX_RETRIES} retries. Upload the rows to a new one.");
-        return Err(BatchError::NoRetry(why));
+        return Err(BatchError::NotPossible(why));
     }
     let (not_before, not_after) = (plan.not_before, not_after(&plan.source));
     let has_wait = not_before > plan.selection.ended_by;
@@ -323,7 +329,7 @@ fn not_after(source: &BatchRecord) -> Timestamp {
 
 fn too_old() -> BatchError {
     let days = RETRY_WITHIN.as_secs() / 86_400;
-    BatchError::NoRetry(format!(
+    BatchError::NotPossible(format!(
         "A retry must start within {days} days of the first batch. Upload the rows to a new one."
     ))
 }

@@ -18,6 +18,7 @@ use super::record::{BatchRecord, Duplicates, Progress, RefusedRow};
 use super::source::UploadRow;
 use super::types::BatchError;
 use super::wording::{self, Filler, Wording};
+use super::zones::RowZones;
 use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of columns that an error names.
@@ -55,6 +56,7 @@ pub(super) struct ConvertedRows {
     /// Messages with their row numbers, by instance and in the order of the rows.
     pub(super) messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
     pub(super) refused: Vec<RefusedRow>,
+    pub(super) zones: RowZones,
 }
 
 impl RowConverter<'_> {
@@ -141,6 +143,10 @@ impl RowConverter<'_> {
                     .accepts(&message)
                     .map_err(|unfit| unfit_row(channel.kind(), &message, unfit))?;
             }
+            let zone = row
+                .as_ref()
+                .map_or(Ok(None), |row| self.record.zone_of(row))?;
+            converted.zones.extend(zone.map(|zone| (number, zone)));
             Ok((instance, message))
         });
         match assigned {

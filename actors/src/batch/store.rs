@@ -5,14 +5,20 @@
 //! blocks of up to 1,000 rows. In a cluster, each part (the messages of a batch in one instance)
 //! also has a database row for each block.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
-use zajil_model::batch::BatchState;
+use zajil_model::batch::rate::PartRate;
+use zajil_model::batch::{BatchState, MAX_BATCH_AGE};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
+use zajil_model::instance::Instance;
+use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, TotalsFilter};
 
-use super::BatchPorts;
 use super::port::{PartPhase, PartState};
 use super::record::{BatchRecord, Progress, RefusedRow};
+use super::{BatchPorts, PartRules};
 use crate::directory::{Page, PageRequest};
 use crate::rows::{Scan, ScannedRow, TypedTable};
 
@@ -22,6 +28,12 @@ const BATCH_PAGE_SIZE: usize = 500;
 /// Number of progress rows of a part that are read at a time. Usually the newest is valid, and no
 /// other is needed.
 const BLOCK_PAGE_SIZE: usize = 4;
+
+/// Number of batches that are read to spare a group of replies the search for their rows.
+const RECENT_BATCHES: usize = 16;
+
+/// Rows and their batch may be created on nodes whose clocks differ by this much.
+const CLOCK_SKEW: Duration = Duration::from_secs(300);
 
 pub(super) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> =
     TypedTable::new(Table::Batches, "batch");
@@ -176,6 +188,40 @@ pub(super) async fn list(
     })
 }
 
+/// Returns a time before which no row was created that an instance has sent after `since`. `None` if
+/// it has certainly sent none.
+pub(crate) async fn recent_rows_from(
+    store: &dyn RowStore,
+    instance: &Instance,
+    since: Timestamp,
+) -> Result<Option<Timestamp>, StoreError> {
+    let newest = BATCHES
+        .scan(instance.account)
+        .reversed()
+        .page(store, RECENT_BATCHES)
+        .await?;
+    let oldest_possible = since - MAX_BATCH_AGE;
+    if newest
+        .get(RECENT_BATCHES - 1)
+        .is_some_and(|it| it.life.created_at > oldest_possible)
+    {
+        return Ok(Some(oldest_possible));
+    }
+    let has_sent = |record: &&BatchRecord| {
+        record.life.started_at.is_some()
+            && record.life.ended_at.is_none_or(|at| at >= since)
+            && record
+                .senders
+                .iter()
+                .any(|sender| sender.instance == instance.id)
+    };
+    Ok(newest
+        .iter()
+        .filter(has_sent)
+        .map(|it| it.life.created_at - CLOCK_SKEW)
+        .min())
+}
+
 /// Returns the next page of a scan of [`ACTIVE`], without damaged rows, or `None` at its end.
 pub(super) async fn next_active(
     store: &dyn RowStore,
@@ -194,16 +240,17 @@ pub(super) async fn next_active(
 pub async fn part_state(
     store: &dyn RowStore,
     batch: BatchId,
+    instance: InstanceId,
 ) -> Result<Option<PartState>, StoreError> {
     let Some(account) = ACCOUNTS.row(batch, ()).get(store).await? else {
         return Ok(None);
     };
     let record = BATCHES.row(account, batch).get(store).await?;
-    Ok(record.map(|record| record.part_state()))
+    Ok(record.map(|record| record.part_state(instance)))
 }
 
 impl BatchRecord {
-    pub fn part_state(&self) -> PartState {
+    pub fn part_state(&self, instance: InstanceId) -> PartState {
         let phase = match self.life.state {
             BatchState::Draft => PartPhase::Held,
             BatchState::Running | BatchState::Finished => PartPhase::Running,
@@ -212,12 +259,30 @@ impl BatchRecord {
         };
         // Leave out the current pause. Parts do not use the total while they are paused.
         let now = self.life.paused_since.unwrap_or(self.life.created_at);
+        let has_end = self.rules.hours.is_some() || self.rules.end_at.is_some();
+        let is_under_way = matches!(phase, PartPhase::Running | PartPhase::Paused);
+        let rules = PartRules {
+            has_zones: self.has_zones,
+            hours: self.rules.hours.clone(),
+            ends_at: self.rows_expire_at(now).filter(|_| has_end && is_under_way),
+            rate: self.part_rate(instance),
+        };
         PartState {
             phase,
             started_at: self.life.started_at,
             paused_total: self.life.paused_total(now),
             revision: self.life.revision,
+            rules: Arc::new(rules),
         }
+    }
+
+    pub(super) fn part_rate(&self, instance: InstanceId) -> Option<PartRate> {
+        let rate = self.rules.rate?;
+        let weights: Vec<_> = self.senders.iter().map(|sender| sender.weight).collect();
+        Some(rate.of_part(
+            &weights,
+            self.senders.iter().position(|it| it.instance == instance)?,
+        ))
     }
 
     pub(super) fn totals_filter(&self) -> TotalsFilter {

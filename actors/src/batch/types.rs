@@ -2,20 +2,21 @@
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
-use zajil_model::batch::auto_pause::AutoPause;
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::WaitStatus;
 
 use tokio_util::task::TaskTracker;
 use zajil_cluster::ShardLocation;
-use zajil_model::batch::{CommandError, WrongState};
+use zajil_model::batch::{BatchRules, CommandError, WrongState};
 use zajil_model::id::{BatchId, Epoch, InstanceId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::message::OnAmbiguous;
 use zajil_model::phone::Country;
+use zajil_model::results::ResultCounts;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::{MessageLog, MessageQueries, RowStore, StatusCounts, StoreError};
 
+use super::ZoneRows;
 use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
@@ -49,9 +50,9 @@ pub enum BatchError {
     /// Another command changed the batch after this one was issued.
     #[error("the batch was changed meanwhile")]
     Outdated,
-    /// A retry cannot be made or started now. The sentences say why, and what to do.
+    /// A retry or a change is not possible now. The sentences say why, and what to do.
     #[error("{0}")]
-    NoRetry(String),
+    NotPossible(String),
     /// The batch is sealed, finished or cancelled.
     #[error("the batch takes no more rows")]
     TakesNoRows,
@@ -65,16 +66,17 @@ pub enum BatchError {
     Store(#[from] StoreError),
 }
 
-/// Reads the name of an invalid field in an error of another node. Other nodes check only whether
-/// the columns fill the placeholders in the text or the channel template of the batch, so only
-/// these two fields are possible.
+/// Reads the name of an invalid field in an error of another node. Owners check only these.
 fn known_field<'de, D: serde::Deserializer<'de>>(name: D) -> Result<&'static str, D::Error> {
-    let is_template = String::deserialize(name)? == "channel_template";
-    Ok(if is_template {
-        "channel_template"
-    } else {
-        "content"
-    })
+    let name = String::deserialize(name)?;
+    let mut known = [
+        "channel_template",
+        "sending_hours.time_zone",
+        "start_at",
+        "end_at",
+    ]
+    .into_iter();
+    Ok(known.find(|known| *known == name).unwrap_or("content"))
 }
 
 impl From<CommandError> for BatchError {
@@ -130,7 +132,7 @@ pub struct NewBatch {
     pub country: Option<Country>,
     /// Column with the phone numbers. If `None`, the column is found by its name.
     pub recipient_column: Option<String>,
-    pub auto_pause: AutoPause,
+    pub rules: BatchRules,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -146,7 +148,7 @@ pub struct BatchView {
     /// Expected completion. `None` if the batch is paused or has ended, or if rows wait for
     /// something whose end is not known.
     pub eta: Option<Timestamp>,
-    /// One entry for each instance that has unsettled rows.
+    /// For each instance: its rows outside of the sending hours, and its other unsettled rows.
     #[serde(default)]
     pub waiting: Vec<PartWait>,
     /// The most frequent first.
@@ -158,6 +160,11 @@ pub struct BatchView {
     /// Oldest first.
     #[serde(default)]
     pub retries: Vec<BatchId>,
+    #[serde(default)]
+    pub results: ResultCounts,
+    /// Unsettled rows, if the batch has sending hours.
+    #[serde(default)]
+    pub zones: Vec<ZoneRows>,
 }
 
 /// What the unsettled rows of one instance wait for.

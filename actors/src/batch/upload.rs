@@ -12,16 +12,18 @@ use std::sync::atomic::Ordering;
 use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, oneshot};
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, RequestId};
-use zajil_model::message::{Chunk, Message, Queue};
+use zajil_model::id::{Epoch, InstanceId, MessageId};
+use zajil_model::message::Message;
 use zajil_storage::{Append, Entry, RowWrite, StoreError, WriteResult};
 use zajil_transport::TransportFactory;
 
+use super::chunks::{chunk, groups};
 use super::copy::{self, CopiedRow};
 use super::record::{BatchRecord, Duplicates, Progress, RefusedRow, Sender};
 use super::row_conversion::{ConvertedRows, RowConverter};
 use super::source::UploadRow;
 use super::wording::Wording;
+use super::zones::RowZones;
 use super::{
     BatchError, BatchHandle, BatchPorts, BatchShared, Batches, SHOWN_REFUSALS, part_append, store,
 };
@@ -30,13 +32,6 @@ use crate::rows::Version;
 
 /// Maximum number of rows in a block, which is stored as a whole.
 pub const BLOCK_ROWS: usize = 1_000;
-
-/// Maximum size of a chunk: messages that are stored together as one record
-/// (`docs/ARCHITECTURE.md#limits`). The size is estimated from the messages.
-const CHUNK_BYTES: usize = 64 * 1_024;
-
-/// Estimated size of a message without its texts.
-const MESSAGE_BYTES: usize = 32;
 
 /// Number of recipients that are read at a time to detect duplicates.
 const RECIPIENT_PAGE_SIZE: usize = 10_000;
@@ -97,13 +92,14 @@ impl LocalUpload {
         from_row: u64,
     ) -> Result<Self, BatchError> {
         let (shared, epoch) = (Arc::clone(&open.shared), open.epoch);
-        let record = shared.record();
-        if !record.life.takes_rows() {
+        if !shared.record().life.takes_rows() {
             return Err(BatchError::TakesNoRows);
         }
         let cache = Arc::clone(&shared.upload)
             .try_lock_owned()
             .map_err(|_| row_gap(&shared))?;
+        // Whether rows get zones can change until the lock is held.
+        let record = shared.record();
         let wording = Wording::parse(&record.text);
         let senders = record
             .senders
@@ -318,6 +314,7 @@ impl LocalUpload {
             progress,
             messages,
             refused,
+            zones,
         } = converted;
         // The cache is invalid until the outcome of the write is known.
         let recipients = self.cache.recipients.take();
@@ -326,10 +323,11 @@ impl LocalUpload {
             .map(|row| store::REFUSED.row(self.record.id, row.row).put(row))
             .collect();
         if self.ports.shard_router.ownership().is_alone() {
-            self.append_block(messages, &progress, refused_rows, block)
+            self.append_block(messages, &zones, &progress, refused_rows, block)
                 .await?;
         } else {
-            self.append_parts(messages, &progress, refused_rows).await?;
+            self.append_parts(messages, &zones, &progress, refused_rows)
+                .await?;
         }
         self.cache.recipients = recipients;
         *self.shared.progress.lock() = progress;
@@ -343,6 +341,7 @@ impl LocalUpload {
     async fn append_parts(
         &mut self,
         messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
+        zones: &RowZones,
         progress: &Progress,
         refused_rows: Vec<RowWrite>,
     ) -> Result<(), BatchError> {
@@ -350,7 +349,7 @@ impl LocalUpload {
             self.shared.progress.lock().rows_received,
             progress.rows_received,
         );
-        part_append::append_parts(&self.batches, &self.record, messages, block).await?;
+        part_append::append_parts(&self.batches, &self.record, messages, zones, block).await?;
         // Store the progress last. If this write does not happen, the client repeats the block, and
         // only missing rows are added.
         let before = self.cache.progress_row.take();
@@ -373,6 +372,7 @@ impl LocalUpload {
     async fn append_block(
         &self,
         messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
+        zones: &RowZones,
         progress: &Progress,
         refused_rows: Vec<RowWrite>,
         block: &BlockLock,
@@ -382,10 +382,9 @@ impl LocalUpload {
         let mut instances = Vec::new();
         for (instance, messages) in messages {
             instances.push(instance);
-            let messages = messages.into_iter().map(|(_, message)| message).collect();
-            for messages in chunks(messages) {
+            for group in groups(messages, zones).1 {
                 let of = (self.record.account, batch);
-                let (chunk, _) = chunk(&self.ports, of, instance, self.next, messages).await?;
+                let (chunk, _) = chunk(&self.ports, of, instance, self.next, group).await?;
                 let chunk = Arc::new(chunk);
                 accepted.push(Arc::clone(&chunk));
                 entries.push(Entry::Accept(chunk));
@@ -443,49 +442,4 @@ pub(super) fn channels(
         Some((sender.instance, Arc::clone(channel)))
     };
     record.senders.iter().filter_map(channel).collect()
-}
-
-/// Creates a chunk of a part with new ids, and returns it with the epoch of these ids. `from` is
-/// the first row of the block.
-pub(super) async fn chunk(
-    ports: &BatchPorts,
-    (account, batch): (AccountId, BatchId),
-    instance: InstanceId,
-    from: u64,
-    messages: Vec<Message>,
-) -> Result<(Chunk, Epoch), StoreError> {
-    let shard = instance.shard();
-    let (tick, epoch) = ports.clocks.allocate(shard, messages.len() as u64).await?;
-    let chunk = Chunk {
-        account,
-        instance,
-        queue: Queue::Part(batch),
-        first: MessageId::from_tick(tick, shard),
-        created_at: ports.clock.now(),
-        bulk: None,
-        request: RequestId(u128::from(batch.get()) << 64 | u128::from(from)),
-        messages,
-    };
-    Ok((chunk, epoch))
-}
-
-/// Splits messages into groups that each fit into a chunk.
-pub(super) fn chunks(messages: Vec<Message>) -> Vec<Vec<Message>> {
-    let mut chunks: Vec<Vec<Message>> = Vec::new();
-    let mut room = 0;
-    for message in messages {
-        let client_ref = message.client_ref.as_deref().unwrap_or_default();
-        let bytes = message.payload.size_bytes() + client_ref.len() + MESSAGE_BYTES;
-        match chunks.last_mut() {
-            Some(chunk) if bytes <= room => {
-                chunk.push(message);
-                room -= bytes;
-            }
-            _ => {
-                room = CHUNK_BYTES.saturating_sub(bytes);
-                chunks.push(vec![message]);
-            }
-        }
-    }
-    chunks
 }

@@ -40,7 +40,7 @@ impl BatchWatch {
 
     /// Whether the rules of a batch depend on what its instances say.
     pub(super) const fn needs_outlooks(record: &BatchRecord) -> bool {
-        record.auto_pause.on_restriction || record.auto_pause.opt_out_percent.is_some()
+        record.rules.auto_pause.on_restriction || record.rules.auto_pause.opt_out_percent.is_some()
     }
 
     /// Returns why the batch must pause now. What happens during a pause causes no further one.
@@ -58,7 +58,7 @@ impl BatchWatch {
             return None;
         }
         let advice = |failure| record.advice(channels, failure);
-        let mut cause = self.outcomes.judge(whole, &record.auto_pause, advice);
+        let mut cause = self.outcomes.judge(whole, &record.rules.auto_pause, advice);
         for (instance, counts) in totals
             .by_instance
             .iter()
@@ -77,7 +77,7 @@ impl BatchWatch {
             cause = cause.or(watch.judge(part, &AutoPause::default(), advice));
         }
         restriction
-            .filter(|_| record.auto_pause.on_restriction)
+            .filter(|_| record.rules.auto_pause.on_restriction)
             .or(cause)
     }
 

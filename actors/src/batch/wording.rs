@@ -1,6 +1,6 @@
 //! Text or template of a batch or a bulk request: parsed once, and filled in for each recipient.
 
-use zajil_model::channel_template::TemplateSlots;
+use zajil_model::channel_template::{ComponentsPattern, TemplateSlots};
 use zajil_model::message::Payload;
 use zajil_model::template::Template;
 
@@ -27,6 +27,13 @@ pub enum Wording {
         parameters: Vec<(String, Template)>,
         replaces_line_breaks: bool,
     },
+    /// The same, with parameters in the format of the channel.
+    Components {
+        name: Box<str>,
+        language: Box<str>,
+        pattern: ComponentsPattern,
+        replaces_line_breaks: bool,
+    },
 }
 
 impl Wording {
@@ -34,6 +41,14 @@ impl Wording {
         let Some(chosen) = &text.channel_template else {
             return Self::Text(Template::parse(&text.content));
         };
+        if let Some(components) = &chosen.components {
+            return Self::Components {
+                name: chosen.template.name.clone(),
+                language: chosen.template.language.clone(),
+                pattern: ComponentsPattern::parse(components),
+                replaces_line_breaks: chosen.replaces_line_breaks,
+            };
+        }
         let mut variables = TemplateSlots::of(&chosen.template);
         if text.media.is_some() {
             variables.remove_header_file();
@@ -73,18 +88,18 @@ impl Wording {
     pub(super) const fn field(&self) -> &'static str {
         match self {
             Self::Text(_) => "content",
-            Self::Channel { .. } => "channel_template",
+            Self::Channel { .. } | Self::Components { .. } => "channel_template",
         }
     }
 
     /// Returns the text, or that of each parameter.
     pub fn templates(&self) -> impl Iterator<Item = &Template> {
-        let (text, parameters) = match self {
-            Self::Text(text) => (Some(text), None),
-            Self::Channel { parameters, .. } => (None, Some(parameters)),
+        let texts: Vec<&Template> = match self {
+            Self::Text(text) => vec![text],
+            Self::Channel { parameters, .. } => parameters.iter().map(|(_, text)| text).collect(),
+            Self::Components { pattern, .. } => pattern.texts().collect(),
         };
-        let parameters = parameters.into_iter().flatten().map(|(_, text)| text);
-        text.into_iter().chain(parameters)
+        texts.into_iter()
     }
 }
 
@@ -107,6 +122,7 @@ mod tests {
             language: "en_US".into(),
             category: TemplateCategory::Utility,
             status: TemplateStatus::Approved,
+            details: Default::default(),
             components: r#"[{"type":"BODY","text":"{{1}}, order {{2}} left."},
                 {"type":"BUTTONS","buttons":[{"type":"QUICK_REPLY"}]}]"#
                 .into(),
@@ -115,6 +131,7 @@ mod tests {
             channel_template: Some(Box::new(ChosenTemplate {
                 template,
                 parameters: values(parameters),
+                components: None,
                 replaces_line_breaks: false,
             })),
             ..BatchText::default()

@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use zajil_model::id::{Epoch, InstanceId, MessageId};
-use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
+use zajil_model::lifecycle::Outcome;
 use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{AddressLink, OptOutRequest, Wish};
 use zajil_model::time::{Day, Mono};
@@ -41,6 +41,7 @@ pub(super) struct Remembered {
 struct Content<'a> {
     rows: Vec<RowWrite>,
     events: Vec<AccountEvent>,
+    outcomes: Vec<Outcome>,
     requests: Vec<OptOutRequest>,
     links: &'a [AddressLink],
 }
@@ -87,8 +88,13 @@ impl Callbacks {
                 Some(text) => self.confirmations(instance, &new, &words, text).await?,
                 None => Vec::new(),
             };
-            let appended =
-                self.append_new((instance, epoch), new, content, remembered.count.take());
+            let appended = self.append_new(
+                (instance, epoch),
+                new,
+                &words,
+                content,
+                remembered.count.take(),
+            );
             remembered.count = appended.await?;
             self.instances.count_opt_outs(instance, stops);
             self.confirm(instance, confirmations).await;
@@ -110,6 +116,7 @@ impl Callbacks {
         &self,
         (instance, epoch): (&Instance, Epoch),
         mut replies: Vec<Reply>,
+        words: &StopWords,
         mut content: Content<'_>,
         count: Option<DayCount>,
     ) -> Result<Option<DayCount>, EngineError> {
@@ -120,6 +127,8 @@ impl Callbacks {
                 .map(|reply| self.answered(instance.id, reply)),
         );
         let answered = answered.await?;
+        let attribution = Box::pin(self.attribute(instance, &replies, &answered, words)).await;
+        content.outcomes.clone_from(&attribution.outcomes);
         let first = self.issue_ids(instance, replies.len()).await?;
         let (mut group, mut records) = (RowGroup::default(), Vec::new());
         let mut in_group = BTreeMap::new();
@@ -132,7 +141,14 @@ impl Callbacks {
                 let quoted = message.reply_to.as_ref();
                 let reply_to = reply_to.or_else(|| in_group.get(quoted?).copied());
                 in_group.insert(message.channel_id.clone(), id);
-                records.push(self.record(instance, id, *message, reply_to));
+                records.push(InboundRecord {
+                    id,
+                    instance: instance.id,
+                    received_at: self.node.clock.now(),
+                    message: *message,
+                    reply_to,
+                    batch: attribution.batches.get(index as usize).copied().flatten(),
+                });
             }
         }
         let has_file = |record: &&InboundRecord| record.message.media.is_some();
@@ -156,6 +172,10 @@ impl Callbacks {
             .for_each(|id| self.media.download_soon(id));
         appended?;
         self.node.metrics.inbound(records.len());
+        attribution
+            .outcomes
+            .iter()
+            .for_each(|it| self.node.metrics.outcome(&it.event));
         Ok(count)
     }
 
@@ -177,24 +197,11 @@ impl Callbacks {
         while rows.peek().is_some() {
             entries.push(Entry::Rows(rows.by_ref().take(RECORD_ROWS).collect()));
         }
+        if !content.outcomes.is_empty() {
+            entries.push(Entry::Outcomes(content.outcomes));
+        }
         let appended = events::append_with(&self.node, (shard, epoch), entries, account, &events);
         self.opt_outs.finish_plan(planned, appended.await).await
-    }
-
-    fn record(
-        &self,
-        instance: &Instance,
-        id: MessageId,
-        message: InboundMessage,
-        reply_to: Option<MessageId>,
-    ) -> InboundRecord {
-        InboundRecord {
-            id,
-            instance: instance.id,
-            received_at: self.node.clock.now(),
-            message,
-            reply_to,
-        }
     }
 
     /// Returns the first of consecutive ids.

@@ -12,9 +12,10 @@ use zajil_storage::StoreError;
 use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::Callbacks;
+use crate::channel::ids;
 
 /// Whether an event only affects other messages than the one that it names.
-pub(super) const fn is_effect(event: &TransportEvent) -> bool {
+const fn is_effect(event: &TransportEvent) -> bool {
     matches!(event, TransportEvent::Refused { refusal, .. } if !matches!(refusal, Refusal::Permanent(_)))
 }
 
@@ -23,8 +24,9 @@ impl Callbacks {
     pub(super) async fn resolve_effects(
         &self,
         instance: &Instance,
-        events: Vec<TransportEvent>,
+        mut events: Vec<TransportEvent>,
     ) -> Result<Vec<TransportEvent>, StoreError> {
+        self.drop_earlier_attempts(instance, &mut events).await?;
         let mut resolved = Vec::with_capacity(events.len());
         for event in events {
             if is_effect(&event) {
@@ -34,6 +36,49 @@ impl Callbacks {
             }
         }
         Ok(resolved)
+    }
+
+    /// Removes the failures of attempts that were refused in their response too, if the channel has
+    /// since accepted the message under another id. A retry would send such a message a second time.
+    async fn drop_earlier_attempts(
+        &self,
+        instance: &Instance,
+        events: &mut Vec<TransportEvent>,
+    ) -> Result<(), StoreError> {
+        let (store, mut at) = (&*self.node.store, events.len());
+        while at > 1 {
+            at -= 1;
+            // A failure is followed by the id under which the channel reports it.
+            let [
+                TransportEvent::Refused { wa_id: failed, .. },
+                TransportEvent::Named {
+                    wa_id, channel_id, ..
+                },
+            ] = &events[at - 1..=at]
+            else {
+                continue;
+            };
+            let id = self
+                .node
+                .wa_key
+                .message_id(*wa_id)
+                .filter(|_| failed == wa_id);
+            let Some(id) = id.filter(|id| id.issuing_shard() == instance.id.shard()) else {
+                continue;
+            };
+            let state = store.message(id).await?.map(|record| record.state);
+            let Some(sent_at) = state.filter(|it| it.attempts > 1).and_then(|it| it.sent_at) else {
+                continue;
+            };
+            let accepted = ids::channel_id_of(store, instance.id, sent_at.day(), id).await?;
+            if accepted.is_some_and(|accepted| accepted != *channel_id) {
+                let is_its_refusal = |it: &&_| matches!(it, TransportEvent::Refused { wa_id, .. } if wa_id == failed);
+                let first = at - events[..at].iter().rev().take_while(is_its_refusal).count();
+                events.drain(first..=at);
+                at = first;
+            }
+        }
+        Ok(())
     }
 
     async fn resolve_effect(

@@ -48,6 +48,13 @@ impl Reply {
         }
     }
 
+    pub(super) fn at(&self) -> Timestamp {
+        match self {
+            Self::Message(message) => message.at,
+            Self::Notice { at, .. } => *at,
+        }
+    }
+
     /// Returns the id by which a repetition is recognized.
     pub(super) fn channel_id(&self, instance: InstanceId) -> ChannelId<'_> {
         let (at, text) = match self {

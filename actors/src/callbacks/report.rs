@@ -15,8 +15,9 @@ use zajil_model::instance::Instance;
 use zajil_storage::StoredFormat;
 use zajil_transport::TransportEvent;
 
+use super::Callbacks;
 use super::reply::Reply;
-use super::{Callbacks, late_failures};
+use super::warnings::take_warnings;
 use crate::devices::Received;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -72,6 +73,9 @@ impl Callbacks {
         if let Some(callback) = channel.and_then(|channel| channel.callback()) {
             callback.on_events(instance.account, &instance.settings, &events);
         }
+        for warning in take_warnings(&mut events) {
+            Box::pin(self.store_warning(instance, warning)).await?;
+        }
         let templates = self.read_templates(instance, take_templates(&mut events));
         let sorted = self.sort(events);
         let stored = try_join(
@@ -89,8 +93,16 @@ impl Callbacks {
     pub async fn send_to_owner(&self, mut request: ReportEvents) -> Result<(), EngineError> {
         if self.node.format() < StoredFormat::V3 {
             // An owner of version 0.2 could read none of the events.
-            let is_new = |event: &_| matches!(event, TransportEvent::Explained { .. });
+            let is_new = |event: &_| {
+                matches!(
+                    event,
+                    TransportEvent::Explained { .. } | TransportEvent::Billed { .. }
+                )
+            };
             request.events.retain(|event| !is_new(event));
+            for warning in take_warnings(&mut request.events) {
+                self.log_warning(&request.instance, &warning);
+            }
         }
         // Changes of templates have a request of their own: an owner of version 0.2 cannot decode
         // them, and would refuse the other events with them.
@@ -155,7 +167,10 @@ impl Callbacks {
         if events.is_empty() {
             return Ok(());
         }
-        if events.iter().any(late_failures::is_effect) {
+        if events
+            .iter()
+            .any(|event| matches!(event, TransportEvent::Refused { .. }))
+        {
             events = Box::pin(self.resolve_effects(instance, events)).await?;
         }
         self.instances.report(instance, events).await

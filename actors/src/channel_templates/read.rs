@@ -103,6 +103,9 @@ impl ChannelTemplates {
         instance: &Arc<Instance>,
         cause: ReadCause,
     ) -> Result<(), ChannelError> {
+        if let Some(samples) = self.management.sample_templates(instance) {
+            return Ok(self.add_samples(instance, samples, &cause).await?);
+        }
         self.management.ensure_supported(instance)?;
         let request = || ReadTemplates {
             instance: Arc::clone(instance),

@@ -1,6 +1,6 @@
 //! Message templates of an instance, with the status that the channel last reported.
 
-use zajil_model::channel_template::{ChannelTemplate, MovedToMarketing, TemplateChanges};
+use zajil_model::channel_template::{ChannelTemplate, MAX_NAME, MovedToMarketing, TemplateChanges};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_storage::{RowWrite, StoreError, Table};
@@ -18,9 +18,6 @@ const MOVED: TypedTable<InstanceId, (), MovedToMarketing> =
 /// Number of rows per write. A business account has up to 6,000 templates of several kilobytes
 /// each, which is too much for one write.
 const ROW_BATCH_SIZE: usize = 100;
-
-/// Meta's limit for the name of a template. A longer text must not become a key.
-const MAX_NAME: usize = 512;
 
 /// More languages than Meta offers for a template.
 const MAX_LANGUAGES: usize = 256;

@@ -19,6 +19,7 @@ use crate::rows::{
     Change, MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedRow, TypedTable, UpdateError, read_all,
 };
 
+pub(super) mod groups;
 mod partitions;
 
 use partitions::{NewestFirst, SPREAD, SPREAD_FROM};

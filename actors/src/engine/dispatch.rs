@@ -33,6 +33,7 @@ requests! {
     accept::reserve::ReserveIds,
     accept::reserved::AcceptReserved,
     accept::send::SendMessages,
+    batch::change::ChangeBatch,
     batch::command::RunBatchCommand,
     batch::copy::CopyRows,
     batch::get::GetBatch,

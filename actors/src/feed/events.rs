@@ -11,6 +11,7 @@ use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::channel_warning::ChannelWarning;
 use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, BatchId, EndpointId, Epoch, InstanceId, MessageId, Shard};
 use zajil_model::instance::CloseReason;
@@ -58,6 +59,8 @@ pub enum InstanceEvent {
     Disconnected(CloseReason),
     /// The channel refuses some kinds of messages for a while.
     Restricted(Hold),
+    /// Stored from format 3 on.
+    Warned(ChannelWarning),
 }
 
 /// A new state of a batch, or its progress.
@@ -85,6 +88,7 @@ impl AccountEvent {
                 InstanceEvent::Connected => EventKind::InstanceConnected,
                 InstanceEvent::Disconnected(_) => EventKind::InstanceDisconnected,
                 InstanceEvent::Restricted(_) => EventKind::InstanceRestricted,
+                InstanceEvent::Warned(_) => EventKind::InstanceWarned,
             },
             Self::Batch(report) => report.kind(),
             Self::EndpointDisabled { .. } => EventKind::EndpointDisabled,

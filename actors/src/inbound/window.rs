@@ -90,6 +90,7 @@ mod tests {
             ..InboundMessage::default()
         };
         let record = InboundRecord {
+            batch: None,
             id: id(1),
             instance: id(7),
             received_at: NOW,

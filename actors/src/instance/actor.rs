@@ -51,6 +51,7 @@ use crate::instance::actor::message_window::MessageWindow;
 use crate::instance::actor::opt_outs::OptOuts;
 use crate::instance::actor::outbox::Outbox;
 use crate::instance::actor::outcome_buffer::OutcomeBuffer;
+use crate::instance::actor::part_rates::PartRates;
 use crate::instance::actor::queue_checks::QueueChecks;
 use crate::instance::actor::queue_reader::ChunkOrder;
 use crate::instance::actor::read_tracker::ReadTracker;
@@ -89,6 +90,7 @@ mod outage;
 mod outbox;
 mod outcome_buffer;
 mod outcomes;
+mod part_rates;
 mod part_status;
 mod parts;
 pub(crate) mod pending_reports;
@@ -130,6 +132,7 @@ pub struct InstanceState {
     me: ActorContext,
     window: MessageWindow,
     inbox: Inbox,
+    part_rates: PartRates,
     queue_checks: QueueChecks,
     cancelled: CancelMarks,
     schedule: ScheduleReader,
@@ -215,6 +218,7 @@ impl Actor for InstanceActor {
         let mono = me.mono();
         let mut state = InstanceState {
             inbox,
+            part_rates: PartRates::default(),
             queue_checks: QueueChecks::new(),
             cancelled: CancelMarks::new(purged),
             schedule: ScheduleReader::default(),
@@ -326,7 +330,7 @@ impl InstanceState {
             InstanceMsg::BacklogGrew => self.inbox.grew(&self.me.handle),
             InstanceMsg::PartAppended(batch) => self.on_part_grew(batch),
             InstanceMsg::DueAt(due) => self.schedule.due_at(due),
-            InstanceMsg::Part(batch, part, reply) => self.on_part(batch, part, reply),
+            InstanceMsg::Part(batch, part, reply) => self.on_part(batch, *part, reply),
             InstanceMsg::PartRead(batch, part) => self.on_part_read(batch, part),
             InstanceMsg::Due => self.housekeeping.on_wake(self.me.mono()),
             InstanceMsg::Loaded(loaded) => self.on_loaded(*loaded),
@@ -388,6 +392,7 @@ impl InstanceState {
     /// Does all work that is possible now, and requests a wake-up for the time when more is due.
     fn make_progress(&mut self) {
         let (now, mono) = (self.me.now(), self.me.mono());
+        self.follow_parts(now);
         self.process_appended(now, mono);
         while let Some(id) = self.outbox.next_timed_out(mono) {
             self.on_ambiguous(id, now);

@@ -1,61 +1,57 @@
-//! Start times of batches with unsettled messages, to compute how long the messages have waited.
-//!
-//! Messages of a batch wait from its start. Those of a draft (a batch that was not started) do not
-//! count as backlog.
+//! Since when the rows of batches have been due, to compute how long they have waited.
 
 use futures_util::future::join_all;
-use parking_lot::Mutex;
-use rustc_hash::{FxHashMap, FxHashSet};
-use zajil_model::id::BatchId;
+use rustc_hash::FxHashMap;
+use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 use zajil_storage::{QueueBacklog, RowStore};
 
-use crate::batch::{PartPhase, part_state};
+use crate::batch::{PartPhase, PartState, part_state};
 
 /// Number of batches that are read at the same time.
 const READ_BATCH_SIZE: usize = 32;
 
-/// Known start times. A start time never changes, so only drafts are read again.
-#[derive(Debug, Default)]
-pub(super) struct BatchStarts(Mutex<FxHashMap<BatchId, Timestamp>>);
+/// The states of the batches with a backlog, without those that cannot be read now.
+#[derive(Debug)]
+pub(super) struct BatchStarts(FxHashMap<BatchId, Option<PartState>>);
 
 impl BatchStarts {
-    /// Returns when the batches with a backlog started. Drafts are not included.
-    pub(super) async fn read(
-        &self,
-        store: &dyn RowStore,
-        work: &[QueueBacklog],
-    ) -> FxHashMap<BatchId, Timestamp> {
-        let batches = work.iter().filter_map(|work| match work.queue {
-            Queue::Part(batch) => Some(batch),
-            Queue::High | Queue::Normal => None,
-        });
-        let batches: FxHashSet<BatchId> = batches.collect();
-        let mut starts = std::mem::take(&mut *self.0.lock());
-        starts.retain(|batch, _| batches.contains(batch));
-        let is_unknown = |batch: &BatchId| !starts.contains_key(batch);
-        let unknown: Vec<BatchId> = batches.into_iter().filter(is_unknown).collect();
-        for some in unknown.chunks(READ_BATCH_SIZE) {
-            let reads = some.iter().map(|batch| started_at(store, *batch));
-            let read = some.iter().copied().zip(join_all(reads).await);
-            starts.extend(read.filter_map(|(batch, start)| Some((batch, start?))));
+    pub(super) async fn read(store: &dyn RowStore, work: &[QueueBacklog]) -> Self {
+        let parts = work
+            .iter()
+            .filter_map(|work| Some((work.queue.batch()?, work.instance)));
+        let parts = Vec::from_iter(parts.collect::<FxHashMap<BatchId, InstanceId>>());
+        let mut states = FxHashMap::default();
+        for some in parts.chunks(READ_BATCH_SIZE) {
+            let reads = some
+                .iter()
+                .map(|(batch, instance)| part_state(store, *batch, *instance));
+            let reads = join_all(reads).await;
+            for ((batch, _), read) in some.iter().zip(reads) {
+                match read {
+                    Ok(state) => drop(states.insert(*batch, state)),
+                    Err(error) => {
+                        tracing::warn!(%batch, %error, "cannot read the start of a batch")
+                    }
+                }
+            }
         }
-        self.0.lock().clone_from(&starts);
-        starts
+        Self(states)
     }
-}
 
-/// Returns when a batch started. `None` for a draft, or if its row cannot be read now.
-async fn started_at(store: &dyn RowStore, batch: BatchId) -> Option<Timestamp> {
-    match part_state(store, batch).await {
-        Ok(Some(part)) if part.phase == PartPhase::Held => None,
-        // A draft that was cancelled has no start. Use the earliest possible time, so that its rows
-        // count as backlog until they are settled, which happens soon.
-        Ok(part) => Some(part.and_then(|part| part.started_at).unwrap_or_default()),
-        Err(error) => {
-            tracing::warn!(%batch, %error, "cannot read the start of a batch");
-            None
+    /// `None` for a draft. Rows that wait for the sending hours or the rate of their batch are not late.
+    pub(super) fn due_since(&self, queue: Queue, now: Timestamp) -> Option<Timestamp> {
+        let Some(part) = self.0.get(&queue.batch()?)? else {
+            return Some(Timestamp::default());
+        };
+        // A draft that was cancelled has no start. Its rows are settled soon.
+        let start = part.started_at.unwrap_or_default();
+        match part.hours_in(queue.zone()) {
+            _ if part.phase == PartPhase::Held => None,
+            _ if part.rules.rate.is_some() => Some(now),
+            Some(hours) => Some(hours.open_since(now).unwrap_or(now).max(start)),
+            None => Some(start),
         }
     }
 }

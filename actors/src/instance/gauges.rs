@@ -5,11 +5,12 @@ use std::time::Duration;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::Status;
-use zajil_model::message::{MessageRef, Queue};
+use zajil_model::message::MessageRef;
 use zajil_model::refusal::Reason;
 use zajil_model::time::Timestamp;
 use zajil_storage::{QueueBacklog, QueuedChunk};
 
+use super::batch_starts::BatchStarts;
 use crate::instance::Instances;
 use crate::metrics::{Backlog, LocalGauges};
 
@@ -110,15 +111,15 @@ impl Instances {
     /// backlog. Returns the number of their messages. Messages of a started batch wait only from
     /// its start. So an earlier `since` is replaced by the time of the start.
     pub(super) async fn remove_drafts(&self, work: &mut Vec<QueueBacklog>) -> u64 {
-        let starts = self.batch_starts.read(&*self.node.store, work).await;
+        let starts = BatchStarts::read(&*self.node.store, work).await;
         let mut drafts = 0;
         work.retain_mut(|one| {
-            let Queue::Part(batch) = one.queue else {
+            if one.queue.batch().is_none() {
                 return true;
-            };
-            let start = starts.get(&batch);
+            }
+            let start = starts.due_since(one.queue, self.node.clock.now());
             match start {
-                Some(start) => one.since = one.since.max(*start),
+                Some(start) => one.since = one.since.max(start),
                 None => drafts += one.unsettled,
             }
             start.is_some()

@@ -87,6 +87,7 @@ impl InstanceTotals {
             | MessageEvent::Refused { .. }
             | MessageEvent::Scheduled(_)
             | MessageEvent::Due
+            | MessageEvent::Result(_)
             | MessageEvent::Delivered
             | MessageEvent::Read
             | MessageEvent::Cancelled

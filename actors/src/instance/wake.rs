@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 use zajil_model::id::{BatchId, InstanceId, Shard};
-use zajil_model::message::Queue;
 
 use super::Instances;
 use crate::runtime::EngineError;
@@ -79,7 +78,7 @@ impl Instances {
         for work in self.node.store.backlogs().await? {
             if of(work.instance.shard()) {
                 let parts = parts.entry(work.instance).or_default();
-                if let Queue::Part(batch) = work.queue {
+                if let Some(batch) = work.queue.batch().filter(|it| !parts.contains(it)) {
                     parts.push(batch);
                 }
             }

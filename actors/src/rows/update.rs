@@ -59,6 +59,21 @@ impl<V: Clone> TypedRow<V> {
     }
 }
 
+impl<V: Clone + Default> TypedRow<V> {
+    /// Like [`Self::update`], for a row that has the default value until it is first changed.
+    pub(crate) async fn update_default<E>(
+        &self,
+        store: &dyn RowStore,
+        change: impl Fn(&mut V) -> Result<(), E>,
+    ) -> Result<V, UpdateError<E>> {
+        if self.get_bytes(store).await?.is_none() {
+            store.write(vec![self.insert(&V::default())]).await?;
+        }
+        let put = move |value: &mut V| change(value).map(|()| Change::Put(Vec::new()));
+        Ok(self.update(store, put).await?.1)
+    }
+}
+
 impl<E> From<StoreError> for UpdateError<E> {
     fn from(error: StoreError) -> Self {
         Self::Store(error)

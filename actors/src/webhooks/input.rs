@@ -141,7 +141,7 @@ impl Webhooks {
         events: &BTreeSet<EventKind>,
     ) -> Result<(), EndpointError> {
         let is_new =
-            events_per_post > 1 || accept_redirects || events.contains(&EventKind::EndpointGap);
+            events_per_post > 1 || accept_redirects || events.iter().any(|it| !it.is_in_format_2());
         if is_new && self.0.context.node.format() < StoredFormat::V3 {
             return Err(EndpointError::EarlierRelease);
         }

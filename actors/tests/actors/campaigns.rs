@@ -17,7 +17,9 @@ use crate::support::{Frame, World, per_second};
 
 mod auto_pause;
 mod daily_limit;
+mod results;
 mod retries;
+mod rules;
 mod waits;
 
 const RATE: f64 = 80.0;
@@ -47,9 +49,11 @@ impl World {
                 language: "ar".into(),
                 category: TemplateCategory::Marketing,
                 status: TemplateStatus::Approved,
+                details: Default::default(),
                 components: r#"[{"type": "BODY", "text": "Hello"}]"#.into(),
             },
             parameters: Vec::new(),
+            components: None,
             replaces_line_breaks: false,
         }));
         new

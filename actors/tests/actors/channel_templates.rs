@@ -27,6 +27,7 @@ impl World {
             language: "ar".into(),
             category,
             status,
+            details: Default::default(),
             components: "[]".into(),
         });
     }

@@ -170,11 +170,13 @@ async fn estimate_respects_the_daily_limit_of_the_channel() {
         language: "en".into(),
         category: TemplateCategory::Marketing,
         status: TemplateStatus::Approved,
+        details: Default::default(),
         components: r#"[{"type":"BODY","text":"Hello"}]"#.into(),
     };
     new.text.channel_template = Some(Box::new(ChosenTemplate {
         template,
         parameters: Vec::new(),
+        components: None,
         replaces_line_breaks: false,
     }));
     let (batches, account) = (world.engine.batches(), world.account);

@@ -210,7 +210,10 @@ async fn paused(world: &World) -> BatchId {
 /// Returns the request that started the batch. Tests send it again after the pause, as if it
 /// arrived late.
 async fn late_start(world: &World, id: BatchId) -> SetPartState {
-    let now = part_state(world.store.as_ref(), id).await.unwrap().unwrap();
+    let now = part_state(world.store.as_ref(), id, world.instance.id)
+        .await
+        .unwrap()
+        .unwrap();
     SetPartState {
         account: world.account,
         instance: world.instance.id,
@@ -272,7 +275,10 @@ async fn pause_is_stored_after_a_resume_by_another_node() {
             .is_empty()
     );
 
-    let stored = part_state(world.store.as_ref(), id).await.unwrap().unwrap();
+    let stored = part_state(world.store.as_ref(), id, world.instance.id)
+        .await
+        .unwrap()
+        .unwrap();
     assert_eq!(stored.phase, PartPhase::Paused);
 }
 
@@ -477,6 +483,7 @@ async fn rows_that_arrive_after_a_cancel_are_cancelled() {
     tokio::time::sleep(Duration::from_secs(1)).await;
 
     let late = AppendPartRows {
+        zones: Default::default(),
         account: world.account,
         batch: id,
         instance: world.instance.id,

@@ -244,6 +244,7 @@ async fn retention_deletes_messages_of_any_age_and_format_but_no_opt_out() {
     let world = World::new(per_second(1.0)).await;
     let (now, account) = (world.clock.now(), world.account.get().to_be_bytes());
     let earlier = InboundRecord {
+        batch: None,
         id: MessageId::from_tick(Tick::at(now - DAY), world.instance.id.shard()),
         instance: world.instance.id,
         received_at: now - DAY,

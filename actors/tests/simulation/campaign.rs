@@ -9,7 +9,7 @@ use rand::Rng;
 use zajil_actors::batch::{BatchView, NewRow, RowErrors};
 use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::ReportEvents;
-use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
@@ -19,9 +19,10 @@ use zajil_model::pace::PaceSpec;
 use crate::customers::batch::SimulatedBatch;
 use crate::variant::Variant;
 use crate::world::World;
-use crate::world::setup::{create_batches, create_instances};
+use crate::world::setup::create_instances;
 use meta::{Callback, Fault, Meta};
 
+pub(crate) mod days;
 pub(crate) mod meta;
 
 const ROWS: u64 = 1_000;
@@ -47,7 +48,7 @@ struct Campaign {
 
 /// Returns how often the batch has paused by itself.
 pub(crate) fn run(seed: u64) -> Result<u32, String> {
-    let mut campaign = Campaign::start(seed);
+    let mut campaign = Campaign::start(seed, RATE, BatchRules::default(), 0);
     campaign.run_with_faults();
     let pauses = campaign.demand_progress()?;
     campaign.compare()?;
@@ -55,20 +56,33 @@ pub(crate) fn run(seed: u64) -> Result<u32, String> {
 }
 
 impl Campaign {
-    fn start(seed: u64) -> Self {
+    /// The wall clocks are `ahead` seconds ahead of those of other runs.
+    fn start(seed: u64, rate: f64, rules: BatchRules, ahead: i64) -> Self {
         let mut world = World::new(seed, Variant::Whole, false);
         let meta = Meta::new(world.wire.clone(), Arc::clone(&world.oracle));
         world.meta = Some(Arc::clone(&meta));
         world.start(NodeId(1));
         world.start(NodeId(2));
+        world
+            .nodes
+            .values()
+            .for_each(|process| process.clock.wall_off(ahead));
         world.settle_in();
         let plan = SimulatedBatch::plan(&mut world.random);
         let started = world.ask(NodeId(1), ASK_TIMEOUT * 4, |engine| async move {
-            let paces = vec![PaceSpec::per_second(RATE)];
+            let paces = vec![PaceSpec::per_second(rate)];
             let (account, instances) = create_instances(&engine, paces).await;
-            let batch = create_batches(&engine, account, vec![(plan, instances.clone())]).await;
-            upload_and_start(&engine, account, batch[0].id).await;
-            (instances, (account, batch[0].id))
+            let mut new = SimulatedBatch::new_batch(&plan, &instances);
+            new.rules = rules;
+            let batch = engine
+                .batches()
+                .create(account, new)
+                .await
+                .expect("a batch is created")
+                .record
+                .id;
+            upload_and_start(&engine, account, batch).await;
+            (instances, (account, batch))
         });
         let (instances, batch) = started.expect("a batch starts without faults");
         let instances = instances.into_iter().map(|it| (it.id, it)).collect();
@@ -221,9 +235,10 @@ impl Campaign {
 }
 
 async fn upload_and_start(engine: &Engine, account: AccountId, id: BatchId) {
-    let row = |n| {
+    let row = |n: u64| {
+        let (prefix, _) = days::AREAS[n as usize % days::AREAS.len()];
         Ok::<_, RowErrors>(NewRow {
-            recipient: format!("+96650{n:07}").parse().expect("a phone number"),
+            recipient: format!("{prefix}{n:07}").parse().expect("a phone number"),
             variables: vec![("name".to_owned(), "Sara".to_owned())],
             content: None,
             client_ref: None,

@@ -181,6 +181,19 @@ fn campaign_goes_on_when_the_faults_of_meta_have_ended() {
     assert!(count == 1 || pauses > 0, "no batch has paused by itself");
 }
 
+#[test]
+fn campaign_keeps_its_sending_hours_for_days() {
+    let (first, count) = seeds();
+    for seed in first..first + count.div_ceil(3 * SEEDS_PER_CAMPAIGN) {
+        let hours = campaign::days::run(seed)
+            .unwrap_or_else(|what| panic!("ZAJIL_TEST_SEED={seed}: {what}"));
+        assert!(
+            hours >= 30,
+            "ZAJIL_TEST_SEED={seed}: the last row went after {hours} hours"
+        );
+    }
+}
+
 /// Runs a seed in a new process and returns its trace. The lines are sorted because events at the
 /// same instant have no fixed order. For example, the actor library chooses the order in which
 /// actors stop.

@@ -14,7 +14,7 @@ use zajil_model::webhook::{DisabledReason, Gap};
 use crate::api_time::ApiTime;
 use crate::integration::batches::troubles;
 use crate::integration::inbound::{Inbound, InboundFile};
-use crate::integration::instances::{HoldShown, InstanceName};
+use crate::integration::instances::{HoldShown, InstanceName, WarningShown};
 use crate::integration::message_views::{InstanceNames, MessageStatus};
 use crate::integration::stats::{Counts, counts};
 use crate::request::RequestUrl;
@@ -134,19 +134,23 @@ pub(super) struct InstanceData {
     /// otherwise the JSON object would contain the key `reason` twice.
     #[serde(flatten)]
     hold: Option<HoldShown>,
+    #[serde(flatten)]
+    warning: Option<WarningShown>,
 }
 
 impl InstanceData {
     pub(super) fn new(event: &EventDetails, id: InstanceId, change: &InstanceEvent) -> Self {
-        let (reason, hold) = match change {
-            InstanceEvent::Connected => (None, None),
-            InstanceEvent::Disconnected(reason) => (Some(reason.label()), None),
-            InstanceEvent::Restricted(hold) => (None, Some(HoldShown::from(hold))),
+        let (reason, hold, warning) = match change {
+            InstanceEvent::Connected => (None, None, None),
+            InstanceEvent::Disconnected(reason) => (Some(reason.label()), None, None),
+            InstanceEvent::Restricted(hold) => (None, Some(hold.into()), None),
+            InstanceEvent::Warned(warning) => (None, None, Some(warning.into())),
         };
         Self {
             instance: InstanceNames::of(event.instance.as_slice()).name(id),
             reason,
             hold,
+            warning,
         }
     }
 }

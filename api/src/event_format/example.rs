@@ -11,6 +11,7 @@ use zajil_actors::media::{InboundFile, StoredMedia};
 use zajil_actors::webhooks::EventDetails;
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
+use zajil_model::channel_warning::{ChannelWarning, WarningKind};
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::{AccountId, BatchId, EndpointId, InstanceId, MediaId, MessageId, RequestId};
 use zajil_model::inbound::{InboundMedia, InboundMessage, Sender};
@@ -60,6 +61,11 @@ pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
             },
             until: now,
         })),
+        EventKind::InstanceWarned => {
+            let text = "The template autumn_offer (en_US) has fallen to low quality.";
+            let warning = ChannelWarning::new(WarningKind::TemplateQuality, text, now);
+            instance_event(InstanceEvent::Warned(warning))
+        }
         EventKind::BatchStarted | EventKind::BatchProgress => batch_event(BatchState::Running),
         EventKind::BatchFinished => batch_event(BatchState::Finished),
         EventKind::RecipientOptedOut => AccountEvent::OptedOut {
@@ -217,6 +223,7 @@ fn message() -> Message {
 
 fn inbound(now: Timestamp) -> InboundRecord {
     InboundRecord {
+        batch: None,
         id: MESSAGE,
         instance: INSTANCE,
         received_at: now,

@@ -11,6 +11,7 @@ use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 
+use super::instances::pacing::Rate;
 use super::stats::{Counts, InstanceStats, counts};
 use super::suppressions::status;
 use crate::api_time::{ApiTime, optional_time};
@@ -23,15 +24,24 @@ use crate::request::{PathParam, RequestUrl, WriteRequest};
 use crate::state::ApiState;
 use crate::validate;
 use auto_pause::AutoPauseRules;
+use hours::{SendingHours, TimeZoneRows};
+use results::{ButtonLabels, ButtonTaps, Cost};
 use troubles::{BatchPause, BatchWait, FailedRows};
+use zajil_model::results::MessageResult;
 
+pub(crate) mod audience;
 pub(crate) mod auto_pause;
 pub(crate) mod create;
+pub(crate) mod hours;
 pub(crate) mod new_batch;
 pub(crate) mod preview;
+pub(crate) mod results;
 pub(crate) mod retry;
+pub(crate) mod rules;
 pub(crate) mod template;
+pub(crate) mod test_send;
 pub(crate) mod troubles;
+pub(crate) mod update;
 mod warnings;
 
 /// A batch in a list.
@@ -79,6 +89,13 @@ pub(crate) struct BatchSummary {
     ended_at: Option<ApiTime>,
     /// Your own rules for pausing the batch.
     auto_pause: Option<AutoPauseRules>,
+    /// Local times at which rows are sent.
+    sending_hours: Option<SendingHours>,
+    /// Time at which unsent rows expire.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    end_at: Option<ApiTime>,
+    /// Highest rate of all its instances together.
+    rate: Option<Rate>,
     /// Id of the batch whose rows this one sends again.
     retry_of: Option<u64>,
     /// Earliest start of a retry, if WhatsApp asks for a wait.
@@ -112,7 +129,10 @@ impl BatchSummary {
             created_at: ApiTime(record.life.created_at),
             started_at: optional_time(record.life.started_at),
             ended_at: optional_time(record.life.ended_at),
-            auto_pause: AutoPauseRules::of(&record.auto_pause),
+            auto_pause: AutoPauseRules::of(&record.rules.auto_pause),
+            sending_hours: record.rules.hours.as_deref().map(SendingHours::from),
+            end_at: optional_time(record.rules.end_at),
+            rate: record.rules.rate.map(Rate::from),
             retry_of: record.retry_of.map(|retry| retry.batch.get()),
             not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
         }
@@ -161,13 +181,28 @@ pub(crate) struct BatchDetail {
     /// Ids of the batches that send its rows again, oldest first.
     #[schema(required = false)]
     retries: Vec<u64>,
+    /// Unsettled rows by time zone, if the batch has sending hours.
+    #[schema(required = false)]
+    time_zones: Vec<TimeZoneRows>,
+    /// Rows whose recipient wrote back or tapped a button.
+    #[schema(required = false)]
+    replies: u64,
+    /// Rows by the first button that their recipient tapped.
+    #[schema(required = false)]
+    button_taps: Vec<ButtonTaps>,
+    /// Rows whose recipient then opted out.
+    #[schema(required = false)]
+    opt_outs: u64,
+    /// What Meta charges for the rows that are delivered so far.
+    cost: Option<Cost>,
     /// With status 202: the instances that have not confirmed the change yet.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     missing: Vec<String>,
 }
 
 impl BatchDetail {
-    fn new(api: &ApiState, view: &BatchView, missing: Vec<String>) -> Self {
+    async fn new(api: &ApiState, view: &BatchView, missing: Vec<String>) -> Self {
+        let cost = Cost::estimate(api, view.record.account, view.results.charges().collect()).await;
         let name_of = |id| {
             let sender = view
                 .record
@@ -201,6 +236,11 @@ impl BatchDetail {
             waiting: view.waiting.iter().map(wait).collect(),
             failures: view.failures.iter().map(failed).collect(),
             held_back: view.held_back,
+            time_zones: view.zones.iter().map(TimeZoneRows::from).collect(),
+            replies: view.results.of(MessageResult::Replied),
+            button_taps: ButtonLabels::of(&view.record.text).taps(&view.results),
+            opt_outs: view.results.of(MessageResult::OptedOut),
+            cost: Some(cost),
             retries: view.retries.iter().map(|id| id.get()).collect(),
             missing,
         }
@@ -272,7 +312,7 @@ pub(crate) async fn get_batch(
 ) -> HandlerResult {
     let id = find(&api, &caller, &id).await?;
     let view = api.engine.batches().get(caller.account, id).await?;
-    envelope::data(BatchDetail::new(&api, &view, Vec::new())).answer()
+    envelope::data(BatchDetail::new(&api, &view, Vec::new()).await).answer()
 }
 
 /// Starts a batch.
@@ -397,7 +437,7 @@ async fn change(
                 warnings.extend(warnings::at_start(api, &view).await);
             }
             let code = status(&barrier, StatusCode::OK);
-            envelope::data(BatchDetail::new(api, &view, barrier.missing))
+            envelope::data(BatchDetail::new(api, &view, barrier.missing).await)
                 .status(code)
                 .message(format!("Batch {}", command.participle()))
                 .warnings(warnings)

@@ -217,6 +217,7 @@ async fn validate_item(
         on_ambiguous: own_delivery.on_ambiguous,
         purpose: own_delivery.purpose.or(delivery.purpose),
         reply_to: own_delivery.reply_to.take(),
+        link_preview: delivery.link_preview,
     };
     if optouts.suppresses(&recipient, delivery.purpose.unwrap_or(Purpose::Service)) {
         report.add_error("recipient", "has opted out.");

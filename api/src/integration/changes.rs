@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
 use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
 
+use super::instances::WarningShown;
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, FeedGrant};
 use crate::envelope::{self, Data, HandlerResult};
@@ -19,10 +20,11 @@ const MAX_CHANGES: i64 = 1_000;
 const DEFAULT_CHANGES: i64 = 100;
 
 /// Values of the parameter `types`.
-pub(crate) const TYPES: [(&str, FeedType); 5] = [
+pub(crate) const TYPES: [(&str, FeedType); 6] = [
     ("message.status", FeedType::Status),
     ("message.received", FeedType::Received),
     ("instance.status", FeedType::Instance),
+    ("instance.warned", FeedType::Warning),
     ("batch.status", FeedType::Batch),
     ("recipient.opted_out", FeedType::OptedOut),
 ];
@@ -30,14 +32,14 @@ pub(crate) const TYPES: [(&str, FeedType); 5] = [
 /// A new status of a message, an inbound message, or another event.
 #[derive(Debug, Default, Serialize, ToSchema)]
 pub(crate) struct Change {
-    /// `message.status`, `message.received`, `instance.status`, `batch.status` or
+    /// `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status` or
     /// `recipient.opted_out`.
     #[schema(format = "ChangeType")]
     r#type: &'static str,
     /// Id of the message. `GET /messages/inbound/{id}` shows an inbound one.
     #[serde(skip_serializing_if = "Option::is_none")]
     message_id: Option<u64>,
-    /// Id of the instance that was connected, disconnected or restricted.
+    /// Id of the instance that was connected, disconnected, restricted or warned.
     #[serde(skip_serializing_if = "Option::is_none")]
     instance_id: Option<u64>,
     /// Id of the batch.
@@ -60,6 +62,9 @@ pub(crate) struct Change {
     #[schema(format = "ChangeScope")]
     #[serde(skip_serializing_if = "Option::is_none")]
     scope: Option<&'static str>,
+    /// The warning of the channel.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<WarningShown>,
     /// Time of the change.
     #[schema(value_type = String, format = DateTime)]
     at: ApiTime,
@@ -96,7 +101,6 @@ impl Change {
                 ..Self::default()
             },
             AccountEvent::Instance { instance, event } => Self {
-                r#type: "instance.status",
                 instance_id: Some(instance.get()),
                 ..Self::of_instance(at, event)
             },
@@ -121,6 +125,14 @@ impl Change {
 
     fn of_instance(at: ApiTime, event: &InstanceEvent) -> Self {
         let (status, reason, scope) = match event {
+            InstanceEvent::Warned(warning) => {
+                return Self {
+                    r#type: "instance.warned",
+                    warning: Some(warning.into()),
+                    at,
+                    ..Self::default()
+                };
+            }
             InstanceEvent::Connected => ("connected", None, None),
             InstanceEvent::Disconnected(reason) => ("disconnected", Some(reason.label()), None),
             InstanceEvent::Restricted(hold) => {
@@ -129,6 +141,7 @@ impl Change {
             }
         };
         Self {
+            r#type: "instance.status",
             status: Some(status),
             reason,
             scope,
@@ -172,7 +185,7 @@ fn types(value: JsonValue<'_>) -> Result<Vec<FeedType>, FieldError> {
     params(
         ("after" = Option<String>, Query, description = "The next_cursor of the previous response"),
         ("limit" = Option<u64>, Query, description = "Maximum number of changes: 100 by default, at most 1000"),
-        ("types" = Option<String>, Query, description = "Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out"),
+        ("types" = Option<String>, Query, description = "Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out"),
     ),
     responses((status = 200, body = Data<Changes>, description = "The changes after the cursor."))
 )]

@@ -42,6 +42,9 @@ impl<'a> ChannelRules<'a> {
                          groups and hidden ids.";
             return Err(ApiError::field("message_key.remoteJid", error));
         }
+        if matches!(message.payload, Payload::TextWithPreview(_)) {
+            self.check_link_preview()?;
+        }
         if self.capabilities.names_messages {
             if let Payload::Reaction(reaction) = &mut message.payload {
                 let id = self.channel_id("message_key", &reaction.key.id).await?;
@@ -57,6 +60,17 @@ impl<'a> ChannelRules<'a> {
 
     pub(crate) fn warning(&self, message: &Message) -> Option<String> {
         self.channel.warning(message).map(str::to_owned)
+    }
+
+    fn check_link_preview(&self) -> Result<(), ApiError> {
+        let error = if self.capabilities.is_device {
+            "is not supported by linked phones: leave it out."
+        } else if !self.api.engine.channel_management().are_nodes_upgraded() {
+            "needs version 0.3 on all nodes: finish the upgrade."
+        } else {
+            return Ok(());
+        };
+        Err(ApiError::field("link_preview", error))
     }
 
     async fn channel_id(&self, field: &str, named: &str) -> Result<Box<str>, ApiError> {

@@ -21,6 +21,9 @@ use crate::validate::typed::request_body;
 use crate::validate::values::IdOrName;
 use crate::validate::{self, field};
 
+pub(crate) mod change;
+pub(crate) mod submit;
+
 /// A template that is stored at a channel, such as WhatsApp.
 #[derive(Debug, Serialize, ToSchema)]
 pub(crate) struct ListedChannelTemplate {
@@ -36,6 +39,12 @@ pub(crate) struct ListedChannelTemplate {
     /// `approved`, `pending`, `rejected`, `paused` or `disabled`.
     #[schema(format = "TemplateStatus")]
     status: &'static str,
+    /// How recipients take the template: `high`, `medium` or `low`. `null` until enough have got it.
+    quality: Option<Box<str>>,
+    /// Why the channel rejected the template, such as `incorrect_category`.
+    rejection_reason: Option<Box<str>>,
+    /// What you can do if the template cannot be sent, or its quality is low.
+    remedy: Option<&'static str>,
     /// Names that `parameters` of a message must have.
     parameters: Vec<String>,
     /// Parts of the template, in the channel's own format.
@@ -51,6 +60,9 @@ impl ListedChannelTemplate {
             language: template.language.clone(),
             category: template.category.label(),
             status: template.status.label(),
+            quality: template.details.quality.clone(),
+            rejection_reason: template.details.rejection_reason.clone(),
+            remedy: template.remedy(),
             parameters: TemplateSlots::of(template)
                 .names()
                 .map(str::to_owned)
@@ -107,8 +119,7 @@ pub(crate) async fn list_channel_templates(
 
 /// Reads the templates of an instance from its channel.
 ///
-/// The instance needs the channel `cloud`: the simulator refuses this with
-/// `unsupported_by_channel`.
+/// The instance needs the channel `cloud`, or `simulator`, which has sample templates.
 #[utoipa::path(
     post, path = "/sync", operation_id = "sync_channel_templates", tag = "Templates",
     request_body = SyncTemplates,

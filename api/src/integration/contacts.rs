@@ -21,6 +21,7 @@ use crate::validate::typed::request_body;
 use crate::validate::values::{Text, WrittenAddress};
 use crate::validate::{self, ValidationReport, field};
 
+pub(crate) mod groups;
 pub(crate) mod import;
 
 /// Maximum length of a name or label.

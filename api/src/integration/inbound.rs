@@ -72,6 +72,8 @@ pub(crate) struct Inbound {
     channel_object: Option<Value>,
     /// Id of your message that this one replies to, or of the poll of a `poll_vote`.
     reply_to: Option<u64>,
+    /// Id of the batch for which this message counts as a reply.
+    batch_id: Option<u64>,
     /// Id of the inbound message that an `edit` or a `delete` changes.
     target: Option<u64>,
     /// The choices of a `poll_vote`. Empty if the person has withdrawn their vote.
@@ -152,6 +154,7 @@ impl Inbound {
         Self {
             id: record.id.get(),
             reply_to: earlier.filter(|_| !is_change),
+            batch_id: record.batch.map(|batch| batch.get()),
             target: earlier.filter(|_| is_change),
             options: is_vote.then_some(message.options),
             group_id: message.group.map(|id| id.to_string()),

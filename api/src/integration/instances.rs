@@ -23,9 +23,11 @@ use crate::validate::values::IdOrName;
 pub(crate) mod commands;
 pub(crate) mod pacing;
 mod view;
+mod warnings;
 
 pub(crate) use view::{HoldShown, InstanceDetail, InstanceName, TransportSettings};
 use view::{InstanceStatus, InstanceSummary};
+pub(crate) use warnings::WarningShown;
 
 /// Error for the field `instance`.
 pub(crate) const UNKNOWN_INSTANCE: &str = "is not the id or name of one of your instances.";
@@ -98,7 +100,9 @@ pub(crate) async fn instance_response(
 ) -> Data<InstanceDetail> {
     let view = api.engine.instances().instance_view(instance).await;
     let code = status(&barrier, StatusCode::OK);
-    envelope::data(InstanceDetail::new(api, instance, &view, barrier.missing)).status(code)
+    let warnings = warnings::of(api, instance).await;
+    let detail = InstanceDetail::new(api, instance, &view, warnings, barrier.missing);
+    envelope::data(detail).status(code)
 }
 
 /// Lists the instances of the account.
@@ -115,9 +119,15 @@ pub(crate) async fn list_instances(
         .iter()
         .map(|instance| api.engine.instances().session_status(instance));
     let statuses = futures_util::future::join_all(statuses).await;
+    let warned = api
+        .engine
+        .directory()
+        .warned_instances(caller.account)
+        .await?;
+    let warned = |id| warned.get(&id).map_or(&[][..], Vec::as_slice);
     let listed = instances.iter().zip(&statuses);
     let listed: Vec<InstanceSummary> = listed
-        .map(|(instance, status)| InstanceSummary::new(instance, status))
+        .map(|(instance, status)| InstanceSummary::new(instance, status, warned(instance.id)))
         .collect();
     envelope::data(listed).answer()
 }

@@ -58,6 +58,7 @@ pub(crate) struct DeliveryOptions {
     pub(crate) purpose: Option<Purpose>,
     /// Id of the message to quote.
     pub(crate) reply_to: Option<Box<str>>,
+    pub(crate) link_preview: bool,
 }
 
 impl DeliveryOptions {
@@ -224,6 +225,10 @@ pub(crate) fn message(
     delivery: DeliveryOptions,
     client_ref: Option<Box<str>>,
 ) -> Message {
+    let payload = match payload {
+        Payload::Text(text) if delivery.link_preview => Payload::TextWithPreview(text),
+        other => other,
+    };
     Message {
         recipient,
         payload,

@@ -93,7 +93,11 @@ impl From<RefusedRow> for RefusedRowBody {
 }
 
 impl UploadResult {
-    fn new(upload: UploadProgress, hidden: u64, empty_values: BTreeMap<String, u64>) -> Self {
+    pub(crate) fn new(
+        upload: UploadProgress,
+        hidden: u64,
+        empty_values: BTreeMap<String, u64>,
+    ) -> Self {
         let UploadProgress {
             progress,
             first_refusals,

@@ -61,6 +61,10 @@ pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
         (Some(WaitDetail::Slowed), _) => {
             "Sending is slowed down, because statuses arrive faster than they are stored."
         }
+        (Some(WaitDetail::BatchRate), _) => {
+            "Rows go out in turn, at most at the rate of their batch."
+        }
+        (None, WaitReason::SendingHours) => "The local time is outside the sending hours.",
         (Some(WaitDetail::Outage), _) => {
             "WhatsApp's responses have no outcome. Sending continues when a probe and one message \
              have succeeded."

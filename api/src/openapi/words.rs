@@ -11,13 +11,16 @@ use std::collections::BTreeSet;
 use zajil_actors::directory::Permission;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseRule;
+use zajil_model::batch::hours::DAYS;
 use zajil_model::channel_template::{TemplateCategory, TemplateStatus};
+use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::HoldScope;
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::{Lane, MediaKind};
 use zajil_model::pairing::PairingFailure;
 use zajil_model::refusal::Reason;
+use zajil_model::results::PriceCategory;
 use zajil_model::wait::WaitReason;
 use zajil_model::webhook::{EventKind, StatusEvents};
 
@@ -122,6 +125,10 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
         ("PausedBy", vec!["client", "rule"]),
         ("PauseRule", PauseRule::ALL.map(PauseRule::label).into()),
         ("Permission", Permission::ALL.map(Permission::label).into()),
+        (
+            "PriceCategory",
+            PriceCategory::ALL.map(PriceCategory::label).into(),
+        ),
         ("Priority", words_of(PRIORITIES)),
         ("Purpose", words_of(PURPOSES)),
         ("RateUnit", words_of(UNITS)),
@@ -139,7 +146,12 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
             TemplateStatus::ALL.map(TemplateStatus::label).into(),
         ),
         ("TypingState", words_of(TYPING_STATES)),
+        (
+            "WarningKind",
+            WarningKind::ALL.map(WarningKind::label).into(),
+        ),
         ("WaitReason", WaitReason::ALL.map(WaitReason::label).into()),
+        ("Weekday", DAYS.into()),
     ]
 }
 

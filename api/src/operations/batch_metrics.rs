@@ -1,13 +1,15 @@
-//! Prometheus metrics of single batches: state, messages by status, and sending rate.
+//! Prometheus metrics of single batches: state, messages by status, sending rate and results.
 
 use zajil_actors::batch::BatchFigures;
 use zajil_model::lifecycle::Status;
+use zajil_model::results::MessageResult;
 
 use super::exposition::{Exposition, Kind};
 
 const STATE: &str = "zajil_batch_state";
 const MESSAGES: &str = "zajil_batch_messages";
 const RATE: &str = "zajil_batch_rate";
+const RESULTS: &str = "zajil_batch_results";
 
 pub(super) fn exposition(all: &[BatchFigures]) -> String {
     let mut page = Exposition::default();
@@ -37,6 +39,26 @@ pub(super) fn exposition(all: &[BatchFigures]) -> String {
     for batch in all {
         let (id, name) = (batch.id.to_string(), batch.name.as_str());
         page.sample(RATE, &[("id", id.as_str()), ("name", name)], batch.rate);
+    }
+    let help = "Rows of the batch with a reply, a button tap, an opt-out or a charge.";
+    page.begin(RESULTS, Kind::Gauge, help);
+    for BatchFigures {
+        id, name, results, ..
+    } in all
+    {
+        let id = id.to_string();
+        for (kind, count) in [
+            ("reply", results.of(MessageResult::Replied)),
+            ("button_tap", results.taps().map(|(_, count)| count).sum()),
+            ("opt_out", results.of(MessageResult::OptedOut)),
+            ("billable", results.charges().map(|(_, count)| count).sum()),
+        ] {
+            page.sample(
+                RESULTS,
+                &[("id", id.as_str()), ("name", name), ("kind", kind)],
+                count as f64,
+            );
+        }
     }
     page.into_text()
 }

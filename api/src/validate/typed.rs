@@ -73,6 +73,73 @@ impl<T: FromValue> FromMember for Option<Option<T>> {
     }
 }
 
+/// An object in an update, like `Option<Option<T>>` for a value. Unknown fields in it are refused.
+#[derive(Debug)]
+pub(crate) struct Setting<T>(pub(crate) Option<Option<T>>);
+
+impl<T> Default for Setting<T> {
+    fn default() -> Self {
+        Self(None)
+    }
+}
+
+impl<T> Setting<T> {
+    /// Reads null as absent, as in a request that creates something.
+    pub(crate) fn without_null(self) -> Self {
+        Self(self.0.filter(Option::is_some))
+    }
+}
+
+impl<T: FromObject> FromMember for Setting<T> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+        from_parts(value)
+    }
+
+    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
+        if form.has(name) {
+            Self(form.nested(name, read_strictly).map(Some))
+        } else {
+            Self(form.take_member(name).map(|_| None))
+        }
+    }
+}
+
+/// An optional list of at most `MAX` items. Unknown fields in them are refused.
+#[derive(Debug, serde::Serialize)]
+pub(crate) struct Items<T, const MAX: usize>(pub(crate) Option<Vec<T>>);
+
+impl<T, const MAX: usize> Default for Items<T, MAX> {
+    fn default() -> Self {
+        Self(None)
+    }
+}
+
+impl<T: FromObject, const MAX: usize> FromMember for Items<T, MAX> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+        from_parts(value)
+    }
+
+    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
+        let items = form.items(name, |value, path, report| {
+            Some(read_strictly(&mut ObjectReader::new(value, path, report)))
+        });
+        if items
+            .as_ref()
+            .is_some_and(|items| !(1..=MAX).contains(&items.len()))
+        {
+            form.error(name, format!("must have 1 to {MAX} items."));
+        }
+        Self(items.map(|items| items.into_iter().flatten().collect()))
+    }
+}
+
+/// Reads an object in which a misspelt field would do harm if it were ignored.
+pub(crate) fn read_strictly<T: FromObject>(form: &mut ObjectReader<'_, '_>) -> T {
+    let object = T::read(form);
+    form.refuse_others("is not known: check its spelling in /docs.");
+    object
+}
+
 /// A required list of objects.
 impl<T: FromObject> FromMember for Vec<T> {
     fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {

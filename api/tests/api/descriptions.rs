@@ -187,9 +187,10 @@ async fn send_examples(path: &str, base: &str) -> usize {
                 let answer = server.send(request.body(Body::from(body)).unwrap()).await;
                 // The example batch has not ended, so a retry gets no further than its state.
                 // Nor does an edit, unless the example message has been sent meanwhile.
-                let needs_state = path.contains("/retry") || path.ends_with("/edit");
+                let needs_state = path.contains("/retry") || path == "/messages/{id}/edit";
+                // Only routes of an instance itself may need a real number.
                 let is_good = answer.status.is_success()
-                    || answer.code() == "unsupported_by_channel"
+                    || (collection == "instances" && answer.code() == "unsupported_by_channel")
                     || (needs_state && answer.code() == "wrong_state");
                 assert!(is_good, "{method} {called}: {}", answer.text);
                 if let Some(id) = answer.data()["id"]

@@ -1,7 +1,9 @@
 //! Tests of the HTTP APIs as clients see them, with an engine and a store in memory.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod batch_rules;
 mod batches;
+mod channel_templates;
 mod days;
 mod descriptions;
 mod errors;

@@ -89,17 +89,20 @@ async fn wrong_instance_of_a_template_is_reported_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn template_to_a_channel_without_templates_names_the_channel() {
+async fn link_preview_is_stored_for_texts_and_bulks() {
     let server = TestServer::new().await;
-    let body = json!({
-        "instance": "my-instance", "recipient": "+966501234567", "name": "offer",
-    });
+    let mut one = text("https://shop.example");
+    one["link_preview"] = json!(true);
+    let mut bulk = one.clone();
+    bulk["messages"] = json!([{ "recipient": bulk["recipient"].take() }]);
 
-    let answer = server.post("/messages/send-template", body).await;
+    let one = server.post("/messages/send", one).await.data();
+    let bulk = server.post("/messages/send-bulk", bulk).await.data();
 
-    assert_eq!(answer.code(), "unsupported_by_channel");
-    let words = "channel simulator of this instance has no templates";
-    assert!(answer.text.contains(words), "{}", answer.text);
+    for id in [&one["message_id"], &bulk["results"][0]["message_id"]] {
+        let message = server.get(&format!("/messages/{id}")).await.data();
+        assert_eq!(message["payload"]["link_preview"], true, "{message}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

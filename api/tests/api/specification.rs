@@ -59,6 +59,10 @@ const RELEASED: &str = "
     GET /integration/v1/templates/{id}
     GET /integration/v1/channel-templates
     POST /integration/v1/channel-templates/sync
+    POST /integration/v1/channel-templates
+    POST /integration/v1/channel-templates/edit
+    POST /integration/v1/channel-templates/unpause
+    POST /integration/v1/channel-templates/delete
     POST /integration/v1/batches
     GET /integration/v1/batches
     GET /integration/v1/batches/{id}

@@ -7,13 +7,10 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use hdrhistogram::Histogram;
 use serde_json::{Value, json};
-use zajil_actors::batch::{BLOCK_ROWS, BatchText, Duplicates, NewBatch, NewRow, RowErrors};
-use zajil_model::batch::BatchCommand;
-use zajil_model::batch::auto_pause::AutoPause;
+use zajil_model::batch::{BatchCommand, BatchRules};
 use zajil_model::id::BatchId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
-use zajil_model::message::OnAmbiguous;
 
 use crate::measure::micros;
 use crate::result::{BenchResult, Goal};
@@ -60,7 +57,15 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     tokio::time::sleep(Duration::from_secs(1)).await;
     let without = waits(&node, &small, None).await?;
     let rows = run.count(1_000_000, 50_000);
-    let batch = upload(&node, &big, rows).await?;
+    let batch = {
+        let mut generator = MessageGenerator::new(0);
+        node.upload(
+            std::slice::from_ref(&big),
+            BatchRules::default(),
+            (0..rows).map(|_| generator.phone()),
+        )
+        .await?
+    };
     let with = waits(&node, &small, Some(batch)).await?;
     let view = node.engine.batches().get(node.account, batch).await?;
     let details = json!({
@@ -127,45 +132,4 @@ async fn waits(
         }
     }
     Ok(SenderWaits { all, first })
-}
-
-/// Uploads a batch for one instance, ready to start.
-async fn upload(node: &TestNode, big: &Arc<Instance>, rows: usize) -> Result<BatchId> {
-    let new = NewBatch {
-        name: "everybody".to_owned(),
-        instances: vec![big.clone()],
-        text: BatchText {
-            content: "Hello {{name}}, the new season begins on Sunday.".to_owned(),
-            ..BatchText::default()
-        },
-        ttl_seconds: None,
-        start_at: None,
-        deadline: None,
-        duplicates: Duplicates::Keep,
-        on_ambiguous: OnAmbiguous::default(),
-        country: None,
-        recipient_column: None,
-        auto_pause: AutoPause::default(),
-    };
-    let batches = node.engine.batches();
-    let batch = batches.create(node.account, new).await?.record.id;
-    let mut upload = batches.upload(node.account, batch, 0).await?;
-    let mut generator = MessageGenerator::new(0);
-    for block in 0..rows.div_ceil(BLOCK_ROWS) {
-        let count = BLOCK_ROWS.min(rows - block * BLOCK_ROWS);
-        let row = |_| -> Result<NewRow, RowErrors> {
-            Ok(NewRow {
-                recipient: generator.phone().into(),
-                variables: vec![("name".to_owned(), "Maria".to_owned())],
-                content: None,
-                client_ref: None,
-            })
-        };
-        upload.append_rows((0..count).map(row).collect()).await?;
-    }
-    drop(upload);
-    batches
-        .command(node.account, batch, BatchCommand::Seal)
-        .await?;
-    Ok(batch)
 }

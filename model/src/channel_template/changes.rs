@@ -122,6 +122,7 @@ mod tests {
             language: "ar".into(),
             category,
             status,
+            details: Default::default(),
             components: "[]".into(),
         }
     }

@@ -34,6 +34,9 @@ pub struct TemplateSlots {
     lengths: Vec<Length>,
     unsupported: Option<&'static str>,
     has_gif: bool,
+    cards: usize,
+    /// Whether each message states when its offer ends.
+    has_expiration: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -62,8 +65,15 @@ impl TemplateSlots {
                         found.add_button(index, button, is_login);
                     }
                 }
-                "CAROUSEL" => found.unsupported = Some("a carousel"),
-                "LIMITED_TIME_OFFER" => found.unsupported = Some("a limited-time offer"),
+                "CAROUSEL" => {
+                    found.unsupported = Some("a carousel");
+                    found.cards = cards(component);
+                }
+                "LIMITED_TIME_OFFER" => {
+                    found.unsupported = Some("a limited-time offer");
+                    found.has_expiration =
+                        component["limited_time_offer"]["has_expiration"] == true;
+                }
                 _ => {}
             }
         }
@@ -88,7 +98,8 @@ impl TemplateSlots {
 
     /// Whether both templates need the same parameters. Their texts may differ.
     pub fn has_same_variables(&self, other: &Self) -> bool {
-        self.unsupported == other.unsupported && self.required().eq(other.required())
+        let others = |it: &Self| (it.unsupported, it.cards, it.has_expiration);
+        others(self) == others(other) && self.required().eq(other.required())
     }
 
     /// Returns the kind of file that the header shows.
@@ -125,7 +136,13 @@ impl TemplateSlots {
         let parts = parts.map(|slots| slots[0].part);
         let is_given = |part: Part| components.iter().any(|component| part.is_in(component));
         let missing = parts.filter(|part| part.is_required() && !is_given(*part));
-        missing.map(Part::name).collect()
+        let mut missing: Vec<String> = missing.map(Part::name).collect();
+        let given_cards = components.iter().map(cards).sum();
+        missing.extend((given_cards..self.cards).map(|index| format!("card {index}")));
+        if self.has_expiration && !components.iter().any(|it| kind(it) == "LIMITED_TIME_OFFER") {
+            missing.push("limited_time_offer".to_owned());
+        }
+        missing
     }
 
     fn required(&self) -> impl Iterator<Item = &Slot> {
@@ -163,7 +180,7 @@ impl TemplateSlots {
                 }
             }
             "PRODUCT" => self.unsupported = Some("a product"),
-            "GIF" => self.has_gif = true,
+            "GIF" => (self.has_gif, self.unsupported) = (true, Some("a GIF")),
             _ => {}
         }
     }
@@ -217,22 +234,26 @@ impl Slot {
 }
 
 /// Returns the type of a component or button in capitals. Meta uses lower and upper case.
-fn kind(component: &Value) -> String {
+pub(super) fn kind(component: &Value) -> String {
     let kind = component["type"].as_str().unwrap_or_default();
     kind.to_ascii_uppercase()
 }
 
+fn cards(component: &Value) -> usize {
+    component["cards"].as_array().map_or(0, Vec::len)
+}
+
 /// Returns the name of a variable, unless it is a number.
-fn named(name: &str) -> Option<&str> {
+pub(super) fn named(name: &str) -> Option<&str> {
     (!name.bytes().all(|byte| byte.is_ascii_digit())).then_some(name)
 }
 
 /// Returns the names between double braces.
-fn variables(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn variables(text: &str) -> impl Iterator<Item = &str> {
     between_braces(text).map(str::trim)
 }
 
-fn between_braces(text: &str) -> impl Iterator<Item = &str> {
+pub(super) fn between_braces(text: &str) -> impl Iterator<Item = &str> {
     let parts = text.split("{{").skip(1);
     let inner = parts.filter_map(|part| Some(part.split_once("}}")?.0));
     inner.filter(|inner| !inner.trim().is_empty())

@@ -29,6 +29,12 @@ pub fn encoded(text: &str) -> String {
     encoded
 }
 
+/// Encodes the variable end of a button's URL. In a value such as an order number, `#` would hide the
+/// rest from the server.
+pub fn encoded_end(value: &str) -> String {
+    encoded(value).replace('#', "%23")
+}
+
 /// Returns the name at the end of a link.
 pub fn file_name(link: &str) -> Option<String> {
     let (_, rest) = link.split_once("://")?;

@@ -27,13 +27,15 @@ pub enum Payload {
     Edit(Box<Edit>),
     /// Deletes a sent message for everyone.
     Delete(Box<WaId>),
+    /// A text whose first link gets a preview. Stored from format 3 on.
+    TextWithPreview(MessageText),
 }
 
 impl Payload {
     /// Value in the API and in metrics.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Text(_) => "text",
+            Self::Text(_) | Self::TextWithPreview(_) => "text",
             Self::Poll(_) => "poll",
             Self::List(_) => "list",
             Self::Reaction(_) => "reaction",
@@ -51,7 +53,7 @@ impl Payload {
     /// Returns the text that represents the message in lists.
     pub fn headline(&self) -> &str {
         match self {
-            Self::Text(text) => text,
+            Self::Text(text) | Self::TextWithPreview(text) => text,
             Self::Poll(poll) => &poll.question,
             Self::List(list) => &list.title,
             Self::Reaction(reaction) => &reaction.emoji,
@@ -81,7 +83,7 @@ impl Payload {
         /// kinds. An option of a poll needs a quarter of this size.
         const PART: usize = 1_536;
         match self {
-            Self::Text(text) => text.len(),
+            Self::Text(text) | Self::TextWithPreview(text) => text.len(),
             Self::Poll(poll) => poll.question.len() + poll.options.len() * PART / 4,
             Self::List(list) => {
                 let rows: usize = list.sections.iter().map(|section| section.rows.len()).sum();

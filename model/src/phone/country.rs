@@ -6,6 +6,9 @@ use std::str::FromStr;
 use rlibphonenumber::{PHONE_NUMBER_UTIL, Region};
 use serde::{Deserialize, Serialize};
 
+use super::Phone;
+use super::calling_code::Parts;
+
 /// Two-letter country code of ISO 3166, for example `SA`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
@@ -16,6 +19,15 @@ pub struct Country(Region);
 pub struct InvalidCountry;
 
 impl Country {
+    /// Returns the country of a number, or else the main one of its calling code.
+    pub fn of(phone: Phone) -> Option<Self> {
+        let parts = Parts::of(phone)?;
+        let exact = PHONE_NUMBER_UTIL.get_region_for_number(&parts.into());
+        exact
+            .or_else(|| PHONE_NUMBER_UTIL.get_region_for_country_code(parts.code().into()))
+            .map(Self)
+    }
+
     pub(super) const fn region(self) -> Region {
         self.0
     }

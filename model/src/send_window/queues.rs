@@ -29,10 +29,12 @@ pub(super) struct Queues {
     high: QueueState,
     normal: QueueState,
     /// Batch parts that have messages in the window, are paused or are still in `turns`.
-    parts: FxHashMap<BatchId, QueueState>,
+    parts: FxHashMap<Queue, QueueState>,
     /// Batch parts in the order of their turns. Contains all parts with ready messages, and perhaps
-    /// some that no longer have any.
-    turns: VecDeque<BatchId>,
+    /// some that no longer have any. The queues of a part take its turns in their order.
+    turns: VecDeque<(BatchId, VecDeque<Queue>)>,
+    /// Parts that lose their turns, because they wait for the rate of their batch.
+    slowed: Vec<BatchId>,
     /// Number of ready messages by lane.
     ready: [usize; 3],
     bulk_len: usize,
@@ -44,7 +46,7 @@ impl Queues {
         match queue {
             Queue::High => Some(&self.high),
             Queue::Normal => Some(&self.normal),
-            Queue::Part(batch) => self.parts.get(&batch),
+            Queue::Part(_) | Queue::Zone(..) => self.parts.get(&queue),
         }
     }
 
@@ -52,15 +54,14 @@ impl Queues {
         match queue {
             Queue::High => &mut self.high,
             Queue::Normal => &mut self.normal,
-            Queue::Part(batch) => self.parts.entry(batch).or_default(),
+            Queue::Part(_) | Queue::Zone(..) => self.parts.entry(queue).or_default(),
         }
     }
 
     fn drop_if_idle(&mut self, queue: Queue) {
-        let Queue::Part(batch) = queue else { return };
         let idle = |part: &QueueState| part.len == 0 && !part.paused && !part.in_turn;
-        if self.parts.get(&batch).is_some_and(idle) {
-            self.parts.remove(&batch);
+        if queue.batch().is_some() && self.parts.get(&queue).is_some_and(idle) {
+            self.parts.remove(&queue);
         }
     }
 
@@ -99,8 +100,11 @@ impl Queues {
         state.ready.insert(order, at);
         let joins = !std::mem::replace(&mut state.in_turn, true);
         self.ready[queue.lane() as usize] += 1;
-        if let (Queue::Part(batch), true) = (queue, joins) {
-            self.turns.push_back(batch);
+        if let (Some(batch), true) = (queue.batch(), joins) {
+            match self.turns.iter_mut().find(|(other, _)| *other == batch) {
+                Some((_, queues)) => queues.push_back(queue),
+                None => self.turns.push_back((batch, VecDeque::from([queue]))),
+            }
         }
     }
 
@@ -111,9 +115,7 @@ impl Queues {
 
     /// Returns the next message to send. It stays ready until [`Self::remove_ready`].
     pub(super) fn next_ready(&mut self) -> Option<SlotIndex> {
-        let lane = self
-            .lane_priority
-            .next_lane(self.ready.map(|ready| ready > 0))?;
+        let lane = self.lane_priority.next_lane(self.ready_lanes())?;
         let state = match lane {
             Lane::High => &self.high,
             Lane::Normal => &self.normal,
@@ -122,15 +124,52 @@ impl Queues {
         state.ready.first().map(|(_, at)| at)
     }
 
+    /// Returns for each lane whether it has a message to send now.
+    pub(super) fn ready_lanes(&self) -> [bool; 3] {
+        let mut lanes = self.ready.map(|ready| ready > 0);
+        if !self.slowed.is_empty() {
+            let others = self
+                .turns
+                .iter()
+                .filter(|(batch, _)| !self.slowed.contains(batch));
+            let mut queues = others.flat_map(|(_, queues)| queues);
+            lanes[Lane::Bulk as usize] = queues.any(|queue| self.ready_count_of(*queue) > 0);
+        }
+        lanes
+    }
+
+    pub(super) fn set_slowed(&mut self, batch: BatchId, is_slowed: bool) {
+        self.slowed.retain(|other| *other != batch);
+        self.slowed.extend(is_slowed.then_some(batch));
+    }
+
     fn next_ready_part(&mut self) -> Option<&QueueState> {
-        while let Some(batch) = self.turns.pop_front() {
-            let part = self.parts.get_mut(&batch).expect("a part in turn is kept");
-            if !part.ready.is_empty() {
-                self.turns.push_back(batch);
-                return self.parts.get(&batch);
+        for _ in 0..self.turns.len() {
+            let (batch, mut queues) = self.turns.pop_front()?;
+            let next = if self.slowed.contains(&batch) {
+                None
+            } else {
+                self.next_ready_queue(&mut queues)
+            };
+            if !queues.is_empty() {
+                self.turns.push_back((batch, queues));
             }
-            part.in_turn = false;
-            self.drop_if_idle(Queue::Part(batch));
+            if let Some(queue) = next {
+                return self.parts.get(&queue);
+            }
+        }
+        None
+    }
+
+    fn next_ready_queue(&mut self, queues: &mut VecDeque<Queue>) -> Option<Queue> {
+        while let Some(queue) = queues.pop_front() {
+            let state = self.parts.get_mut(&queue).expect("a queue in turn is kept");
+            if !state.ready.is_empty() {
+                queues.push_back(queue);
+                return Some(queue);
+            }
+            state.in_turn = false;
+            self.drop_if_idle(queue);
         }
         None
     }

@@ -20,6 +20,7 @@ pub enum EventKind {
     InstanceConnected,
     InstanceDisconnected,
     InstanceRestricted,
+    InstanceWarned,
     BatchStarted,
     BatchProgress,
     BatchFinished,
@@ -33,7 +34,7 @@ pub enum EventKind {
 }
 
 impl EventKind {
-    pub const ALL: [Self; 19] = [
+    pub const ALL: [Self; 20] = [
         Self::MessageSent,
         Self::MessageDelivered,
         Self::MessageRead,
@@ -46,6 +47,7 @@ impl EventKind {
         Self::InstanceConnected,
         Self::InstanceDisconnected,
         Self::InstanceRestricted,
+        Self::InstanceWarned,
         Self::BatchStarted,
         Self::BatchProgress,
         Self::BatchFinished,
@@ -70,6 +72,7 @@ impl EventKind {
             Self::InstanceConnected => "instance.connected",
             Self::InstanceDisconnected => "instance.disconnected",
             Self::InstanceRestricted => "instance.restricted",
+            Self::InstanceWarned => "instance.warned",
             Self::BatchStarted => "batch.started",
             Self::BatchProgress => "batch.progress",
             Self::BatchFinished => "batch.finished",
@@ -97,6 +100,11 @@ impl EventKind {
             Status::Suppressed => Some(Self::MessageSuppressed),
             Status::Unknown => Some(Self::MessageUnknown),
         }
+    }
+
+    /// Whether nodes and clients of version 0.2 know the kind.
+    pub const fn is_in_format_2(self) -> bool {
+        !matches!(self, Self::InstanceWarned | Self::EndpointGap)
     }
 
     /// Returns whether the event is a new status of a message.

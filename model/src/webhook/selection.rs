@@ -69,10 +69,10 @@ impl Selection {
     }
 
     /// Returns whether both select the same events. An empty list of events equals a list with all
-    /// kinds. Gaps do not count, because the lists of earlier clients lack them.
+    /// kinds. Newer kinds do not count, because the lists of earlier clients lack them.
     pub fn is_equivalent(&self, other: &Self) -> bool {
         let kinds = EventKind::ALL.into_iter();
-        let mut kinds = kinds.filter(|kind| *kind != EventKind::EndpointGap);
+        let mut kinds = kinds.filter(|kind| kind.is_in_format_2());
         self.instances == other.instances
             && kinds.all(|kind| self.wants_kind(kind) == other.wants_kind(kind))
     }
@@ -119,7 +119,7 @@ mod tests {
             selected_kinds(&selection).len()
         };
 
-        assert_eq!(StatusEvents::ALL.map(count), [19, 18, 11]);
+        assert_eq!(StatusEvents::ALL.map(count), [20, 19, 12]);
         for choice in StatusEvents::ALL {
             assert_eq!(StatusEvents::parse(choice.label()), Some(choice));
         }

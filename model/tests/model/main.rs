@@ -3,6 +3,7 @@
 
 mod admission;
 mod batch;
+mod batch_rate;
 mod claims;
 mod consent;
 mod day_cap;
@@ -11,5 +12,6 @@ mod limits;
 mod pace;
 mod quota;
 mod send_window;
+mod sending_hours;
 mod stored_format;
 mod webhook;

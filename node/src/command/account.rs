@@ -9,6 +9,8 @@ use super::{OperatorArgs, connect};
 use crate::cli::Settings;
 use crate::output::{self, Column};
 
+mod campaigns;
+
 const COLUMNS: [Column; 7] = [
     ("account", "/id"),
     ("name", "/name"),
@@ -19,7 +21,10 @@ const COLUMNS: [Column; 7] = [
     ("opt-out confirmation", "/opt_out_confirmation"),
 ];
 
-const OTHER_SETTINGS: [&str; 4] = [
+const OTHER_SETTINGS: [&str; 7] = [
+    "RuleOptions",
+    "currency",
+    "prices",
     "stop_words",
     "ambiguous_words_stop",
     "opt_out_confirmation",
@@ -43,7 +48,12 @@ pub enum AccountAction {
     },
     /// List all accounts, oldest first.
     List,
-    /// Change an account.
+    /// Show an account, with its rules for new batches and its prices.
+    Show {
+        /// Id or name of the account. Optional if there is only one.
+        account: Option<String>,
+    },
+    /// Change an account, its rules for new batches, or its prices.
     Set {
         /// Id or name of the account. Optional if there is only one.
         account: Option<String>,
@@ -63,6 +73,9 @@ pub enum AccountAction {
         /// Country of phone numbers without a country code, such as SA. An empty text clears it.
         #[arg(long)]
         country: Option<String>,
+        /// Rules for new batches, and prices.
+        #[command(flatten)]
+        campaigns: Box<campaigns::CampaignOptions>,
     },
 }
 
@@ -93,6 +106,9 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
     let client = connect(settings, &args.target)?;
     let json = args.target.json;
     let (method, body) = match args.action {
+        AccountAction::Show { account } => {
+            return campaigns::show(&client, account.as_deref(), json).await;
+        }
         AccountAction::List => {
             let answer = client.get_operations("/accounts").await?;
             output::print_table(&answer["data"], &COLUMNS, json)?;
@@ -114,7 +130,17 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             ambiguous_words_stop,
             opt_out_confirmation,
             country,
+            campaigns,
         } => {
+            let has_others = on_ambiguous.is_some()
+                || [
+                    &stop_words,
+                    &ambiguous_words_stop,
+                    &opt_out_confirmation,
+                    &country,
+                ]
+                .iter()
+                .any(|it| it.is_some());
             let words = stop_words.as_deref().map(words);
             let body = json!({
                 "account_id": account,
@@ -124,6 +150,13 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
                 "opt_out_confirmation": opt_out_confirmation,
                 "country": country,
             });
+            if campaigns.are_given() {
+                campaigns.apply(&client, account.as_deref()).await?;
+                if has_others {
+                    client.change("/accounts", Method::PATCH, body).await?;
+                }
+                return campaigns::show(&client, account.as_deref(), json).await;
+            }
             (Method::PATCH, body)
         }
     };

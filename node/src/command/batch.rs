@@ -13,12 +13,19 @@ use crate::cli::Settings;
 use crate::client::{Client, RequestError, encoded};
 use crate::output::{self, Column};
 
+mod audience;
 mod auto_pause;
+mod confirm;
+mod hours;
 mod preview;
 mod progress;
+mod results;
 mod retry;
+pub(super) mod rules;
 mod screen;
 mod send;
+mod set;
+mod test_send;
 
 const LIST_COLUMNS: [Column; 5] = [
     ("id", "/id"),
@@ -48,6 +55,10 @@ pub enum BatchAction {
         #[arg(long)]
         follow: bool,
     },
+    /// Change a draft, or the rules of a batch while it runs.
+    Set(Box<set::SetArgs>),
+    /// Send the message of one row to up to five people, such as yourself.
+    Test(test_send::TestArgs),
     /// Start a draft, such as a retry.
     Start {
         /// Id of the batch.
@@ -107,6 +118,8 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
         BatchAction::Show { id, follow: true } => progress::follow(&client, id, json).await?,
         BatchAction::Show { id, .. } => screen::print(&read(&client, id).await?, json)?,
         BatchAction::Start { id } => run_action(&client, id, "start", json).await?,
+        BatchAction::Set(args) => set::run(&client, *args, json).await?,
+        BatchAction::Test(args) => test_send::run(&client, args, json).await?,
         BatchAction::Retry(args) => retry::run(&client, args, json).await?,
         BatchAction::Pause { id } => run_action(&client, id, "pause", json).await?,
         BatchAction::Resume { id } => run_action(&client, id, "resume", json).await?,

@@ -10,6 +10,8 @@ use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
 use crate::output::{self, Column};
 
+pub(super) mod group;
+
 const COLUMNS: [Column; 6] = [
     ("id", "/id"),
     ("number", "/phone_number"),
@@ -29,7 +31,7 @@ pub enum ContactAction {
         search: Option<String>,
         /// Show only contacts of this group.
         #[arg(long, value_name = "GROUP", allow_negative_numbers = true)]
-        group: Option<i64>,
+        group: Option<String>,
         /// Maximum number of contacts.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
@@ -58,7 +60,7 @@ pub enum ContactAction {
         list: ImportFile,
         /// Group of the rows that name none.
         #[arg(long, allow_negative_numbers = true)]
-        group: Option<i64>,
+        group: Option<String>,
         /// Country of phone numbers without a country code, such as SA [default: that of the
         /// account].
         #[arg(long)]
@@ -76,6 +78,9 @@ pub enum ContactAction {
         #[command(flatten)]
         fields: Fields,
     },
+    /// List, create, rename and delete named groups.
+    #[command(subcommand)]
+    Group(group::GroupAction),
     /// Remove a contact. Its messages stay.
     #[command(visible_alias = "delete")]
     Remove {
@@ -94,9 +99,9 @@ pub struct Fields {
     /// Free-text label. An empty text clears it.
     #[arg(long)]
     pub label: Option<String>,
-    /// Id of a group of contacts: a whole number of your choice.
+    /// Name or id of a group of contacts. An id is a whole number of your choice.
     #[arg(long, allow_negative_numbers = true)]
-    pub group: Option<i64>,
+    pub group: Option<String>,
     /// Country of a phone number without a country code, such as SA [default: that of the account].
     #[arg(long)]
     pub country: Option<String>,
@@ -105,12 +110,12 @@ pub struct Fields {
 impl Fields {
     /// Returns the body of a request. It contains only the given fields, because `null` would clear
     /// a field.
-    fn body(self, number: Option<String>) -> Value {
+    fn body(self, number: Option<String>, group: Option<i64>) -> Value {
         let fields = [
             ("phone_number", number.map(Value::from)),
             ("name", self.name.map(Value::from)),
             ("label", self.label.map(Value::from)),
-            ("group_id", self.group.map(Value::from)),
+            ("group_id", group.map(Value::from)),
             ("country", self.country.map(Value::from)),
         ];
         let fields = fields.into_iter();
@@ -128,7 +133,9 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             group,
             limit,
         } => {
-            let group = group.map(|group| group.to_string());
+            let group = group::find(&client, group.as_deref())
+                .await?
+                .map(|id| id.to_string());
             let filters = [("search", search), ("group_id", group)];
             let contacts = client.list("/contacts", &filters, limit).await?;
             output::print_table(&contacts, &COLUMNS, json)?;
@@ -139,7 +146,9 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             group,
             country,
         } => {
-            let group = group.map(|group| group.to_string());
+            let group = group::find(&client, group.as_deref())
+                .await?
+                .map(|id| id.to_string());
             let query = [
                 ("group_id", group.as_deref()),
                 ("country", country.as_deref()),
@@ -154,13 +163,16 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             output::print_done(&format!("contact {id} is removed"), json)?;
             return Ok(());
         }
+        ContactAction::Group(action) => return group::run(&client, action, json).await,
         ContactAction::Show { id } => (Method::GET, format!("/contacts/{id}"), None),
         ContactAction::Add { number, fields } => {
-            let body = fields.body(Some(number));
+            let group = group::find(&client, fields.group.as_deref()).await?;
+            let body = fields.body(Some(number), group);
             (Method::POST, "/contacts".to_owned(), Some(body))
         }
         ContactAction::Set { id, number, fields } => {
-            let body = fields.body(number);
+            let group = group::find(&client, fields.group.as_deref()).await?;
+            let body = fields.body(number, group);
             (Method::PATCH, format!("/contacts/{id}"), Some(body))
         }
     };
@@ -185,6 +197,6 @@ mod tests {
             country: None,
         };
 
-        assert_eq!(fields.body(None), json!({ "name": "Sara" }));
+        assert_eq!(fields.body(None, None), json!({ "name": "Sara" }));
     }
 }

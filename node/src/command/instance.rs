@@ -5,20 +5,19 @@ use clap::{Args, Subcommand};
 use http::Method;
 use serde_json::{Value, json};
 
+use super::rate::{self, Rate};
 use super::{connect, secrets};
 use crate::cli::Settings;
 use crate::client::{Client, NodeOptions, encoded};
 use crate::exit::UsageError;
 use crate::output::{self, Column};
 use linked_phone::PhoneAction;
-use rate::Rate;
 
 mod check;
 mod create;
 mod fields;
 mod linked_phone;
 mod pair;
-mod rate;
 
 const LIST_COLUMNS: [Column; 5] = [
     ("id", "/id"),
@@ -28,7 +27,7 @@ const LIST_COLUMNS: [Column; 5] = [
     ("created", "/created_at"),
 ];
 
-const DETAIL_COLUMNS: [Column; 29] = [
+const DETAIL_COLUMNS: [Column; 33] = [
     ("id", "/id"),
     ("name", "/instance_name"),
     ("session", "/connection_status"),
@@ -49,6 +48,10 @@ const DETAIL_COLUMNS: [Column; 29] = [
     ("restrictions", "/holds"),
     ("cannot send", "/waiting/message"),
     ("to do", "/waiting/remedy"),
+    ("last warning", "/channel_warnings/0/message"),
+    ("warned", "/channel_warnings/0/at"),
+    ("advice", "/channel_warnings/0/remedy"),
+    ("warning before", "/channel_warnings/1/message"),
     ("quality", "/quality"),
     ("messaging limit", "/messaging_limit"),
     ("first contacts", "/first_contacts/used"),

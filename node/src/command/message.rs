@@ -73,6 +73,9 @@ pub enum MessageAction {
         /// account].
         #[arg(long)]
         country: Option<String>,
+        /// Show a preview of the first link in the text.
+        #[arg(long, conflicts_with = "media")]
+        link_preview: bool,
         /// Send with high priority.
         #[arg(long)]
         high: bool,
@@ -130,6 +133,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
             media,
             media_type,
             country,
+            link_preview,
             high,
             send_at,
             client_ref,
@@ -147,6 +151,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
             let path = match media {
                 None => {
                     body["content"] = json!(content);
+                    body["link_preview"] = json!(link_preview.then_some(true));
                     "/messages/send"
                 }
                 Some(media) => {

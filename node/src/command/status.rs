@@ -41,7 +41,7 @@ struct Overview {
     /// Messages that were created on this UTC day, by status. `draft` ones wait for the start of
     /// their batch.
     today: Counts,
-    /// Instances to show, with the largest backlogs first.
+    /// Instances to show: first those that WhatsApp has warned, then the largest backlogs.
     instances: Vec<InstanceLine>,
     /// Number of instances that are not shown.
     others: usize,

@@ -1,4 +1,4 @@
-//! `zajil template`: lists and adds message texts with variables, and lists templates of channels.
+//! `zajil template`: manages message texts with variables, and the templates of channels.
 
 use anyhow::Result;
 use clap::Subcommand;
@@ -7,9 +7,11 @@ use serde_json::json;
 
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
-use crate::client::encoded;
 use crate::input;
 use crate::output::{self, Column};
+
+mod channel;
+mod content;
 
 const LIST_COLUMNS: [Column; 4] = [
     ("id", "/id"),
@@ -24,15 +26,6 @@ const DETAIL_COLUMNS: [Column; 5] = [
     ("variables", "/variables"),
     ("created", "/created_at"),
     ("content", "/content"),
-];
-
-const CHANNEL_COLUMNS: [Column; 6] = [
-    ("name", "/name"),
-    ("language", "/language"),
-    ("category", "/category"),
-    ("status", "/status"),
-    ("parameters", "/parameters"),
-    ("instance", "/instance/name"),
 ];
 
 /// Subcommands of `zajil template`.
@@ -58,15 +51,8 @@ pub enum TemplateAction {
         /// Text with variables such as {{name}}, or `-` for standard input.
         content: String,
     },
-    /// List the templates that WhatsApp approves, for `--channel-template`.
-    Channel {
-        /// Show only templates of this instance, by id or name.
-        #[arg(long)]
-        instance: Option<String>,
-        /// Read the templates from WhatsApp before listing them.
-        #[arg(long, requires = "instance")]
-        sync: bool,
-    },
+    /// List and manage the templates that WhatsApp approves, for `--channel-template`.
+    Channel(Box<channel::ChannelArgs>),
 }
 
 pub async fn run(settings: &Settings, args: SharedArgs<TemplateAction>) -> Result<()> {
@@ -89,25 +75,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<TemplateAction>) -> Resul
                 .await?;
             output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
         }
-        TemplateAction::Channel { instance, sync } => {
-            let (method, path, body) = match instance {
-                Some(instance) if sync => {
-                    let body = json!({ "instance": instance });
-                    (
-                        Method::POST,
-                        "/channel-templates/sync".to_owned(),
-                        Some(body),
-                    )
-                }
-                Some(instance) => {
-                    let path = format!("/channel-templates?instance={}", encoded(&instance));
-                    (Method::GET, path, None)
-                }
-                None => (Method::GET, "/channel-templates".to_owned(), None),
-            };
-            let answer = client.call_shared(method, &path, body).await?;
-            output::print_table(&answer["data"], &CHANNEL_COLUMNS, json)?;
-        }
+        TemplateAction::Channel(args) => channel::run(&client, *args, json).await?,
     }
     Ok(())
 }

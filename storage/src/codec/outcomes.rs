@@ -6,6 +6,7 @@
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::refusal::{Failure, Reason};
+use zajil_model::results::{ButtonKey, Charge, MessageResult};
 use zajil_model::time::Timestamp;
 
 use super::varint::{self, Reader};
@@ -58,7 +59,39 @@ fn put_event(out: &mut Vec<u8>, event: MessageEvent, at: i64) {
         MessageEvent::Suppressed => out.push(11),
         MessageEvent::Unknown => out.push(12),
         MessageEvent::HeldBack => out.push(13),
+        MessageEvent::Result(result) => {
+            out.push(14);
+            put_result(out, result);
+        }
     }
+}
+
+pub(crate) fn put_result(out: &mut Vec<u8>, result: MessageResult) {
+    match result {
+        MessageResult::Replied => out.push(0),
+        MessageResult::OptedOut => out.push(1),
+        MessageResult::Tapped(button) => {
+            out.push(2);
+            out.extend(button.0.get().to_be_bytes());
+        }
+        MessageResult::Billed(charge) => {
+            out.push(3);
+            out.extend(charge.to_bytes());
+        }
+    }
+}
+
+pub(crate) fn read_result(reader: &mut Reader<'_>) -> Result<MessageResult, StoreError> {
+    Ok(match reader.byte()? {
+        0 => MessageResult::Replied,
+        1 => MessageResult::OptedOut,
+        2 => {
+            let key = u16::from_be_bytes(reader.array()?).try_into();
+            MessageResult::Tapped(ButtonKey(key.map_err(|_| reader.fault("button 0"))?))
+        }
+        3 => MessageResult::Billed(Charge::from_bytes(reader.array()?)),
+        kind => return Err(reader.fault(format!("result {kind}"))),
+    })
 }
 
 pub(crate) fn put_failure(out: &mut Vec<u8>, failure: Failure) {
@@ -117,6 +150,7 @@ fn read_event(reader: &mut Reader<'_>, at: i64) -> Result<MessageEvent, StoreErr
         11 => MessageEvent::Suppressed,
         12 => MessageEvent::Unknown,
         13 => MessageEvent::HeldBack,
+        14 => MessageEvent::Result(read_result(reader)?),
         kind => return Err(reader.fault(format!("event {kind}"))),
     })
 }

@@ -55,6 +55,23 @@ impl<'a> Reader<'a> {
         Ok(first)
     }
 
+    pub(crate) fn array<const N: usize>(&mut self) -> Result<[u8; N], StoreError> {
+        let (first, rest) = self
+            .rest
+            .split_first_chunk()
+            .ok_or_else(|| self.fault("ends early"))?;
+        self.rest = rest;
+        Ok(*first)
+    }
+
+    /// Skips the next byte if it is `mark`, and returns whether it was.
+    pub(crate) fn skip(&mut self, mark: u8) -> bool {
+        self.rest
+            .strip_prefix(&[mark])
+            .inspect(|rest| self.rest = rest)
+            .is_some()
+    }
+
     /// Reads a number written by [`put`].
     pub(crate) fn number(&mut self) -> Result<u64, StoreError> {
         let mut number = 0_u64;

@@ -311,12 +311,8 @@ impl MessageQueries for CqlStore {
         after: Option<MessageId>,
         limit: usize,
     ) -> Result<Vec<(MessageId, Address)>, StoreError> {
-        let queue = QueueKey {
-            instance,
-            queue: Queue::Part(batch),
-        };
         self.read(instance.shard(), move |projection| {
-            projection.recipients(queue, after, limit)
+            projection.recipients(instance, batch, after, limit)
         })
         .await
     }

@@ -315,11 +315,7 @@ impl MessageQueries for EmbeddedStore {
         after: Option<MessageId>,
         limit: usize,
     ) -> Result<Vec<(MessageId, Address)>, StoreError> {
-        let queue = QueueKey {
-            instance,
-            queue: Queue::Part(batch),
-        };
-        self.run_blocking(move |projection| projection.recipients(queue, after, limit))
+        self.run_blocking(move |projection| projection.recipients(instance, batch, after, limit))
             .await
     }
 }

@@ -32,7 +32,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     pub(super) fn cancel_all(&mut self, lsn: u64, cancel: &MassCancel) -> Result<(), StoreError> {
         let mut todo = Vec::new();
         for queue in self.queues_of(cancel.instance)? {
-            if cancel.queue.is_some_and(|only| only != queue.queue) {
+            if cancel.queue.is_some_and(|only| !only.includes(queue.queue)) {
                 continue;
             }
             let Some(head) = self.head(queue)? else {

@@ -6,8 +6,8 @@
 use zajil_model::failure_counts::FailureCount;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageState, Outcome, Status};
-use zajil_model::message::Queue;
 use zajil_model::refusal::Failure;
+use zajil_model::results::MessageResult;
 use zajil_model::time::{Day, Timestamp};
 
 use super::apply::Applier;
@@ -53,6 +53,7 @@ struct RunEffects {
     failures: Vec<(MessageId, Option<Failure>, Option<Failure>)>,
     /// Change of the number of messages that the channel holds back.
     held_back: i64,
+    results: Vec<MessageResult>,
     feed: Vec<StatusChange>,
     /// Messages whose place in the schedule has changed, with the old and the new due time.
     rescheduled: Vec<(MessageId, Option<Timestamp>, Option<Timestamp>)>,
@@ -76,7 +77,11 @@ fn apply_run(block: &mut Block, slot_index: usize, changes: &[impl StateChange])
         let state = &mut states[index as usize];
         let (before, was_due) = (state.status, due_of(state));
         let (failure, was_held_back) = (state.final_failure(), state.held_back);
+        let results = state.results;
         change.apply_to(state);
+        if state.results != results {
+            effects.results.extend(state.results.since(results));
+        }
         if state.final_failure() != failure {
             effects.failures.push((id, failure, state.final_failure()));
         }
@@ -166,9 +171,10 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         if effects.entered != effects.left {
             self.move_counts(key.queue, day, &effects)?;
         }
-        let has_setbacks = effects.held_back != 0 || !effects.failures.is_empty();
-        if has_setbacks && matches!(key.queue.queue, Queue::Part(_)) {
-            self.count_setbacks(key.queue, day, &effects)?;
+        let has_details =
+            effects.held_back != 0 || !effects.failures.is_empty() || !effects.results.is_empty();
+        if has_details && key.queue.queue.batch().is_some() {
+            self.count_details(key.queue, day, &effects)?;
         }
         for (id, old, new) in effects.rescheduled {
             self.reschedule(key.queue.instance, chunk, id, old, new)?;
@@ -180,8 +186,8 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(effects.len)
     }
 
-    /// Counts failures by their kind, and messages that the channel holds back.
-    fn count_setbacks(
+    /// Counts failures and results by their kind, and messages that the channel holds back.
+    fn count_details(
         &mut self,
         queue: QueueKey,
         day: Day,
@@ -189,6 +195,10 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     ) -> Result<(), StoreError> {
         let cell = self.cell(queue, day)?;
         cell.held_back = cell.held_back.saturating_add_signed(effects.held_back);
+        effects
+            .results
+            .iter()
+            .for_each(|result| cell.results.add(*result, 1));
         for &(example, old, new) in &effects.failures {
             if let Some(failure) = old {
                 cell.failures.remove_one(failure);

@@ -35,6 +35,7 @@ pub(crate) fn bytes_of(chunk: &Chunk) -> usize {
         | Payload::Location(_)
         | Payload::Contacts(_)
         | Payload::Edit(_)
+        | Payload::TextWithPreview(_)
         | Payload::Delete(_)
         | Payload::Media(_) => payload.size_bytes(),
     };

@@ -3,18 +3,21 @@
 use std::collections::BTreeMap;
 
 use zajil_model::failure_counts::FailureCounts;
-use zajil_model::id::BatchId;
+use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
 use zajil_model::time::Day;
+use zajil_model::zone::Zone;
 
 use super::chunk_cache::ChunkSource;
 use super::key::{self, QueueKey};
-use super::queue_head::DayCounts;
+use super::queue_head::{DayCounts, QueueHead};
 use super::{Projection, load};
 use crate::kv::{Direction, KeyRange, Kv};
 use crate::query::{Totals, TotalsFilter};
-use crate::{QueueBacklog, StoreError};
+use crate::{QueueBacklog, StoreError, ZoneBacklog};
+
+type Cells = BTreeMap<(QueueKey, Day), DayCounts>;
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     pub(crate) fn backlogs(&self) -> Vec<QueueBacklog> {
@@ -45,7 +48,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         &self,
         range: &KeyRange,
         cached: std::ops::RangeInclusive<(QueueKey, Day)>,
-    ) -> Result<BTreeMap<(QueueKey, Day), DayCounts>, StoreError> {
+    ) -> Result<Cells, StoreError> {
         let (cached, deleted) = {
             let state = self.state.read();
             let cached: Vec<_> = state
@@ -70,34 +73,64 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(cells)
     }
 
+    fn cells_of(
+        &self,
+        instance: InstanceId,
+        first: Queue,
+        last: Queue,
+    ) -> Result<Cells, StoreError> {
+        let [first, last] = [first, last].map(|queue| QueueKey { instance, queue });
+        let cached = (first, Day(i32::MIN))..=(last, Day(i32::MAX));
+        self.cells(&key::totals_of_queues(first, last), cached)
+    }
+
+    fn cells_of_zones(&self, instance: InstanceId, batch: BatchId) -> Result<Cells, StoreError> {
+        self.cells_of(
+            instance,
+            Queue::Zone(batch, Zone(0)),
+            Queue::Zone(batch, Zone(u16::MAX)),
+        )
+    }
+
+    /// Returns the queues of a batch part that have or had messages.
+    pub(super) fn queues_of_part(
+        &self,
+        instance: InstanceId,
+        batch: BatchId,
+    ) -> Result<Vec<(QueueKey, QueueHead)>, StoreError> {
+        let mut keys = vec![QueueKey {
+            instance,
+            queue: Queue::Part(batch),
+        }];
+        keys.extend(
+            self.cells_of_zones(instance, batch)?
+                .into_keys()
+                .map(|(key, _)| key),
+        );
+        keys.dedup();
+        let with_head = |key| self.head(key).map(|head| Some((key, head?))).transpose();
+        keys.into_iter().filter_map(with_head).collect()
+    }
+
     pub(crate) fn totals(&self, filter: &TotalsFilter) -> Result<Totals, StoreError> {
         let mut totals = Totals::default();
         for instance in &filter.instances {
             let instance = *instance;
-            let (range, first, last) = match filter.batch {
+            let newest = BatchId::new(key::highest().get()).expect("below the limit");
+            let cells = match filter.batch {
                 Some(batch) => {
-                    let queue = QueueKey {
-                        instance,
-                        queue: Queue::Part(batch),
-                    };
-                    (key::totals_of_queue(queue), queue, queue)
+                    let mut cells =
+                        self.cells_of(instance, Queue::Part(batch), Queue::Part(batch))?;
+                    cells.extend(self.cells_of_zones(instance, batch)?);
+                    cells
                 }
                 None => {
-                    let newest = BatchId::new(key::highest().get()).expect("below the limit");
-                    let first = QueueKey {
-                        instance,
-                        queue: Queue::High,
-                    };
-                    let last = QueueKey {
-                        instance,
-                        queue: Queue::Part(newest),
-                    };
-                    (key::totals_of_instance(instance), first, last)
+                    self.cells_of(instance, Queue::High, Queue::Zone(newest, Zone(u16::MAX)))?
                 }
             };
-            let cells = self.cells(&range, (first, Day(i32::MIN))..=(last, Day(i32::MAX)))?;
+            let mut zones = BTreeMap::new();
             let (mut sum, mut failures) = ([0; Status::COUNT], FailureCounts::default());
-            for ((_, day), cell) in cells {
+            for ((key, day), cell) in cells {
                 let inside = filter.from.is_none_or(|from| day >= from)
                     && filter.to.is_none_or(|to| day < to);
                 if inside {
@@ -107,9 +140,24 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                     if filter.batch.is_some() {
                         totals.held_back += cell.held_back;
                         failures.add_all(&cell.failures);
+                        totals.results.add_all(&cell.results);
+                        if let Some(zone) = key.queue.zone() {
+                            zones
+                                .entry(zone)
+                                .or_insert(ZoneBacklog {
+                                    instance,
+                                    zone,
+                                    unsettled: 0,
+                                    processing: 0,
+                                })
+                                .add(&cell.counts);
+                        }
                     }
                 }
             }
+            totals
+                .zones
+                .extend(zones.into_values().filter(|zone| zone.unsettled > 0));
             if failures.iter().len() > 0 {
                 totals.failures.add_all(&failures);
                 totals.failures_by_instance.push((instance, failures));

@@ -6,6 +6,7 @@
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
+use zajil_model::zone::Zone;
 
 use crate::kv::{KeyRange, KvSpace, after_prefix};
 use crate::row::{RowKey, Table};
@@ -70,6 +71,11 @@ fn put_queue(out: &mut Vec<u8>, key: QueueKey) {
             out.push(2);
             out.extend(batch.get().to_be_bytes());
         }
+        Queue::Zone(batch, zone) => {
+            out.push(3);
+            out.extend(batch.get().to_be_bytes());
+            out.extend(zone.0.to_be_bytes());
+        }
     }
 }
 
@@ -94,6 +100,11 @@ fn read_queue(bytes: &[u8]) -> Option<(QueueKey, &[u8])> {
             Queue::Part(BatchId::new(read_u64(bytes.get(9..)?)?)?),
             &bytes[17..],
         ),
+        3 => {
+            let batch = BatchId::new(read_u64(bytes.get(9..)?)?)?;
+            let (zone, rest) = bytes[17..].split_first_chunk()?;
+            (Queue::Zone(batch, Zone(u16::from_be_bytes(*zone))), rest)
+        }
         _ => return None,
     };
     Some((QueueKey { instance, queue }, rest))
@@ -127,14 +138,14 @@ pub(crate) fn totals(key: QueueKey, day: Day) -> Vec<u8> {
     out
 }
 
-pub(crate) fn totals_of_instance(instance: InstanceId) -> KeyRange {
-    tagged(b'T', instance.get())
+pub(crate) fn totals_of_queue(key: QueueKey) -> KeyRange {
+    totals_of_queues(key, key)
 }
 
-pub(crate) fn totals_of_queue(key: QueueKey) -> KeyRange {
+pub(crate) fn totals_of_queues(first: QueueKey, last: QueueKey) -> KeyRange {
     KeyRange {
-        from: totals(key, Day(i32::MIN)),
-        to: after_prefix(&totals(key, Day(i32::MAX))),
+        from: totals(first, Day(i32::MIN)),
+        to: after_prefix(&totals(last, Day(i32::MAX))),
     }
 }
 

@@ -247,11 +247,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                 );
             }
             for instance in &filter.instances {
-                let queue = QueueKey {
-                    instance: *instance,
-                    queue: Queue::Part(batch),
-                };
-                queues.extend(self.head(queue)?.map(|head| (queue, head)));
+                queues.extend(self.queues_of_part(*instance, batch)?);
             }
             queues.sort_unstable_by_key(|(key, _)| *key);
             queues.dedup_by_key(|(key, _)| *key);
@@ -293,5 +289,5 @@ fn slot_matches(filter: &ListFilter, slot: &Slot, queue: Queue) -> bool {
         && filter.to.is_none_or(|to| slot.created_at < to)
         && filter
             .batch
-            .is_none_or(|batch| queue == Queue::Part(batch) || slot.bulk == Some(batch))
+            .is_none_or(|batch| queue.batch() == Some(batch) || slot.bulk == Some(batch))
 }

@@ -34,7 +34,9 @@ impl PendingCancel {
     /// Whether the cancel applies to a message, provided that the message is still scheduled or
     /// pending.
     pub(super) fn covers(&self, queue: Queue, slot: &Slot, id: MessageId) -> bool {
-        self.lsn > slot.seen && self.queue.is_none_or(|only| only == queue) && id <= self.last
+        self.lsn > slot.seen
+            && self.queue.is_none_or(|only| only.includes(queue))
+            && id <= self.last
     }
 
     pub(crate) fn encode(&self) -> Vec<u8> {

@@ -1,7 +1,9 @@
 //! Queries for sending: queued messages in order, scheduled messages that are due, expiry times.
 
+use std::collections::BTreeMap;
+
 use zajil_model::address::Address;
-use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Timestamp;
 
@@ -226,80 +228,56 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(None)
     }
 
+    /// Merges the queues of a part in the order of ids.
     pub(crate) fn recipients(
         &self,
-        queue: QueueKey,
+        instance: InstanceId,
+        batch: BatchId,
         after: Option<MessageId>,
         limit: usize,
     ) -> Result<Vec<(MessageId, Address)>, StoreError> {
-        let Some(mut head) = self.head(queue)? else {
-            return Ok(Vec::new());
-        };
-        head.low = head.first;
-        let mut next = Some(self.start(queue, &head, after)?);
-        let mut recipients = Vec::new();
-        while let Some(first) = next {
-            let Some(block) = self.block(BlockKey { queue, first })? else {
-                break;
-            };
-            next = block.next;
-            for slot in block
-                .slots
-                .iter()
-                .filter(|slot| after.is_none_or(|id| slot.last() > id))
-            {
-                let chunk = self.chunk_cache.get(slot.lsn, slot.len)?;
-                for (index, message) in chunk.messages.iter().enumerate() {
-                    let id = chunk.id(index);
-                    if after.is_none_or(|after| id > after) {
-                        recipients.push((id, message.recipient.clone()));
-                    }
+        let (mut unread, mut recipients) = (BTreeMap::new(), Vec::new());
+        for (queue, mut head) in self.queues_of_part(instance, batch)? {
+            head.low = head.first;
+            unread.insert(self.start(queue, &head, after)?, Unread::Block(queue));
+        }
+        while recipients.len() < limit
+            && let Some((first, next)) = unread.pop_first()
+        {
+            match next {
+                Unread::Block(queue) => {
+                    let Some(block) = self.block(BlockKey { queue, first })? else {
+                        continue;
+                    };
+                    let slots = block.slots.iter().filter(|slot| Some(slot.last()) > after);
+                    unread.extend(slots.map(|it| {
+                        (
+                            it.first,
+                            Unread::Chunk {
+                                lsn: it.lsn,
+                                len: it.len,
+                            },
+                        )
+                    }));
+                    unread.extend(block.next.map(|next| (next, Unread::Block(queue))));
                 }
-                if recipients.len() >= limit {
-                    recipients.truncate(limit);
-                    return Ok(recipients);
+                Unread::Chunk { lsn, len } => {
+                    let chunk = self.chunk_cache.get(lsn, len)?;
+                    let all = chunk
+                        .messages
+                        .iter()
+                        .enumerate()
+                        .map(|(at, it)| (chunk.id(at), it.recipient.clone()));
+                    recipients.extend(all.filter(|(id, _)| Some(*id) > after));
                 }
             }
         }
+        recipients.truncate(limit);
         Ok(recipients)
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use std::sync::Arc;
-
-    use super::super::testing::{NoChunks, START, chunk};
-    use super::super::{Budgets, Positioned};
-    use super::*;
-    use crate::codec::Record;
-    use crate::kv::map::MapKv;
-
-    #[test]
-    fn read_loads_no_chunk_beyond_its_limit() {
-        let chunks = [0, 1].map(|number| chunk(START, number));
-        // The cache has room for one chunk, and other chunks cannot be loaded.
-        let budgets = Budgets {
-            body_bytes: bytes_of(&chunks[0]),
-            ..Budgets::default()
-        };
-        let projection = Projection::open(MapKv::default(), NoChunks, budgets).unwrap();
-        for (lsn, chunk) in (1..).zip(&chunks) {
-            let record = Record::Accept(Arc::clone(chunk));
-            let len = 0;
-            projection
-                .apply(vec![Positioned { lsn, len, record }])
-                .unwrap();
-        }
-        projection.chunk_cache.keep(1, Arc::clone(&chunks[0]));
-        let queue = QueueKey {
-            instance: chunks[0].instance,
-            queue: chunks[0].queue,
-        };
-
-        let (read, next) = projection.queued(queue, None, 1, usize::MAX).unwrap();
-
-        assert_eq!(read.len(), 1);
-        assert_eq!(next, Some(chunks[0].last()));
-    }
+enum Unread {
+    Block(QueueKey),
+    Chunk { lsn: u64, len: u32 },
 }

@@ -3,13 +3,17 @@
 use zajil_model::failure_counts::{FailureCount, FailureCounts};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lifecycle::Status;
+use zajil_model::results::ResultCounts;
 
-use crate::codec::outcomes::{put_failure, read_failure};
+use crate::codec::outcomes::{put_failure, put_result, read_failure, read_result};
 use crate::codec::varint::{self, Reader};
 use crate::codec::{read_account, read_message};
 use crate::{StatusCounts, StoreError};
 
 const VERSION: u8 = 1;
+
+/// Comes before the count of a result. No failure begins with this byte.
+const RESULT: u8 = 255;
 
 /// Number of unsettled statuses (scheduled, pending and processing). They come first in the order
 /// of statuses.
@@ -110,10 +114,11 @@ impl QueueHead {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct DayCounts {
     pub(crate) counts: StatusCounts,
-    /// Only for parts of batches, like `failures`. Both are stored behind the counts, where earlier
-    /// versions do not read.
+    /// Only for parts of batches, like the next two. They are stored behind the counts, where
+    /// earlier versions do not read.
     pub(crate) held_back: u64,
     pub(crate) failures: FailureCounts,
+    pub(crate) results: ResultCounts,
     /// Whether the next flush has to write the counts.
     pub(crate) dirty: bool,
 }
@@ -131,6 +136,11 @@ impl DayCounts {
             .iter()
             .for_each(|count| varint::put(&mut out, *count));
         varint::put(&mut out, self.held_back);
+        for (result, count) in self.results.all() {
+            out.push(RESULT);
+            put_result(&mut out, result);
+            varint::put(&mut out, count);
+        }
         for one in self.failures.iter() {
             put_failure(&mut out, one.failure);
             varint::put(&mut out, one.count);
@@ -150,6 +160,10 @@ impl DayCounts {
         }
         if !reader.is_empty() {
             cell.held_back = reader.number()?;
+        }
+        while reader.skip(RESULT) {
+            cell.results
+                .add(read_result(&mut reader)?, reader.number()?);
         }
         while !reader.is_empty() {
             cell.failures.add(FailureCount {

@@ -3,10 +3,11 @@
 //! A message needs a few bytes. Consecutive messages without outcomes share one entry.
 
 use zajil_model::lifecycle::{MessageState, Status};
+use zajil_model::results::MessageResults;
 use zajil_model::time::Timestamp;
 
 use crate::StoreError;
-use crate::codec::outcomes::{put_failure, read_failure};
+use crate::codec::outcomes::{put_failure, put_result, read_failure, read_result};
 use crate::codec::varint::{self, Reader};
 
 /// Stored instead of a status. Begins a run of messages without outcomes.
@@ -28,6 +29,9 @@ const FORGIVEN: u8 = 128;
 
 /// Flag beside those of the six times: the channel holds the message back.
 const HELD_BACK: u8 = 64;
+
+/// Flag beside it: results follow.
+const RESULTS: u8 = 128;
 
 /// Encodes times relative to `base`.
 pub(crate) fn encode(out: &mut Vec<u8>, states: &[MessageState], base: Timestamp) {
@@ -74,7 +78,12 @@ fn encode_one(out: &mut Vec<u8>, state: &MessageState, base: Timestamp) {
     let times = times(state);
     let present = (0..6).fold(0_u8, |bits, i| bits | u8::from(times[i].is_some()) << i);
     let held_back = if state.held_back { HELD_BACK } else { 0 };
-    out.extend([head, state.attempts, present | held_back]);
+    let results = if state.results == MessageResults::default() {
+        0
+    } else {
+        RESULTS
+    };
+    out.extend([head, state.attempts, present | held_back | results]);
     let mut from = base.as_micros();
     for time in times.into_iter().flatten() {
         varint::put_signed(out, time.as_micros() - from);
@@ -86,6 +95,26 @@ fn encode_one(out: &mut Vec<u8>, state: &MessageState, base: Timestamp) {
     if state.forgiven > 0 {
         out.push(state.forgiven);
     }
+    if results != 0 {
+        put_results(out, state.results);
+    }
+}
+
+fn put_results(out: &mut Vec<u8>, results: MessageResults) {
+    varint::put_signed(out, results.replied_at().unwrap_or_default().as_seconds());
+    out.push(results.all().count() as u8);
+    results.all().for_each(|result| put_result(out, result));
+}
+
+fn read_results(reader: &mut Reader<'_>) -> Result<MessageResults, StoreError> {
+    let (mut results, at) = (
+        MessageResults::default(),
+        Timestamp::from_seconds(reader.signed()?),
+    );
+    for _ in 0..reader.byte()? {
+        results.add(read_result(reader)?, at);
+    }
+    Ok(results)
 }
 
 pub(crate) fn decode(
@@ -157,5 +186,10 @@ fn decode_one(
         delivered_at,
         read_at,
         ended_at,
+        results: if present & RESULTS == 0 {
+            MessageResults::default()
+        } else {
+            read_results(reader)?
+        },
     })
 }

@@ -109,6 +109,17 @@ impl CloudScenario {
         CloudScenarioBuilder::new().start().await
     }
 
+    /// Runs `zajil` in the folder of the scenario, and returns its output. The arguments are `words`,
+    /// and then `texts`, which may have spaces.
+    ///
+    /// # Errors
+    /// The command fails. The error contains its messages.
+    pub async fn run_command(&self, words: &str, texts: &[&str]) -> Result<String> {
+        let words: Vec<&str> = words.split_whitespace().collect();
+        let arguments = [&words[..], texts, &["--data-dir", "data"]].concat();
+        crate::program::run(&arguments, self.folder.path()).await
+    }
+
     /// Returns the holds of the first instance.
     pub async fn holds(&self) -> Vec<Value> {
         let instance = self

@@ -4,9 +4,7 @@ use anyhow::Result;
 use http::Method;
 use serde_json::{Value, json};
 use zajil_graph_simulator::credentials::{ACCESS_TOKEN, phone_number_id};
-use zajil_tests::cloud_api::{
-    CloudScenario, CloudScenarioBuilder, appointment_template, instance_request,
-};
+use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder, instance_request};
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::load::phone_number;
 use zajil_tests::operator::Pace;
@@ -211,20 +209,14 @@ async fn poll_is_refused_with_the_supported_alternatives() -> Result<()> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn template_to_a_simulated_instance_names_the_right_channel() -> Result<()> {
+async fn check_of_a_simulated_instance_names_the_right_channel() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
     let pace = Pace::new(10.0, 1);
     let (operator, account) = (&scenario.operator, scenario.account.id);
     let simulated = operator.create_simulator_instance(account, "simulated", pace, json!({}));
-    let (message, fields) = (
-        TextMessage::to(&phone_number(1), "template"),
-        appointment_template(),
-    );
-    let path = "/messages/send-template";
-    let sent = scenario
-        .customer
-        .send_via(path, simulated.await, &message, &fields);
-    let refused = sent.await?.expect_status(422);
+    let path = format!("/instances/{}/check", simulated.await);
+    let checked = operator.dashboard(account, Method::POST, &path, Some(json!({})));
+    let refused = checked.await.expect_status(422);
     assert_eq!(refused.error_code(), "unsupported_by_channel");
     let reason = refused.json()["message"].to_string();
     assert!(

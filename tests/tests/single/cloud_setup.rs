@@ -196,3 +196,21 @@ async fn deleted_instance_counts_as_no_lost_session() -> Result<()> {
     assert_eq!(["open", "close"].map(changes), [1.0, 0.0]);
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn phone_number_is_known_after_a_restart_without_meta() -> Result<()> {
+    let mut scenario = CloudScenario::start_default().await?;
+    let id = send(&scenario).await;
+    scenario.customer.await_read(id, seconds(20)).await;
+    scenario
+        .cloud_api
+        .command(Method::PUT, "script", &json!({ "outage": "all" }))
+        .await;
+
+    scenario.node.stop(seconds(30)).await?;
+    scenario.node.start_again().await?;
+
+    let instances = scenario.customer.must_get("/instances").await;
+    assert!(instances[0]["phone_number"].is_string(), "{instances}");
+    Ok(())
+}

@@ -12,10 +12,14 @@ use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
 use zajil_tests::wait::seconds;
 
-const PNG: &[u8] = b"\x89PNG\r\n\x1a\n\0";
+pub(crate) const PNG: &[u8] = b"\x89PNG\r\n\x1a\n\0";
 
 /// Sends a template and waits for its status. Returns the response and the stored message.
-async fn send(scenario: &CloudScenario, fields: &Value, status: Status) -> (Value, Value) {
+pub(crate) async fn send(
+    scenario: &CloudScenario,
+    fields: &Value,
+    status: Status,
+) -> (Value, Value) {
     let sent = scenario.send_template(&phone_number(1), fields).await;
     let sent = sent.expect_status(201);
     let (id, customer) = (ids(&sent)[0], &scenario.customer);
@@ -26,13 +30,13 @@ async fn send(scenario: &CloudScenario, fields: &Value, status: Status) -> (Valu
     )
 }
 
-async fn change(scenario: &CloudScenario, change: Value) {
+pub(crate) async fn change(scenario: &CloudScenario, change: Value) {
     let cloud_api = &scenario.cloud_api;
     cloud_api.command(Method::POST, "template", &change).await;
 }
 
 /// Waits until a field of a stored template has a value.
-async fn await_stored(scenario: &CloudScenario, name: &str, field: &str, value: Value) {
+pub(crate) async fn await_stored(scenario: &CloudScenario, name: &str, field: &str, value: Value) {
     eventually(seconds(20), Some(value), async || {
         let listed = scenario.customer.get("/channel-templates").await.data();
         let template = listed.as_array()?.iter().find(|it| it["name"] == name)?;
@@ -41,7 +45,11 @@ async fn await_stored(scenario: &CloudScenario, name: &str, field: &str, value: 
     .await;
 }
 
-async fn upload(scenario: &CloudScenario, name: &str, bytes: &'static [u8]) -> Result<Value> {
+pub(crate) async fn upload(
+    scenario: &CloudScenario,
+    name: &str,
+    bytes: &'static [u8],
+) -> Result<Value> {
     let file = RequestOptions::bytes("application/octet-stream", bytes);
     let path = format!("/media?filename={name}");
     let stored = scenario.customer.call(Method::POST, &path, file).await?;
@@ -340,5 +348,58 @@ async fn refusal_of_an_earlier_token_is_not_remembered() -> Result<()> {
     set_token(ACCESS_TOKEN).await;
 
     customer.await_read(id, seconds(20)).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn option_sends_only_marketing_through_its_own_api() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let setup = json!({ "requires_marketing_api": true });
+    scenario
+        .cloud_api
+        .command(Method::PUT, "setup", &setup)
+        .await;
+    let gif = json!([{ "type": "HEADER", "format": "GIF" }]);
+    change(
+        &scenario,
+        json!({ "name": "shop_opening", "components": gif }),
+    )
+    .await;
+
+    scenario
+        .run_command("instance options cloud-0 marketing_messages=true", &[])
+        .await?;
+
+    let gif = json!({ "type": "gif", "gif": { "link": "https://shop.example/door.mp4" } });
+    let components = json!([{ "type": "header", "parameters": [gif] }]);
+    let opening = json!({ "name": "shop_opening", "components": components });
+    send(&scenario, &opening, Status::Read).await;
+    send(&scenario, &appointment_template(), Status::Read).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn batch_says_that_its_file_cannot_be_uploaded() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    let (customer, cloud_api) = (&scenario.customer, &scenario.cloud_api);
+    send(&scenario, &appointment_template(), Status::Read).await;
+    cloud_api
+        .command(Method::PUT, "script", &json!({ "outage": "all" }))
+        .await;
+    let file = upload(&scenario, "cover.png", PNG).await?;
+    let batch = json!({ "name": "b", "instance": scenario.instance,
+        "channel_template": { "name": "new_catalogue" }, "media": { "media_id": file } });
+    let batch = customer.create_batch(&batch).await;
+    customer
+        .upload(&batch, format!("phone\n{}\n", phone_number(2)))
+        .await;
+
+    customer.must_post(&format!("{batch}/start")).await;
+
+    eventually(seconds(20), [true; 2], async || {
+        let waiting = customer.must_get(&batch).await["waiting"].to_string();
+        ["cannot upload the file", "temporary"].map(|words| waiting.contains(words))
+    })
+    .await;
     Ok(())
 }

@@ -16,7 +16,7 @@ use zajil_tests::wait::seconds;
 const MAX_CONCURRENT_TASKS: usize = 16;
 
 /// Metrics that operators rely on. All of them exist before the first event.
-const FAMILIES: [&str; 76] = [
+const FAMILIES: [&str; 85] = [
     "process_cpu_seconds_total counter",
     "process_open_fds gauge",
     "process_resident_memory_bytes gauge",
@@ -48,8 +48,11 @@ const FAMILIES: [&str; 76] = [
     "zajil_cloud_webhook_skipped_total counter",
     "zajil_instances_restricted gauge",
     "zajil_instances_blocked gauge",
+    "zajil_channel_warnings_total counter",
     "zajil_instances_stalled gauge",
     "zajil_batch_auto_pauses_total counter",
+    "zajil_batch_responses_total counter",
+    "zajil_billable_messages_total counter",
     "zajil_instances_running gauge",
     "zajil_media_bytes_total counter",
     "zajil_media_channel_uploads_total counter",

@@ -30,9 +30,10 @@ const INTENDED_CHANGES: [&str; 2] = [
 ];
 
 /// New words of enumerations. Released clients accept unknown words, but programs may not expect
-/// them. The first is in a response only on request. The others correct a reason that was wrong.
-const NEW_WORDS: [&str; 11] = [
+/// them. The first two come only on request. The others correct a reason that was wrong.
+const NEW_WORDS: [&str; 12] = [
     "endpoint.gap",
+    "instance.warned",
     "dropped",
     "invalid_token",
     "missing_permission",

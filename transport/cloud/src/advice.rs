@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use zajil_model::advice::{Advice, Resend};
-use zajil_model::refusal::{Failure, Reason};
+use zajil_model::refusal::{Failure, Reason, Refusal};
 
-use crate::errors::{DROPPED, INVALID_TOKEN, MARKETING_STOPPED};
+use crate::errors::{self, CALL_LIMITS, DROPPED, INVALID_TOKEN, MAINTENANCE, MARKETING_STOPPED};
 
 /// The wait that Meta asks for after 131049. An earlier attempt can block the person for longer.
 const PERSON_LIMIT_WAIT: Duration = Duration::from_secs(24 * 3_600);
@@ -14,13 +14,20 @@ const PERSON_LIMIT_WAIT: Duration = Duration::from_secs(24 * 3_600);
 const CLOSED_COUNTRY: u32 = 130_497;
 const TEST_NUMBER: u32 = 131_030;
 
-pub(crate) const fn of(failure: Failure) -> Advice {
+pub(crate) fn of(failure: Failure) -> Advice {
     let reason = match (failure.reason, failure.code) {
         (Reason::Restricted, INVALID_TOKEN) => Reason::InvalidToken,
         (Reason::Restricted, 3 | 10 | 33 | 100 | 200..=299 | 131_005) => Reason::MissingPermission,
         (Reason::Restricted, 131_042) => Reason::PaymentRequired,
         (Reason::Restricted, DROPPED) => Reason::Dropped,
-        (Reason::Restricted, 1 | 2 | 131_000 | 131_016 | 133_004) => Reason::Temporary,
+        (Reason::Restricted, code) if CALL_LIMITS.contains(&code) => Reason::Throttled,
+        (Reason::Restricted, code) if MAINTENANCE.contains(&code) => Reason::Temporary,
+        // A hold after errors at Meta is no verdict on the number or the template.
+        (Reason::Restricted | Reason::TemplateUnavailable, code)
+            if errors::refusal(code, 0) == Refusal::Temporary =>
+        {
+            Reason::Temporary
+        }
         (reason, _) => reason,
     };
     let usual = Advice::of(reason);
@@ -56,12 +63,30 @@ pub(crate) const fn of(failure: Failure) -> Advice {
             usual.resend,
             "A test number writes only to the people listed in the Meta app. Use your own number.",
         ),
+        131_063 => (
+            usual.resend,
+            "The business account sends marketing only through the Marketing Messages API: run \
+             `zajil instance options NAME marketing_messages=true`.",
+        ),
         133_010 => (
             usual.resend,
             "Register the number with `zajil instance register NAME`.",
         ),
-        // Version 0.2 stored dropped messages with another reason.
-        DROPPED => (Resend::Yes, usual.remedy),
+        code if CALL_LIMITS.contains(&code) => (
+            usual.resend,
+            "The app or its business account has reached Meta's rate limit for requests. Wait. If \
+             it recurs, look for other programs that use them.",
+        ),
+        code if MAINTENANCE.contains(&code) => (
+            usual.resend,
+            "The number is in maintenance at Meta, such as an upgrade. Wait a few minutes.",
+        ),
+        // Version 0.2 also stored dropped messages with this reason.
+        DROPPED if reason == Reason::InvalidContent => (
+            Resend::Yes,
+            "Meta names no cause. If WhatsApp Manager shows a review of the account, wait for its \
+             end. Otherwise check the parameters, or create the template again.",
+        ),
         _ => (usual.resend, usual.remedy),
     };
     Advice {
@@ -81,6 +106,34 @@ mod tests {
     fn in_response(code: u32) -> Advice {
         let reason = errors::reason(errors::refusal(code, 0));
         of(Failure { reason, code })
+    }
+
+    #[test]
+    fn rate_limits_and_maintenance_are_no_restrictions() {
+        for (code, reason, words) in [
+            (4, Reason::Throttled, "rate limit"),
+            (80_007, Reason::Throttled, "rate limit"),
+            (131_057, Reason::Temporary, "maintenance"),
+        ] {
+            assert_eq!(in_response(code).reason, reason);
+            assert!(in_response(code).remedy.contains(words), "{code}");
+        }
+    }
+
+    #[test]
+    fn errors_at_meta_do_not_blame_the_template() {
+        let reason = Reason::TemplateUnavailable;
+        let reasons = [1, 131_000, 132_015, 0].map(|code| of(Failure { reason, code }).reason);
+        assert_eq!(
+            reasons,
+            [Reason::Temporary, Reason::Temporary, reason, reason]
+        );
+    }
+
+    #[test]
+    fn generic_error_in_a_response_names_both_causes() {
+        let remedy = in_response(DROPPED).remedy;
+        assert!(remedy.contains("review") && remedy.contains("parameters"));
     }
 
     #[test]

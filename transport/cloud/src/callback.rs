@@ -16,6 +16,7 @@ mod inbound;
 mod post;
 mod preference;
 mod status;
+mod warning;
 
 /// Header of the signature, and prefix of its value.
 const SIGNATURE: &str = "x-hub-signature-256";

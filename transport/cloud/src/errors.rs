@@ -16,11 +16,20 @@ pub(crate) const MARKETING_STOPPED: u32 = 131_050;
 /// parameter is wrong.
 pub(crate) const DROPPED: u32 = 135_000;
 
-/// The parameters do not match the template, so it has probably changed at Meta.
-pub(crate) const TEMPLATE_MISMATCH: [u32; 2] = [132_000, 132_012];
+/// The parameters or the category do not match the template, so it has probably changed at Meta.
+pub(crate) const TEMPLATE_MISMATCH: [u32; 4] = [131_055, 132_000, 132_012, 134_100];
 
 /// The access token is invalid, or has expired.
 pub(crate) const INVALID_TOKEN: u32 = 190;
+
+/// Meta's service is down or overloaded.
+pub(crate) const UNAVAILABLE: u32 = 2;
+
+/// The app or the business account has made too many requests.
+pub(crate) const CALL_LIMITS: [u32; 6] = [4, 17, 32, 613, 80_007, 80_008];
+
+/// Meta upgrades the number, which takes about a minute.
+pub(crate) const MAINTENANCE: [u32; 2] = [131_057, 2_494_100];
 
 /// Seconds until the next attempt after an error that only a person can fix. Further attempts are
 /// cheap: each costs one request per account or instance.
@@ -48,10 +57,9 @@ pub(crate) fn refusal(code: u32, subcode: u32) -> Refusal {
         (133_000 | 133_005 | 133_006 | 133_008..=133_010 | 133_015 | 133_016, _) => {
             hold(Instance, UNTIL_REPAIRED)
         }
-        // Meta upgrades the number, which takes about a minute.
-        (131_057 | 2_494_100, _) => hold(Instance, 60),
+        _ if MAINTENANCE.contains(&code) => hold(Instance, 60),
 
-        (4 | 17 | 32 | 613 | 80_007 | 80_008, _) => hold(Account, CALL_LIMIT),
+        _ if CALL_LIMITS.contains(&code) => hold(Account, CALL_LIMIT),
         (131_042 | 134_011, _) => hold(Account, UNTIL_REPAIRED),
         (368 | 131_031, _) => hold(Account, HOUR),
 
@@ -68,7 +76,7 @@ pub(crate) fn refusal(code: u32, subcode: u32) -> Refusal {
         (132_016, _) => hold(Template, DAY),
 
         (100 | 131_008 | 131_009 | 131_021 | 131_051 | 131_062 | DROPPED, _)
-        | (131_052 | 131_053, _)
+        | (131_052 | 131_053 | 131_055, _)
         | (132_000 | 132_005 | 132_007 | 132_012 | 132_018 | 134_100, _) => {
             Refusal::Permanent(Reason::InvalidContent)
         }

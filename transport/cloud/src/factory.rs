@@ -167,6 +167,10 @@ impl TransportFactory for CloudFactory {
         Some(self)
     }
 
+    fn sends_gifs(&self, settings: &TransportSettings) -> bool {
+        fields::is_on(settings, fields::MARKETING_MESSAGES)
+    }
+
     fn callback(&self) -> Option<&dyn Callback> {
         Some(self)
     }

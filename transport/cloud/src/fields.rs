@@ -14,6 +14,8 @@ pub(crate) const BUSINESS_ACCOUNT_ID: &str = "waba_id";
 
 pub(crate) const APP_ID: &str = "app_id";
 
+/// Whether marketing templates go through the Marketing Messages API.
+pub(crate) const MARKETING_MESSAGES: &str = "marketing_messages";
 /// Secret that authorizes requests.
 pub(crate) const ACCESS_TOKEN: &str = "access_token";
 
@@ -55,6 +57,13 @@ pub const FIELDS: &[Field] = &[
         required: false,
         max_length: MAX_ID,
         about: "true if the Meta app has \"Require App Secret\" under App settings > Advanced.",
+    },
+    Field {
+        name: MARKETING_MESSAGES,
+        secret: false,
+        required: false,
+        max_length: MAX_ID,
+        about: "true to send marketing templates through Meta's Marketing Messages API.",
     },
     Field {
         name: ACCESS_TOKEN,
@@ -102,7 +111,7 @@ impl Access {
         }
         let setting = |name| settings.get(name).unwrap_or_default().into();
         let token = secrets.get(ACCESS_TOKEN).unwrap_or_default();
-        let secret = secrets.get(APP_SECRET).filter(|_| sends_proof(settings));
+        let secret = secrets.get(APP_SECRET).filter(|_| is_on(settings, PROOF));
         Ok(Self {
             proof: secret.map(|secret| proof(token, secret)),
             number: setting(PHONE_NUMBER_ID),
@@ -131,6 +140,10 @@ impl Access {
         self.uri(graph, &format!("{}/messages", self.number))
     }
 
+    pub(crate) fn marketing_messages(&self, graph: &Graph) -> Option<Uri> {
+        self.uri(graph, &format!("{}/marketing_messages", self.number))
+    }
+
     /// Returns the URL for uploading files.
     pub(crate) fn media(&self, graph: &Graph) -> Option<Uri> {
         self.uri(graph, &format!("{}/media", self.number))
@@ -150,13 +163,14 @@ pub(crate) fn check(settings: &TransportSettings, secrets: &Secrets) -> Vec<Fiel
             field: field.name,
             message: message.to_owned(),
         };
+        let is_switch = [PROOF, MARKETING_MESSAGES].contains(&field.name);
         match value.filter(|value| !value.is_empty()) {
             None if field.required => faults.push(fault("is required.")),
-            None if field.name == APP_SECRET && sends_proof(settings) => {
+            None if field.name == APP_SECRET && is_on(settings, PROOF) => {
                 faults.push(fault("is required if appsecret_proof is true."));
             }
-            Some("true" | "false") if field.name == PROOF => {}
-            Some(_) if field.name == PROOF => faults.push(fault("must be true or false.")),
+            Some("true" | "false") if is_switch => {}
+            Some(_) if is_switch => faults.push(fault("must be true or false.")),
             Some(id) if !field.secret && !is_id(id) => {
                 faults.push(fault("must be the digits that Meta shows as ID."));
             }
@@ -169,8 +183,8 @@ pub(crate) fn check(settings: &TransportSettings, secrets: &Secrets) -> Vec<Fiel
     faults
 }
 
-fn sends_proof(settings: &TransportSettings) -> bool {
-    settings.get(PROOF) == Some("true")
+pub(crate) fn is_on(settings: &TransportSettings, switch: &str) -> bool {
+    settings.get(switch) == Some("true")
 }
 
 fn proof(token: &str, app_secret: &str) -> String {
@@ -181,7 +195,7 @@ fn proof(token: &str, app_secret: &str) -> String {
 }
 
 /// Whether a text can be an id. Ids become parts of URLs, so only digits are allowed.
-fn is_id(text: &str) -> bool {
+pub(crate) fn is_id(text: &str) -> bool {
     (1..=MAX_ID).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 

@@ -10,7 +10,7 @@ use http::{Method, Uri};
 use tokio_util::sync::CancellationToken;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::InstanceId;
-use zajil_model::message::Payload;
+use zajil_model::message::{MessageRef, Payload, Purpose};
 use zajil_model::phone::Phone;
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::send_window::MAX_IN_FLIGHT;
@@ -21,7 +21,7 @@ use zajil_transport::{
 
 use crate::accounts::Business;
 use crate::events;
-use crate::fields::Access;
+use crate::fields::{Access, MARKETING_MESSAGES, is_on};
 use crate::graph::{MAX_ANSWER, request};
 use crate::numbers::{Number, Numbers};
 use crate::outage::Outage;
@@ -45,6 +45,8 @@ pub(crate) struct Instance {
     pub(crate) number: Arc<Number>,
     pub(crate) access: Access,
     messages: Uri,
+    /// Set if marketing templates go through the Marketing Messages API.
+    marketing_messages: Option<Uri>,
     pub(crate) id: InstanceId,
     /// The phone number that was known when the instance was opened.
     phone: Option<Phone>,
@@ -77,6 +79,9 @@ impl CloudTransport {
         let (owner, id) = (spec.account, access.account.clone());
         let instance = Arc::new(Instance {
             number: shared.numbers.get(&access.number, Business { owner, id }),
+            marketing_messages: access
+                .marketing_messages(&shared.graph)
+                .filter(|_| is_on(&spec.settings, MARKETING_MESSAGES)),
             access,
             messages,
             id: spec.instance,
@@ -91,7 +96,7 @@ impl CloudTransport {
             aborted: CancellationToken::new(),
             shared,
         });
-        instance.number.opened_with(&instance.access.authorization);
+        instance.number.opened_by(&instance);
         // If the account has a hold, lift it: somebody may have solved the problem before opening
         // the instance. If not, the next refusal adds the hold again.
         instance.shared.holds.lift(&instance.number.account);
@@ -246,13 +251,23 @@ impl Instance {
                 code: 0,
             };
         };
-        let (uri, authorization) = (self.messages.clone(), self.access.authorization.clone());
+        let uri = self.uri_for(frame.message.get()).clone();
+        let authorization = self.access.authorization.clone();
         let request = request(Method::POST, uri, authorization, body);
         let reply = self.shared.graph.call(request, MAX_ANSWER);
         tokio::select! {
             biased;
             reply = reply => Outcome::of(&reply, particulars),
             () = self.aborted.cancelled() => Outcome::Ambiguous,
+        }
+    }
+
+    /// Both APIs take the same body. If the account is not enrolled for the Marketing Messages API,
+    /// Meta passes the message on to the other.
+    fn uri_for(&self, message: &MessageRef) -> &Uri {
+        match (&self.marketing_messages, &message.message().payload) {
+            (Some(uri), Payload::Template(_)) if message.purpose() == Purpose::Marketing => uri,
+            _ => &self.messages,
         }
     }
 

@@ -52,7 +52,9 @@ pub(crate) fn check(payload: &Payload) -> Result<(), Unfit> {
     let mut faults = FieldErrors::default();
     match payload {
         Payload::Poll(_) | Payload::Edit(_) | Payload::Delete(_) => return Err(Unfit::Kind(KINDS)),
-        Payload::Text(text) => at_most(&mut faults, "content", text, MAX_TEXT),
+        Payload::Text(text) | Payload::TextWithPreview(text) => {
+            at_most(&mut faults, "content", text, MAX_TEXT)
+        }
         Payload::Template(message) => template::check(&mut faults, message),
         Payload::List(list) => check_list(&mut faults, list),
         Payload::Buttons(buttons) => check_buttons(&mut faults, buttons),

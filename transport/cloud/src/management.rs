@@ -5,7 +5,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::Method;
 use serde_json::{Value, json};
-use zajil_model::channel_template::ChannelTemplate;
+use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
 use zajil_model::time::Timestamp;
@@ -21,6 +21,7 @@ mod health;
 mod number;
 mod registration;
 mod subscription;
+mod template_changes;
 mod templates;
 mod upload;
 
@@ -75,6 +76,26 @@ impl Management for CloudFactory {
         templates::read(&self.shared.graph, &access(settings, secrets)?, name).await
     }
 
+    async fn change_template(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+        command: &TemplateCommand,
+    ) -> Result<(), ManagementError> {
+        template_changes::apply(&self.shared.graph, &access(settings, secrets)?, command).await
+    }
+
+    async fn upload_example(
+        &self,
+        settings: &TransportSettings,
+        secrets: &Secrets,
+        file: &MediaFile,
+        bytes: MediaBytes,
+    ) -> Result<Box<str>, ManagementError> {
+        let (access, app) = (access(settings, secrets)?, settings.get(APP_ID));
+        upload::upload_example(&self.shared.graph, access, app, file, bytes).await
+    }
+
     async fn upload_media(
         &self,
         settings: &TransportSettings,
@@ -123,10 +144,22 @@ async fn post(
     path: &str,
     body: Option<Value>,
 ) -> Result<(), ManagementError> {
+    change(graph, access, Method::POST, path, body)
+        .await
+        .map(drop)
+}
+
+async fn change(
+    graph: &Graph,
+    access: &Access,
+    method: Method,
+    path: &str,
+    body: Option<Value>,
+) -> Result<Bytes, ManagementError> {
     let uri = access.uri(graph, path);
     let uri = uri.ok_or_else(|| refused("invalid settings".to_owned()))?;
     let body = body.map(|body| body.to_string().into_bytes());
     let authorization = access.authorization.clone();
-    let request = request(Method::POST, uri, authorization, body.unwrap_or_default());
-    graph.fetch(request, MAX_ANSWER).await.map(drop)
+    let request = request(method, uri, authorization, body.unwrap_or_default());
+    graph.fetch(request, MAX_ANSWER).await
 }

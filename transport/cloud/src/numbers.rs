@@ -57,6 +57,7 @@ pub(crate) struct Number {
     profile: Mutex<Option<Profile>>,
     /// Authorization of the instance that was opened last.
     authorization: Mutex<Option<HeaderValue>>,
+    last_opened: Mutex<Weak<Instance>>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -74,6 +75,10 @@ impl Number {
         *self.profile.lock() = Some(profile);
     }
 
+    pub(crate) fn last_opened(&self) -> Option<Arc<Instance>> {
+        self.last_opened.lock().upgrade()
+    }
+
     pub(crate) fn on_read_failed(&self, now: Mono) {
         self.due
             .store((now + READ_RETRY_DELAY).as_nanos(), Ordering::Relaxed);
@@ -81,7 +86,9 @@ impl Number {
 
     /// Records that an instance was opened. If its access token has changed, the profile is due
     /// immediately.
-    pub(crate) fn opened_with(&self, authorization: &HeaderValue) {
+    pub(crate) fn opened_by(&self, instance: &Arc<Instance>) {
+        *self.last_opened.lock() = Arc::downgrade(instance);
+        let authorization = &instance.access.authorization;
         let before = self.authorization.lock().replace(authorization.clone());
         if before.is_some_and(|before| before != *authorization) {
             self.due.store(0, Ordering::Relaxed);
@@ -121,6 +128,7 @@ impl Numbers {
             due: AtomicU64::new(0),
             profile: Mutex::new(None),
             authorization: Mutex::new(None),
+            last_opened: Mutex::default(),
         });
         numbers.insert(key, number.clone());
         number

@@ -17,7 +17,8 @@ use crate::json::{Items, Lenient, Scalar};
 /// Header with the minutes until Meta accepts requests again, per account.
 const USAGE: &str = "x-business-use-case-usage";
 
-const HELD_BACK: &str = "held_for_quality_assessment";
+/// Statuses of a message that Meta has accepted and not sent.
+const HELD_BACK: [&str; 2] = ["held_for_quality_assessment", "paused"];
 
 /// Seconds to hold an instance after a refusal that does not come from Meta, but for example from a
 /// proxy. The pause limits the load on the proxy, and sending resumes automatically.
@@ -54,6 +55,9 @@ struct GraphError<'a> {
     error_data: Lenient<ErrorData<'a>>,
     #[serde(borrow)]
     fbtrace_id: Scalar<'a>,
+    /// Explains why a template is refused.
+    #[serde(borrow)]
+    error_user_msg: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -93,8 +97,14 @@ pub(crate) struct Particulars {
 }
 
 impl GraphError<'_> {
+    /// Meta's code 0 also means an invalid token, but to Zajil, 0 means that there is no code.
     fn code(&self) -> Option<u32> {
-        self.code.number()
+        let code = self.code.number()?;
+        Some(if code == 0 {
+            errors::INVALID_TOKEN
+        } else {
+            code
+        })
     }
 
     fn reaction(&self, code: u32) -> Refusal {
@@ -127,7 +137,9 @@ impl GraphError<'_> {
             .0
             .as_ref()
             .and_then(|data| data.details.get());
-        details.unwrap_or(self.message.text())
+        details
+            .or(self.error_user_msg.get())
+            .unwrap_or(self.message.text())
     }
 }
 
@@ -158,7 +170,7 @@ impl Outcome {
             && let Some(accepted) = answer.messages.iter().flatten().next()
         {
             particulars.id = accepted.and_then(|it| it.id.boxed());
-            let is_held = |it: &Accepted<'_>| it.message_status.text() == HELD_BACK;
+            let is_held = |it: &Accepted<'_>| HELD_BACK.contains(&it.message_status.text());
             particulars.is_held_back = accepted.0.as_ref().is_some_and(is_held);
             return Self::Acked;
         }
@@ -237,6 +249,25 @@ mod tests {
             body: body.into(),
         };
         Outcome::of(&Ok(reply), &mut Particulars::default())
+    }
+
+    #[test]
+    fn code_zero_is_an_invalid_token() {
+        let error = |code| outcome(401, &[], format!(r#"{{"error": {{"code": {code}}}}}"#));
+        assert_eq!(error(0), error(errors::INVALID_TOKEN));
+    }
+
+    #[test]
+    fn paused_message_is_held_back() {
+        let reply = Reply {
+            status: StatusCode::OK,
+            headers: HeaderMap::new(),
+            body: r#"{"messages": [{"id": "wamid.x", "message_status": "paused"}]}"#.into(),
+        };
+        let mut particulars = Particulars::default();
+
+        assert_eq!(Outcome::of(&Ok(reply), &mut particulars), Outcome::Acked);
+        assert!(particulars.is_held_back);
     }
 
     #[test]

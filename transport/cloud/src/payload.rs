@@ -50,9 +50,16 @@ struct Context<'a> {
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Content<'a> {
-    Text { body: &'a str },
+    Text {
+        body: &'a str,
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        preview_url: bool,
+    },
     Template(Template<'a>),
-    Reaction { message_id: &'a str, emoji: &'a str },
+    Reaction {
+        message_id: &'a str,
+        emoji: &'a str,
+    },
     Interactive(Interactive<'a>),
     Location(Location<'a>),
     Contacts(Vec<Contact<'a>>),
@@ -149,7 +156,14 @@ impl<'a> Template<'a> {
 impl<'a> Content<'a> {
     fn of(payload: &'a Payload, file: Option<&'a str>) -> Option<Self> {
         Some(match payload {
-            Payload::Text(body) => Self::Text { body },
+            Payload::Text(body) => Self::Text {
+                body,
+                preview_url: false,
+            },
+            Payload::TextWithPreview(body) => Self::Text {
+                body,
+                preview_url: true,
+            },
             Payload::Template(template) => Self::Template(Template::of(template, file)?),
             Payload::Reaction(reaction) => Self::Reaction {
                 message_id: &reaction.key.id,

@@ -87,8 +87,10 @@ impl Instance {
         let answer = self.shared.graph.fetch(request, MAX_ANSWER).await;
         let error = match answer.map(|body| Profile::parse(&body)) {
             Ok(Some(profile)) => {
-                self.show_profile(&profile);
-                self.number.set_profile(profile);
+                self.number.set_profile(profile.clone());
+                // The instance may have been opened again during the read.
+                let current = self.number.last_opened();
+                current.as_deref().unwrap_or(self).show_profile(&profile);
                 return self.check_token().await;
             }
             Ok(None) => None,
@@ -135,7 +137,7 @@ impl Instance {
 }
 
 /// Converts Meta's quality colour to a rating.
-fn rating(colour: &str) -> Option<&'static str> {
+pub(crate) fn rating(colour: &str) -> Option<&'static str> {
     match colour {
         "GREEN" => Some("high"),
         "YELLOW" => Some("medium"),

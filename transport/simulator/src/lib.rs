@@ -30,6 +30,7 @@ pub mod script;
 mod seeded_random;
 mod seen_ids;
 pub mod server;
+mod templates;
 mod timeline;
 mod wire;
 mod world;
@@ -40,6 +41,7 @@ use remote::RemoteSimulators;
 use runtime::SimulatorRuntime;
 pub use script::{Script, ScriptError};
 use seen_ids::SEEN_IN_PROCESS;
+use zajil_model::channel_template::ChannelTemplate;
 
 /// Setting with the address of a simulator process.
 const ADDRESS: &str = "address";
@@ -49,10 +51,6 @@ const SCRIPT: &str = "script";
 
 /// Setting that makes the instance a linked phone, and says how its pairings end.
 const PAIRING: &str = "pairing";
-
-const KINDS: &[&str] = &[
-    "text", "poll", "list", "reaction", "image", "video", "audio", "document", "sticker",
-];
 
 /// Settings that an instance can have.
 pub const FIELDS: &[Field] = &[
@@ -91,6 +89,7 @@ pub struct SimulatorFactory {
     /// The script that was parsed last: most instances share one.
     last_script: Mutex<Option<(String, Arc<Script>)>>,
     default_script: Arc<Script>,
+    templates: Vec<ChannelTemplate>,
 }
 
 impl SimulatorFactory {
@@ -110,6 +109,7 @@ impl SimulatorFactory {
             clock,
             last_script: Mutex::new(None),
             default_script: Arc::new(Script::default()),
+            templates: templates::samples(),
         }
     }
 
@@ -185,11 +185,11 @@ impl TransportFactory for SimulatorFactory {
                 sentence.to_owned(),
             )]));
         }
-        if KINDS.contains(&message.payload.kind()) {
-            Ok(())
-        } else {
-            Err(Unfit::Kind(KINDS))
-        }
+        Ok(())
+    }
+
+    fn sample_templates(&self) -> Option<&[ChannelTemplate]> {
+        Some(&self.templates)
     }
 
     async fn open(

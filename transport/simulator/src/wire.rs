@@ -190,6 +190,8 @@ impl WireEvent {
             | TransportEvent::Inbound(_)
             | TransportEvent::Linked(_)
             | TransportEvent::Preference { .. }
+            | TransportEvent::Warned(_)
+            | TransportEvent::Billed { .. }
             | TransportEvent::Quality(_) => return None,
         })
     }

@@ -1,6 +1,8 @@
 //! Fills the placeholders in the text or template of a batch with the values of each row.
 
-use zajil_model::channel_template::{HEADER, ParameterFault, check_value};
+use zajil_model::channel_template::{
+    ComponentsPattern, HEADER, ParameterFault, PatternError, TemplateSlots, check_value,
+};
 use zajil_model::message::{Payload, TemplateMessage};
 use zajil_model::template::{BindError, BoundTemplate, RenderError, Template};
 
@@ -88,26 +90,74 @@ fn fill(
     wording: &Wording,
     mut texts: impl Iterator<Item = Result<String, RenderError>>,
 ) -> Result<Payload, RowErrors> {
-    let Wording::Channel {
-        name,
-        language,
-        variables,
-        parameters,
-        replaces_line_breaks,
-    } = wording
-    else {
-        let text = texts.next().unwrap_or(Err(RenderError::Empty));
-        let text = text.map_err(|error| unrendered(&error, "content"))?;
-        return Ok(Payload::Text(text.into()));
+    let (name, language, components) = match wording {
+        Wording::Text(_) => {
+            let text = texts.next().unwrap_or(Err(RenderError::Empty));
+            let text = text.map_err(|error| unrendered(&error, "content"))?;
+            return Ok(Payload::Text(text.into()));
+        }
+        Wording::Channel {
+            name,
+            language,
+            variables,
+            parameters,
+            replaces_line_breaks,
+        } => {
+            let texts = texts.map(|text| text.map(|it| spaced(it, *replaces_line_breaks)));
+            (
+                name,
+                language,
+                fill_parameters(variables, parameters, texts)?,
+            )
+        }
+        Wording::Components {
+            name,
+            language,
+            pattern,
+            replaces_line_breaks,
+        } => {
+            let texts = texts.map(|text| text.map(|it| spaced(it, *replaces_line_breaks)));
+            (name, language, fill_components(pattern, texts)?)
+        }
     };
+    Ok(Payload::Template(Box::new(TemplateMessage {
+        name: name.clone(),
+        language: language.clone(),
+        components: Some(components),
+        header: None,
+    })))
+}
+
+fn spaced(value: String, replaces_line_breaks: bool) -> String {
+    if replaces_line_breaks && check_value(&value).is_err() {
+        return value.split_ascii_whitespace().collect::<Vec<_>>().join(" ");
+    }
+    value
+}
+
+fn fill_components(
+    pattern: &ComponentsPattern,
+    texts: impl Iterator<Item = Result<String, RenderError>>,
+) -> Result<Box<str>, RowErrors> {
+    let values = texts.map(|text| match text {
+        // The pattern refuses it, and names its column.
+        Err(RenderError::Empty) => Ok(String::new()),
+        text => text.map_err(|error| unrendered(&error, "components")),
+    });
+    let filled = pattern.fill(&values.collect::<Result<Vec<_>, _>>()?);
+    filled
+        .map_err(|PatternError { path, error }| fault(&path, &format!("The {path} field {error}")))
+}
+
+fn fill_parameters(
+    variables: &TemplateSlots,
+    parameters: &[(String, Template)],
+    texts: impl Iterator<Item = Result<String, RenderError>>,
+) -> Result<Box<str>, RowErrors> {
     let mut errors = RowErrors::new();
     let mut values = Vec::with_capacity(parameters.len());
     for ((parameter, _), text) in parameters.iter().zip(texts) {
         match text {
-            Ok(value) if *replaces_line_breaks && check_value(&value).is_err() => {
-                let words: Vec<_> = value.split_ascii_whitespace().collect();
-                values.push((parameter.as_str(), words.join(" ")));
-            }
             Ok(value) => values.push((parameter.as_str(), value)),
             // Reported below, together with other variables that have no value.
             Err(RenderError::Empty) => {}
@@ -133,13 +183,7 @@ fn fill(
     });
     let filled = filled.and_then(|json| refused.map_or(Ok(json), |fault| Err(vec![fault])));
     let explain = |fault| unfilled(fault, parameters, &values);
-    let filled = filled.map_err(|faults| faults.into_iter().map(explain).collect::<RowErrors>());
-    Ok(Payload::Template(Box::new(TemplateMessage {
-        name: name.clone(),
-        language: language.clone(),
-        components: Some(filled?),
-        header: None,
-    })))
+    filled.map_err(|faults| faults.into_iter().map(explain).collect())
 }
 
 /// Returns the error of a parameter, with the columns in which the sender can correct it.

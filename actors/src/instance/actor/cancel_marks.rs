@@ -69,7 +69,10 @@ impl CancelMarks {
 
     /// Whether this actor cancelled a message.
     pub(super) fn include(&self, queue: Queue, id: MessageId) -> bool {
-        let part = self.parts.get(&queue).copied();
+        let part = queue
+            .batch()
+            .and_then(|batch| self.parts.get(&Queue::Part(batch)))
+            .copied();
         self.all.max(part).is_some_and(|last| id <= last)
     }
 

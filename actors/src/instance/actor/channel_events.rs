@@ -8,6 +8,7 @@ use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::refusal::Refusal;
+use zajil_model::results::MessageResult;
 use zajil_model::retry::throttle_wait;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoredFormat;
@@ -102,9 +103,15 @@ impl InstanceState {
                     self.on_outcome_reported(id, at, MessageEvent::Read);
                 }
             }
+            TransportEvent::Billed { wa_id, charge } => {
+                if let Some(id) = self.me.message_of(wa_id) {
+                    self.outcome(id, now, MessageEvent::Result(MessageResult::Billed(charge)));
+                }
+            }
             TransportEvent::Quality(quality) => self.rated(quality),
             event @ (TransportEvent::Inbound(_)
             | TransportEvent::Linked(_)
+            | TransportEvent::Warned(_)
             | TransportEvent::Template { .. }
             | TransportEvent::Preference { .. }) => {
                 let report = (Arc::clone(&self.me.instance), event);
@@ -126,6 +133,7 @@ impl InstanceState {
         match event {
             SessionEvent::Online { phone } => {
                 self.session.on_online(&self.me, phone);
+                self.me.context.store_phone(&self.me.instance, phone);
                 self.holds.unblock();
                 let claim_delay = self.me.context.node.store.claim_delay();
                 self.claims
@@ -141,7 +149,7 @@ impl InstanceState {
             SessionEvent::Replaced => self.session.end(&self.me, CloseReason::Replaced),
             SessionEvent::LoggedOut => self.session.end(&self.me, CloseReason::LoggedOut),
             SessionEvent::Banned => self.session.end(&self.me, CloseReason::Banned),
-            SessionEvent::Pairing(step) => self.session.on_pairing(&self.me, step),
+            SessionEvent::Pairing(step) => self.session.on_pairing(&self.me, &step),
             SessionEvent::DeviceBanned(ban) => self.session.on_ban(&self.me, ban),
             SessionEvent::ClientOutdated => self
                 .session

@@ -10,7 +10,7 @@ use zajil_model::first_contacts::{FirstContactUsage, FirstContacts, UNLIMITED};
 use zajil_model::hold::Hold;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::MessageEvent;
-use zajil_model::message::{MessageRef, Payload, Queue};
+use zajil_model::message::{MessageRef, Payload};
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
@@ -112,7 +112,7 @@ impl InstanceState {
                 self.daily_limit.unread.push(unread);
                 return Admission::Reading(now + READ_TIMEOUT);
             }
-            let is_batch = matches!(ready.queue, Queue::Part(_));
+            let is_batch = ready.queue.batch().is_some();
             let of_day = self.day_hold(is_batch, now);
             let of_minute = self.minute_hold(now).filter(|_| of_day.is_none());
             if self.session.budget().is_some() {
@@ -199,6 +199,7 @@ impl InstanceState {
             MessageEvent::Attempt(_)
             | MessageEvent::Acked
             | MessageEvent::HeldBack
+            | MessageEvent::Result(_)
             | MessageEvent::Unknown => {}
             MessageEvent::Refused { .. }
             | MessageEvent::Scheduled(_)

@@ -32,6 +32,8 @@ impl InstanceState {
         sooner(self.awaited_reports.front().map(|(by, _)| from_wall(*by)));
         sooner(self.session.wakes_at(&self.me).map(from_wall));
         sooner(self.holds.wakes_at(now).map(from_wall));
+        sooner(self.inbox.gates_change_at().map(from_wall));
+        sooner(self.part_rates.wakes_at().map(from_wall));
         sooner(self.window.next_expiry().map(from_wall));
         sooner(self.outbox.expires_at().map(from_wall));
         if !self.housekeeping.is_draining() {

@@ -5,21 +5,23 @@
 //! other messages are read from the log, so a backlog of any size needs no memory. A new reader
 //! starts with the oldest unsettled message, whose position the store knows.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
-use zajil_model::message::{Chunk, Lane, MessageRef, Queue};
+use zajil_model::message::{Chunk, Lane, Queue};
 use zajil_model::time::Timestamp;
 use zajil_storage::{MessageLog, QueuedChunk, StoreError};
 
-use crate::batch::{PartPhase, PartState};
 use crate::instance::actor::expiry_index::IdRange;
 use crate::instance::actor::handle::InstanceHandle;
-use crate::instance::actor::part_status::{PartChange, PartStatus};
+use crate::instance::actor::part_status::{Gate, PartStatus};
 use crate::instance::actor::queue_reader::{ChunkOrder, LAST, MergedRead, QueueRead, QueueReader};
 use crate::instance::actor::read_tracker::ReadId;
+
+mod parts;
 
 /// Delay before a failed read is repeated.
 const READ_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -52,6 +54,9 @@ pub struct LoadedChunks {
 #[derive(Debug)]
 pub(super) struct Inbox {
     queues: FxHashMap<Queue, InboxQueue>,
+    parts: FxHashMap<BatchId, PartStatus>,
+    /// The time for which all gates are right, if any of them changes by itself.
+    gates_valid: Option<Range<Timestamp>>,
     /// End of a pause of all reads after one has failed.
     read_again_at: Option<Timestamp>,
 }
@@ -59,18 +64,9 @@ pub(super) struct Inbox {
 #[derive(Debug, Default)]
 struct InboxQueue {
     reader: QueueReader,
-    part: PartStatus,
-}
-
-/// Next step after a batch part (the rows of a batch that this instance sends) got new rows.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum PartGrowth {
-    /// The rows are read next.
-    Noted,
-    /// A read in progress may have missed the rows, so the part must be checked again.
-    CheckAgain,
-    /// The state of the part has to be read first.
-    ReadState,
+    gate: Gate,
+    /// When the gate changes by itself.
+    changes_at: Option<Timestamp>,
 }
 
 /// Returns the lane (priority class) of a queue of single messages, and `None` for a batch part.
@@ -78,19 +74,19 @@ pub(super) const fn single(queue: Queue) -> Option<Lane> {
     match queue {
         Queue::High => Some(Lane::High),
         Queue::Normal => Some(Lane::Normal),
-        Queue::Part(_) => None,
+        Queue::Part(_) | Queue::Zone(..) => None,
     }
 }
 
 impl InboxQueue {
     fn runs(&self, queue: Queue) -> bool {
-        single(queue).is_some() || self.part.runs()
+        single(queue).is_some() || self.gate == Gate::Open
     }
 
-    /// Whether the actor has nothing to read from this queue now.
+    /// Whether the actor has nothing to read from this queue, now or at a known time.
     fn is_idle(&self, queue: Queue) -> bool {
-        let has_read = self.reader.is_at_end() || !self.runs(queue);
-        has_read && !self.reader.is_reading() && !self.part.is_reading()
+        let has_read = self.reader.is_at_end() || (!self.runs(queue) && self.changes_at.is_none());
+        has_read && !self.reader.is_reading()
     }
 
     fn begin_read(
@@ -131,7 +127,7 @@ impl InboxQueue {
     fn wakes_at(&self, queue: Queue, now: Timestamp) -> Option<Timestamp> {
         let soonest = now + MIN_POLL_INTERVAL;
         let expiry = self.reader.next_expiry();
-        if self.part.is_in(PartPhase::Cancelled) {
+        if self.gate == Gate::Cancelled {
             return Some(expiry?.max(soonest));
         }
         if self.reader.is_at_end() || !self.runs(queue) {
@@ -150,6 +146,8 @@ impl Inbox {
         Self {
             queues: queues.map(|queue| (queue, InboxQueue::default())).collect(),
             read_again_at: None,
+            parts: FxHashMap::default(),
+            gates_valid: None,
         }
     }
 
@@ -249,6 +247,7 @@ impl Inbox {
         self.queues
             .iter()
             .all(|(queue, entry)| entry.is_idle(*queue))
+            && !self.parts.values().any(PartStatus::is_reading)
     }
 
     /// Whether a queue that may send has messages that were not read yet.
@@ -277,7 +276,7 @@ impl Inbox {
     /// Skips everything up to an id, in one queue or in all.
     pub(super) fn skip(&mut self, queue: Option<Queue>, last: MessageId) {
         for (other, entry) in &mut self.queues {
-            if queue.is_none_or(|queue| queue == *other) {
+            if queue.is_none_or(|queue| queue.includes(*other)) {
                 entry.reader.skip(last);
             }
         }
@@ -318,7 +317,7 @@ impl Inbox {
             let is_behind = (missed || !entry.reader.is_at_end()) && entry.runs(*queue);
             let cancelled = match lane {
                 Some(_) => None,
-                None if entry.part.is_in(PartPhase::Cancelled) => Some(LAST),
+                None if entry.gate == Gate::Cancelled => Some(LAST),
                 None => purged,
             };
             if let Some(range) = entry.reader.take_expired(now, is_behind, cancelled) {
@@ -337,111 +336,5 @@ impl Inbox {
                 entry.reader.schedule_scan(last);
             }
         }
-    }
-
-    /// Whether a queue is a batch part that is not running.
-    pub(super) fn is_held(&self, queue: Queue) -> bool {
-        let part = self.part_of(queue);
-        part.is_some_and(|part| !part.runs())
-    }
-
-    /// Whether a queue is a batch part that was cancelled.
-    pub(super) fn is_cancelled(&self, queue: Queue) -> bool {
-        let part = self.part_of(queue);
-        part.is_some_and(|part| part.is_in(PartPhase::Cancelled))
-    }
-
-    /// Returns the state of a batch part. Avoids a lookup for single messages, which are the most
-    /// frequent.
-    fn part_of(&self, queue: Queue) -> Option<&PartStatus> {
-        match queue {
-            Queue::High | Queue::Normal => None,
-            Queue::Part(_) => self.queues.get(&queue).map(|entry| &entry.part),
-        }
-    }
-
-    /// Returns the time from which a message may be sent. A row of a batch waits for the start of
-    /// the batch.
-    pub(super) fn due_at(&self, message: &MessageRef) -> Timestamp {
-        let due_at = message.due_at();
-        let part = self.part_of(message.chunk().queue);
-        let started_at = part.and_then(PartStatus::started_at);
-        started_at.map_or(due_at, |started_at| due_at.max(started_at))
-    }
-
-    pub(super) fn expires_at(&self, message: &MessageRef) -> Timestamp {
-        let ttl_seconds = message.message().ttl_seconds;
-        match message.chunk().queue {
-            Queue::High | Queue::Normal => message.message().expires_at(message.chunk().created_at),
-            queue @ Queue::Part(_) => self
-                .part_of(queue)
-                .and_then(|part| part.expires_at(ttl_seconds))
-                .unwrap_or(NEVER),
-        }
-    }
-
-    fn part(&mut self, batch: BatchId) -> &mut InboxQueue {
-        self.queues.entry(Queue::Part(batch)).or_default()
-    }
-
-    /// Continues with the new rows of a part. `was_purged` says whether this actor has cancelled
-    /// all queues. If so, the reader has skipped to the id of the cancel, and the new rows may have
-    /// lower ids.
-    pub(super) fn part_grew(&mut self, batch: BatchId, was_purged: bool) -> PartGrowth {
-        let InboxQueue { reader, part } = self.part(batch);
-        if reader.is_reading() {
-            return PartGrowth::CheckAgain;
-        }
-        // For a cancelled part, reading the state repeats the cancel, which then covers the new
-        // rows.
-        if !part.was_read() || part.is_in(PartPhase::Cancelled) {
-            return PartGrowth::ReadState;
-        }
-        if was_purged {
-            // Reading from the start adds no duplicates: messages that were read and still wait are
-            // in the window, which ignores repeated ids.
-            reader.restart(None);
-        }
-        reader.read_on();
-        PartGrowth::Noted
-    }
-
-    pub(super) fn begin_part_read(&mut self, batch: BatchId) {
-        self.part(batch).part.begin_read();
-    }
-
-    /// Ends a read of the state of a part. `purged` is the id up to which all queues were
-    /// cancelled. After the first read of the state, schedules an expiry scan of the part up to
-    /// this id.
-    pub(super) fn on_part_read(&mut self, batch: BatchId, purged: Option<MessageId>) {
-        let InboxQueue { reader, part } = self.part(batch);
-        if part.on_read()
-            && let Some(last) = purged
-        {
-            reader.schedule_scan(last);
-        }
-    }
-
-    /// Removes a part whose batch does not exist.
-    pub(super) fn remove_part(&mut self, batch: BatchId) {
-        drop(self.queues.remove(&Queue::Part(batch)));
-    }
-
-    /// Applies the state of a part, unless a newer one is known.
-    pub(super) fn apply_part(&mut self, batch: BatchId, state: PartState) -> PartChange {
-        let InboxQueue { reader, part } = self.part(batch);
-        let was_cancelled = part.is_in(PartPhase::Cancelled);
-        let change = part.apply(state);
-        match change {
-            PartChange::Cancel if !was_cancelled => reader.schedule_scan(LAST),
-            PartChange::Expiry => reader.forget_expiries(),
-            PartChange::Cancel | PartChange::Nothing => {}
-        }
-        change
-    }
-
-    pub(super) fn needs_part_read(&self, batch: BatchId) -> bool {
-        let entry = self.queues.get(&Queue::Part(batch));
-        entry.is_some_and(|entry| entry.part.needs_read())
     }
 }

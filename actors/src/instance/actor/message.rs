@@ -11,7 +11,7 @@ use zajil_model::lifecycle::Status;
 use zajil_model::message::Chunk;
 use zajil_model::time::Timestamp;
 use zajil_model::wait::WaitStatus;
-use zajil_storage::{MessageRecord, StoreError};
+use zajil_storage::{MessageRecord, StoreError, ZoneBacklog};
 use zajil_transport::{OpenError, Transport};
 
 use crate::batch::{PartContent, PartOutlook, PartState};
@@ -39,9 +39,9 @@ pub enum InstanceMsg {
     DueAt(Timestamp),
     /// New state of a batch part. Replies `true` when the state applies, or `false` if a cancel
     /// could not be stored.
-    Part(BatchId, PartState, oneshot::Sender<bool>),
+    Part(BatchId, Box<PartState>, oneshot::Sender<bool>),
     /// State of a batch part, as read from the store. `None` if the batch does not exist.
-    PartRead(BatchId, Option<PartState>),
+    PartRead(BatchId, Option<Box<(PartState, Vec<ZoneBacklog>)>>),
     /// A requested wake-up.
     Due,
     /// Messages that were read ahead from a queue.

@@ -4,7 +4,7 @@
 use std::ops::Deref;
 
 use rustc_hash::FxHashSet;
-use zajil_model::id::MessageId;
+use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::send_window::{Dequeued, SendWindow, WindowEntry};
 use zajil_model::time::Timestamp;
@@ -163,6 +163,20 @@ impl MessageWindow {
         self.window.set_paused(queue, paused);
     }
 
+    pub(super) fn set_slowed(&mut self, batch: BatchId, is_slowed: bool) {
+        self.window.set_slowed(batch, is_slowed);
+    }
+
+    /// Removes the waiting messages of a queue that can be read again. Those with an attempt stay,
+    /// because its outcome may not be stored yet.
+    pub(super) fn evict(&mut self, queue: Queue, now: Timestamp) {
+        for entry in self.window.remove_where(|of| of == queue, LAST) {
+            if entry.item.first_attempt_at.is_some() {
+                self.window.push(entry, now);
+            }
+        }
+    }
+
     /// Updates the expiry of the waiting messages of a queue.
     pub(super) fn refresh_expiry(
         &mut self,
@@ -170,7 +184,7 @@ impl MessageWindow {
         expires_at: impl Fn(&MessageRef) -> Timestamp,
         now: Timestamp,
     ) {
-        for mut entry in self.window.remove_where(|of| of == queue, LAST) {
+        for mut entry in self.window.remove_where(|of| queue.includes(of), LAST) {
             entry.expires_at = expires_at(&entry.item.message);
             self.window.push(entry, now);
         }

@@ -1,5 +1,7 @@
 //! State of a batch part (the rows of a batch that one instance sends), as that instance knows it.
 
+use zajil_model::batch::hours::Span;
+use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
 
 use crate::batch::{PartPhase, PartState};
@@ -13,6 +15,20 @@ pub(super) struct PartStatus {
     was_read: bool,
     /// Whether a read of the state is in progress.
     reading: bool,
+    /// Whether all rows have expired. They are then read, only to be settled.
+    is_over: bool,
+}
+
+/// Whether the messages of a queue are read and sent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) enum Gate {
+    Open,
+    /// Outside of the sending hours, until this time.
+    Closed(Timestamp),
+    /// The batch does not run, or its state is not known yet.
+    #[default]
+    Held,
+    Cancelled,
 }
 
 /// Effect of a state on the messages of a part.
@@ -28,16 +44,62 @@ pub(super) enum PartChange {
 
 impl PartStatus {
     pub(super) fn is_in(&self, phase: PartPhase) -> bool {
-        self.state.is_some_and(|state| state.phase == phase)
+        self.state().is_some_and(|state| state.phase == phase)
     }
 
-    pub(super) fn runs(&self) -> bool {
-        self.was_read && self.is_in(PartPhase::Running)
+    pub(super) const fn state(&self) -> Option<&PartState> {
+        self.state.as_ref()
     }
 
-    /// Whether the part waits only for a read of its state from the store.
+    pub(super) fn has_zones(&self) -> bool {
+        self.state().is_some_and(|state| state.rules.has_zones)
+    }
+
+    /// Whether no row is going to be sent.
+    pub(super) fn has_ended(&self) -> bool {
+        self.is_over || self.is_in(PartPhase::Cancelled)
+    }
+
+    /// Returns whether the rows have begun or ceased to count as expired.
+    pub(super) fn check_end(&mut self, now: Timestamp) -> bool {
+        let is_over = self.was_read && self.ends_at().is_some_and(|at| at <= now);
+        std::mem::replace(&mut self.is_over, is_over) != is_over
+    }
+
+    /// Returns the gate of a queue, and when it changes by itself.
+    pub(super) fn gate(&self, queue: Queue, now: Timestamp) -> (Gate, Option<Timestamp>) {
+        let Some(state) = self.state() else {
+            return (Gate::Held, None);
+        };
+        match state.phase {
+            PartPhase::Cancelled => (Gate::Cancelled, None),
+            _ if !self.was_read => (Gate::Held, None),
+            _ if self.is_over => (Gate::Open, None),
+            PartPhase::Held | PartPhase::Paused => (Gate::Held, self.ends_at()),
+            PartPhase::Running => {
+                let span = state.hours_in(queue.zone()).map(|hours| hours.span(now));
+                let gate = span
+                    .and_then(Span::opens_at)
+                    .map_or(Gate::Open, Gate::Closed);
+                (
+                    gate,
+                    span.map(|span| span.until)
+                        .into_iter()
+                        .chain(self.ends_at())
+                        .min(),
+                )
+            }
+        }
+    }
+
+    fn ends_at(&self) -> Option<Timestamp> {
+        self.state()?.rules.ends_at
+    }
+
+    /// Whether the state or the zones have to be read from the store, after the batch has sent a state.
     pub(super) fn needs_read(&self) -> bool {
-        !self.was_read && self.is_in(PartPhase::Running)
+        let has_work = self.is_in(PartPhase::Running) || self.ends_at().is_some();
+        has_work && (!self.was_read || self.has_zones())
     }
 
     pub(super) const fn was_read(&self) -> bool {
@@ -60,23 +122,29 @@ impl PartStatus {
 
     /// Applies a state, unless a newer one is known.
     pub(super) fn apply(&mut self, state: PartState) -> PartChange {
-        let before = self.state;
-        let newer = before.filter(|before| before.revision > state.revision);
-        let state = newer.unwrap_or(state);
-        self.state = Some(state);
+        let is_news = self
+            .state()
+            .is_none_or(|it| it.revision <= state.revision && *it != state);
+        let state = match &mut self.state {
+            Some(known) if !is_news => known,
+            unknown => unknown.insert(state),
+        };
         match state.phase {
             PartPhase::Cancelled => PartChange::Cancel,
-            PartPhase::Running if before != Some(state) => PartChange::Expiry,
+            PartPhase::Running if is_news => PartChange::Expiry,
             PartPhase::Running | PartPhase::Held | PartPhase::Paused => PartChange::Nothing,
         }
     }
 
     pub(super) fn started_at(&self) -> Option<Timestamp> {
-        self.state?.started_at
+        self.state()?.started_at
     }
 
     /// Returns when a row expires, or `None` while its time to live does not run.
     pub(super) fn expires_at(&self, ttl_seconds: u32) -> Option<Timestamp> {
-        self.state?.expires_at(ttl_seconds)
+        if self.is_over {
+            return Some(Timestamp::default());
+        }
+        self.state()?.expires_at(ttl_seconds)
     }
 }

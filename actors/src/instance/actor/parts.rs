@@ -3,14 +3,18 @@
 //!
 //! These messages of a batch are called its *part* in this instance.
 
+use std::collections::BTreeSet;
+
 use tokio::sync::oneshot::Sender;
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::message::{MessageRef, Queue};
+use zajil_model::time::Timestamp;
+use zajil_storage::ZoneBacklog;
 
 use crate::batch::PartState;
 use crate::instance::actor::InstanceState;
-use crate::instance::actor::inbox::PartGrowth;
-use crate::instance::actor::part_status::PartChange;
+use crate::instance::actor::part_status::{Gate, PartChange};
+use crate::instance::actor::queue_checks::QueueChecks;
 use crate::instance::actor::requests::answer;
 use crate::instance::context::InstanceContext;
 
@@ -24,20 +28,17 @@ pub(super) async fn read_unsettled(context: &InstanceContext, id: InstanceId) ->
     let of_instance = backlogs
         .into_iter()
         .filter(|backlog| backlog.instance == id);
-    let parts = of_instance.filter_map(|backlog| match backlog.queue {
-        Queue::Part(batch) => Some(batch),
-        Queue::High | Queue::Normal => None,
-    });
-    parts.collect()
+    let parts: BTreeSet<_> = of_instance
+        .filter_map(|backlog| backlog.queue.batch())
+        .collect();
+    parts.into_iter().collect()
 }
 
 impl InstanceState {
     pub(super) fn on_part_grew(&mut self, batch: BatchId) {
         let was_purged = self.cancelled.include_all_queues();
-        match self.inbox.part_grew(batch, was_purged) {
-            PartGrowth::Noted => {}
-            PartGrowth::CheckAgain => self.me.check_part_again(batch),
-            PartGrowth::ReadState => self.read_part(batch),
+        if self.inbox.part_grew(batch, was_purged) {
+            self.read_part(batch);
         }
     }
 
@@ -47,11 +48,16 @@ impl InstanceState {
         self.me.read_part(batch);
     }
 
-    pub(super) fn on_part_read(&mut self, batch: BatchId, part: Option<PartState>) {
-        match part {
-            Some(part) => {
-                self.inbox.on_part_read(batch, self.cancelled.purged());
-                self.apply_part_state(batch, part, None);
+    pub(super) fn on_part_read(
+        &mut self,
+        batch: BatchId,
+        part: Option<Box<(PartState, Vec<ZoneBacklog>)>>,
+    ) {
+        match part.map(|part| *part) {
+            Some((part, zones)) => {
+                self.inbox
+                    .on_part_read(batch, &zones, self.cancelled.purged());
+                self.update_part(batch, Some(part), None);
             }
             None => self.inbox.remove_part(batch),
         }
@@ -59,23 +65,48 @@ impl InstanceState {
 
     /// Applies a state that the batch sent.
     pub(super) fn on_part(&mut self, batch: BatchId, part: PartState, reply: Sender<bool>) {
-        self.apply_part_state(batch, part, Some(reply));
+        self.update_part(batch, Some(part), Some(reply));
         if self.inbox.needs_part_read(batch) {
             self.read_part(batch);
         }
     }
 
-    fn apply_part_state(&mut self, batch: BatchId, part: PartState, reply: Option<Sender<bool>>) {
-        let queue = Queue::Part(batch);
-        let change = self.inbox.apply_part(batch, part);
-        self.window.set_paused(queue, self.inbox.is_held(queue));
+    /// Opens and closes zones, and ends parts and their waits, when it is time.
+    pub(super) fn follow_parts(&mut self, now: Timestamp) {
+        for batch in self.inbox.outdated_parts(now) {
+            self.update_part(batch, None, None);
+            self.queue_checks = QueueChecks::new();
+        }
+        self.part_rates.release_due(&mut self.window, now);
+    }
+
+    fn update_part(
+        &mut self,
+        batch: BatchId,
+        part: Option<PartState>,
+        reply: Option<Sender<bool>>,
+    ) {
+        let (queue, now) = (Queue::Part(batch), self.me.now());
+        let (change, gates) = self.inbox.update_part(batch, part, now);
+        for (queue, gate) in &gates {
+            self.window.set_paused(*queue, *gate != Gate::Open);
+            if matches!(gate, Gate::Closed(_)) {
+                // For hours, its rows would take the place of open zones.
+                self.window.evict(*queue, now);
+            }
+        }
+        if let Some(part) = self.inbox.part_state(batch)
+            && (change == PartChange::Expiry || !gates.is_empty())
+        {
+            self.part_rates.set(batch, part, &mut self.window, now);
+        }
         if change == PartChange::Cancel {
             return self.cancel_part(batch, reply);
         }
         self.requeue_prepared(queue);
         if change == PartChange::Expiry {
             let expires_at = |message: &MessageRef| self.inbox.expires_at(message);
-            self.window.refresh_expiry(queue, expires_at, self.me.now());
+            self.window.refresh_expiry(queue, expires_at, now);
             self.schedule.request_read();
         }
         if let Some(reply) = reply {

@@ -41,6 +41,8 @@ impl InstanceState {
                 }
                 Some(Dequeued::Ready(ready)) => {
                     if let Some(message) = self.clear(ready, now) {
+                        self.part_rates
+                            .take(message.ready.queue, &mut self.window, now);
                         let claimed = self.claims.are_taken();
                         self.outbox.on_recording();
                         self.outcomes.add_attempt(message, now, record_at, claimed);
@@ -62,6 +64,10 @@ impl InstanceState {
         ready: WindowEntry<QueuedMessage>,
         now: Timestamp,
     ) -> Option<PreparedMessage> {
+        if !self.part_rates.has_slot(ready.queue, &mut self.window, now) {
+            self.window.retry(ready, now);
+            return None;
+        }
         let ready = self.decide_deferred(ready, now)?;
         let mut ready = self.unless_held(ready, now)?;
         if self.opt_outs.has_opted_out(&ready) {
@@ -226,7 +232,8 @@ impl InstanceState {
     pub(super) fn cancel_prepared(&mut self, queue: Option<Queue>, last: MessageId) {
         let now = self.me.now();
         let covers = |prepared: &PreparedMessage| {
-            prepared.ready.id <= last && queue.is_none_or(|queue| queue == prepared.ready.queue)
+            prepared.ready.id <= last
+                && queue.is_none_or(|queue| queue.includes(prepared.ready.queue))
         };
         while let Some(prepared) = self.outbox.remove_prepared(covers) {
             self.settle_unsent(&prepared, MessageEvent::Cancelled, now);
@@ -278,7 +285,7 @@ impl InstanceState {
         let mut kept = Vec::new();
         while let Some(prepared) = self
             .outbox
-            .remove_prepared(|prepared| prepared.ready.queue == queue)
+            .remove_prepared(|prepared| queue.includes(prepared.ready.queue))
         {
             kept.extend(self.recheck(prepared, now));
         }

@@ -92,7 +92,7 @@ impl InstanceState {
         let last = MessageId::from_tick(tick, shard);
         for ready in self
             .window
-            .remove_where(|of| queue.is_none_or(|queue| queue == of), last)
+            .remove_where(|of| queue.is_none_or(|queue| queue.includes(of)), last)
         {
             // The last attempt of this message may have no outcome in the log yet. A mass cancel
             // would then skip the message, so settle it here.

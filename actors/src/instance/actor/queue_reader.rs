@@ -70,6 +70,8 @@ pub(super) struct QueueReader {
     after: Option<MessageId>,
     at_end: bool,
     reading: bool,
+    /// Whether the queue has grown during a read, which may have missed that.
+    has_grown: bool,
     /// Chunks that requests sent during a read.
     stash: Vec<(Arc<Chunk>, ChunkOrder)>,
     /// First ids of the chunks in the last read. Requests may send the same chunks.
@@ -127,7 +129,7 @@ impl QueueReader {
     }
 
     pub(super) fn begin_read(&mut self, queue: Queue, room: usize) -> QueueRead {
-        self.reading = true;
+        (self.reading, self.has_grown) = (true, false);
         QueueRead {
             queue,
             generation: self.generation,
@@ -198,7 +200,7 @@ impl QueueReader {
     fn advance(&mut self, chunks: &[QueuedChunk], next: Option<MessageId>) -> Option<IdRange> {
         let last = chunks.iter().map(|read| read.chunk.last()).max();
         self.after = [self.after, last, next].into_iter().flatten().max();
-        self.at_end = next.is_none();
+        self.at_end = next.is_none() && !self.has_grown;
         self.seen = chunks.iter().map(|read| read.chunk.first).collect();
         let states = chunks.iter().flat_map(|read| &read.states);
         let processing = states.filter(|state| state.status == Status::Processing);
@@ -239,6 +241,7 @@ impl QueueReader {
 
     /// Reads on, because the queue has grown.
     pub(super) fn read_on(&mut self) {
+        self.has_grown = true;
         self.at_end = false;
     }
 

@@ -12,8 +12,8 @@ use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::{InstanceMsg, InstanceState};
 
 impl InstanceState {
-    /// Records an event of a message. With every event except `Due` and `Refused`, the message
-    /// leaves its queue, unless it has already left.
+    /// Records an event of a message. With every event except `Due`, `Refused` and `Result`, the
+    /// message leaves its queue, unless it has already left.
     pub(super) fn outcome(&mut self, id: MessageId, at: Timestamp, event: MessageEvent) {
         let (context, totals) = (&self.me.context, &self.me.totals);
         let is_unsettled = self.window.blocked_reason(id) != BlockedBy::Absent;
@@ -22,7 +22,10 @@ impl InstanceState {
             context.node.metrics.outcome(&event);
             totals.count(&event);
         }
-        let stays = matches!(event, MessageEvent::Due | MessageEvent::Refused { .. });
+        let stays = matches!(
+            event,
+            MessageEvent::Due | MessageEvent::Refused { .. } | MessageEvent::Result(_)
+        );
         let ends = !stays && self.reads.remember(id);
         let claim = self.claims.get(id);
         self.outcomes.add(Outcome { id, at, event }, claim, ends);

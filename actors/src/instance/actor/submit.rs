@@ -1,6 +1,7 @@
 //! Submits prepared messages to the transport, as fast as the pacing allows.
 
 use rand::Rng;
+use zajil_model::batch::rate::GRACE;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::retry::may_resend;
 use zajil_model::time::{Mono, Timestamp};
@@ -19,6 +20,10 @@ impl InstanceState {
                 continue;
             };
             self.measure_waits(&prepared, now, mono);
+            if now.since(prepared.counted_at) > GRACE {
+                self.part_rates
+                    .take(prepared.ready.queue, &mut self.window, now);
+            }
             let timeout = mono + self.session.answer_timeout();
             let random = self.me.random.random();
             self.outbox
@@ -60,7 +65,9 @@ impl InstanceState {
             waits.queued(now.since(due));
         }
         let ready_for = now.since(prepared.ready.not_before.max(due));
-        waits.in_excess(self.outbox.allowed_duration(mono).min(ready_for));
+        if !self.part_rates.applies_to(prepared.ready.queue) {
+            waits.in_excess(self.outbox.allowed_duration(mono).min(ready_for));
+        }
     }
 
     fn submit(&mut self, frames: Vec<Outbound>, mono: Mono) -> bool {

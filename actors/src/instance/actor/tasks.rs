@@ -8,6 +8,7 @@ use zajil_model::first_contacts::share;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
+use zajil_storage::{StoreError, TotalsFilter};
 
 use crate::batch::part_state;
 use crate::instance::actor::InstanceMsg;
@@ -26,10 +27,6 @@ const READ_BYTES: usize = 256 << 10;
 
 /// Delay before a failed read of the opt-outs is repeated.
 const OPT_OUT_RETRY_DELAY: Duration = Duration::from_millis(250);
-
-/// Delay before a batch part is checked again, because a read in progress may have missed its new
-/// rows. A part is all messages that this instance sends for a batch.
-const PART_RECHECK_DELAY: Duration = Duration::from_millis(20);
 
 /// Delay before another attempt to read the state of a batch.
 const PART_RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -120,16 +117,30 @@ impl ActorContext {
         });
     }
 
-    /// Reads the state of a part from the row of its batch.
+    /// Reads the state of a part from the row of its batch, and the zones in which it has rows.
     pub(super) fn read_part(&self, batch: BatchId) {
         let (context, send) = (self.context.clone(), self.sender());
-        let shard = self.handle.shard();
+        let (shard, instance) = (self.handle.shard(), self.id());
         self.context.node.tasks.spawn(async move {
             let read = async {
                 // If the part was cancelled, the actor appends a cancel, which needs an id. Make
                 // sure that one is available.
                 context.node.clocks.ensure_available(shard, 1).await?;
-                part_state(context.node.store.as_ref(), batch).await
+                let store = context.node.store.as_ref();
+                let Some(part) = part_state(store, batch, instance).await? else {
+                    return Ok::<_, StoreError>(None);
+                };
+                let filter = TotalsFilter {
+                    instances: vec![instance],
+                    batch: Some(batch),
+                    ..TotalsFilter::default()
+                };
+                let zones = if part.rules.has_zones {
+                    store.totals(filter).await?.zones
+                } else {
+                    Vec::new()
+                };
+                Ok(Some(Box::new((part, zones))))
             };
             match read.await {
                 Ok(part) => send(InstanceMsg::PartRead(batch, part)),
@@ -139,14 +150,6 @@ impl ActorContext {
                     send(InstanceMsg::PartAppended(batch));
                 }
             }
-        });
-    }
-
-    pub(super) fn check_part_again(&self, batch: BatchId) {
-        let send = self.sender();
-        self.context.node.tasks.spawn(async move {
-            tokio::time::sleep(PART_RECHECK_DELAY).await;
-            send(InstanceMsg::PartAppended(batch));
         });
     }
 
@@ -185,8 +188,8 @@ impl ActorContext {
             };
             let (queue, created_at) = (record.chunk.queue, record.chunk.created_at);
             let mut due = record.message().due_at(created_at);
-            if let Queue::Part(batch) = queue
-                && let Ok(Some(part)) = part_state(store, batch).await
+            if let Some(batch) = queue.batch()
+                && let Ok(Some(part)) = part_state(store, batch, record.chunk.instance).await
             {
                 due = due.max(part.started_at.unwrap_or(due));
             }

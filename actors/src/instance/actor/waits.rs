@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::Status;
-use zajil_model::message::{MessageRef, Queue};
+use zajil_model::message::MessageRef;
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
@@ -12,6 +12,7 @@ use zajil_storage::MessageRecord;
 
 use crate::batch::{PartContent, PartOutlook};
 use crate::instance::actor::InstanceState;
+use crate::instance::actor::part_status::Gate;
 
 /// Time in which a session opens as a rule. Until then, a batch expects to send at once.
 const CONNECTS_WITHIN: Duration = Duration::from_secs(10);
@@ -59,7 +60,7 @@ impl InstanceState {
         let mut hold = self.holds.of(&message, now).cloned();
         let is_on_its_way = record.state.status == Status::Processing;
         if hold.is_none() && !is_on_its_way && self.adds_person(&message) {
-            hold = self.limit_hold(matches!(queue, Queue::Part(_)), now);
+            hold = self.limit_hold(queue.batch().is_some(), now);
         }
         // `next_at` of a held message may be earlier than the end of the hold: the message is
         // checked repeatedly, because the channel may lift the hold.
@@ -71,8 +72,12 @@ impl InstanceState {
         if record.state.status == Status::Scheduled {
             return held.or(Some(scheduled));
         }
-        if self.inbox.is_held(queue) {
-            return Some(WaitStatus::new(WaitReason::Paused, None));
+        match self.inbox.gate(queue) {
+            Gate::Open => {}
+            Gate::Closed(until) => {
+                return Some(WaitStatus::new(WaitReason::SendingHours, Some(until)));
+            }
+            Gate::Held | Gate::Cancelled => return Some(WaitStatus::new(WaitReason::Paused, None)),
         }
         if let Some(wait) = self.obstacle(self.me.may_send()).or(held) {
             return Some(wait);
@@ -82,6 +87,9 @@ impl InstanceState {
             BlockedBy::Order => WaitStatus::new(WaitReason::Order, None),
             BlockedBy::Paused => WaitStatus::new(WaitReason::Paused, None),
             BlockedBy::NotBefore => scheduled,
+            BlockedBy::Ready | BlockedBy::Absent if self.part_rates.applies_to(queue) => {
+                WaitStatus::new(WaitReason::Pace, None).with(WaitDetail::BatchRate)
+            }
             BlockedBy::Ready => self.paced(Some(self.outbox.paced_at(mono))),
             BlockedBy::InFlight => self.paced(Some(self.outbox.submits_at(mono)?)),
             BlockedBy::Absent => self.paced(None),

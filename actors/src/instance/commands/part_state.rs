@@ -27,8 +27,10 @@ impl OwnerRequest for SetPartState {
 
     async fn execute(self, instances: &Instances) -> Self::Response {
         let (instance, batch) = (self.instance, self.batch);
-        let stops_sending = matches!(self.state.phase, PartPhase::Held | PartPhase::Paused);
-        // An instance without an actor sends nothing, so a pause already applies.
+        let stops_sending = matches!(self.state.phase, PartPhase::Held | PartPhase::Paused)
+            && self.state.rules.ends_at.is_none();
+        // An instance without an actor sends nothing, so a pause already applies. But rows need one
+        // to expire.
         let confirmed = if stops_sending && instances.registry.running(instance).is_none() {
             Ok(true)
         } else {
@@ -57,7 +59,7 @@ impl Instances {
         // A cancel is stored under a new id. Make sure that one is available, because the actor
         // does not wait for ids.
         self.node.clocks.ensure_available(guard.shard(), 1).await?;
-        let msg = |reply| InstanceMsg::Part(batch, state, reply);
+        let msg = |reply| InstanceMsg::Part(batch, Box::new(state.clone()), reply);
         Ok(call_actor(&guard, msg).await.unwrap_or(false))
     }
 }

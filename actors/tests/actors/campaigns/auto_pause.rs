@@ -74,7 +74,7 @@ async fn ordinary_losses_and_some_failures_pause_nothing() {
 async fn paused_by(auto_pause: AutoPause, code: u32) -> Option<PauseRule> {
     let world = like_meta().await;
     let mut new = world.offer_batch();
-    new.auto_pause = auto_pause;
+    new.rules.auto_pause = auto_pause;
     let id = world.start_batch(new, 1_000).await;
     let failure = |n: usize| n.is_multiple_of(3).then_some((Reason::NotAllowed, code));
     world.fail_late(10, failure).await;
@@ -105,7 +105,7 @@ async fn each_threshold_counts_its_own_failures() {
 async fn opt_outs_pause_a_batch_from_the_tenth_on() {
     let world = like_meta().await;
     let mut new = world.offer_batch();
-    new.auto_pause.opt_out_percent = Some(1.0);
+    new.rules.auto_pause.opt_out_percent = Some(1.0);
     let id = world.start_batch(new, 2_000).await;
     let mut rules = Vec::new();
 
@@ -124,7 +124,7 @@ async fn opt_outs_pause_a_batch_from_the_tenth_on() {
 async fn restriction_pauses_a_batch_once() {
     let world = like_meta().await;
     let mut new = world.offer_batch();
-    new.auto_pause.on_restriction = true;
+    new.rules.auto_pause.on_restriction = true;
     let id = world.start_batch(new, 1_000).await;
     seconds(2).await;
     let (scope, frame) = (HoldScope::Template, &world.whatsapp.frames()[0]);

@@ -90,7 +90,7 @@ async fn no_two_retries_take_the_same_row() {
     assert!(refused.contains(&cancelled.to_string()), "{refused}");
     world.command(cancelled, BatchCommand::Cancel).await;
     let refused = world.retry(cancelled, &[Ending::Cancelled]).await;
-    assert!(matches!(refused, Err(BatchError::NoRetry(_))));
+    assert!(matches!(refused, Err(BatchError::NotPossible(_))));
     let first = world.retry(id, &[]).await.unwrap();
     assert_eq!(world.batch(id).await.retries, [first.record.id]);
     assert_eq!(world.recipients_of(&first).await, [1]);
@@ -102,7 +102,7 @@ async fn no_two_retries_take_the_same_row() {
     assert_eq!(world.recipients_of(&second).await, [2, 3]);
     assert!(matches!(
         world.retry(id, &[]).await,
-        Err(BatchError::NoRetry(_))
+        Err(BatchError::NotPossible(_))
     ));
 }
 
@@ -120,7 +120,7 @@ async fn limited_people_wait_a_day_and_get_two_retries() {
             .engine
             .batches()
             .command(world.account, id, BatchCommand::Start);
-        assert!(matches!(early.await, Err(BatchError::NoRetry(_))));
+        assert!(matches!(early.await, Err(BatchError::NotPossible(_))));
         tokio::time::sleep(Duration::from_secs(86_400)).await;
         assert_eq!(world.recipients_of(&retry).await, [0]);
     }
@@ -128,7 +128,7 @@ async fn limited_people_wait_a_day_and_get_two_retries() {
     world.fail(2, Reason::NotAllowed, PERSON_LIMITED).await;
     assert!(matches!(
         world.retry(id, &[]).await,
-        Err(BatchError::NoRetry(_))
+        Err(BatchError::NotPossible(_))
     ));
 }
 

@@ -14,8 +14,7 @@ use zajil_actors::directory::Account;
 use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::metrics::AcceptedMetrics;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
-use zajil_model::batch::auto_pause::AutoPause;
-use zajil_model::batch::{BatchCommand, BatchState};
+use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
@@ -146,7 +145,7 @@ impl BatchFixture {
             on_ambiguous: OnAmbiguous::default(),
             country: None,
             recipient_column: None,
-            auto_pause: AutoPause::default(),
+            rules: BatchRules::default(),
         }
     }
 

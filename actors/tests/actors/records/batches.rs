@@ -17,7 +17,13 @@ async fn instances_are_notified_of_every_change_in_order() {
     let fixture = BatchFixture::new().await;
     let id = fixture.draft().await;
     let store = Arc::clone(&fixture.node.store);
-    let phase = async || part_state(&*store, id).await.unwrap().unwrap().phase;
+    let phase = async || {
+        part_state(&*store, id, fixture.instances[0].id)
+            .await
+            .unwrap()
+            .unwrap()
+            .phase
+    };
     assert_eq!(phase().await, PartPhase::Held);
 
     for (command, expected) in [
@@ -56,7 +62,12 @@ async fn paused_time_does_not_count_towards_the_ttl() {
     let id = fixture.draft().await;
     fixture.command(id, BatchCommand::Start).await;
     let started = fixture.node.clock.now();
-    let part = async || part_state(&*fixture.node.store, id).await.unwrap().unwrap();
+    let part = async || {
+        part_state(&*fixture.node.store, id, fixture.instances[0].id)
+            .await
+            .unwrap()
+            .unwrap()
+    };
     assert_eq!(part().await.expires_at(100), Some(started + seconds(100)));
 
     fixture.node.clock.pass(seconds(10));

@@ -183,12 +183,14 @@ async fn rows_without_a_parameter_of_the_template_name_it() {
         language: "en_US".into(),
         category: TemplateCategory::Utility,
         status: TemplateStatus::Approved,
+        details: Default::default(),
         components: r#"[{"type":"BODY","text":"{{1}}, order {{2}} left."}]"#.into(),
     };
     let mut new = fixture.new_batch();
     new.text.channel_template = Some(Box::new(ChosenTemplate {
         template,
         parameters: vec![("1".to_owned(), "{{name}}".to_owned())],
+        components: None,
         replaces_line_breaks: false,
     }));
     let created = fixture.batches.create(account, new).await.unwrap();

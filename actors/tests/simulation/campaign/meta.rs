@@ -12,6 +12,7 @@ use zajil_model::hold::HoldScope;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::refusal::{Reason, Refusal};
+use zajil_model::time::{Clock, Timestamp};
 use zajil_transport::{
     Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode, Transport,
     TransportEvent, TransportFactory, TransportSpec,
@@ -64,6 +65,8 @@ pub(crate) struct Meta {
     wire: Wire,
     oracle: Arc<Oracle>,
     pub(crate) fault: Mutex<Option<Fault>>,
+    /// Recipients, with the time by the wall clock of the node.
+    pub(crate) submitted: Mutex<Vec<(String, Timestamp)>>,
     pub(crate) delivered: Mutex<BTreeSet<MessageId>>,
     /// Messages whose failure is reported by callback.
     pub(crate) failed: Mutex<BTreeSet<MessageId>>,
@@ -77,6 +80,7 @@ impl Meta {
             wire,
             oracle,
             fault: Mutex::default(),
+            submitted: Mutex::default(),
             delivered: Mutex::default(),
             failed: Mutex::default(),
             callbacks: Mutex::default(),
@@ -208,6 +212,8 @@ impl Transport for Connection {
         for outbound in frames {
             let id = outbound.message.get().id();
             meta.oracle.check_submission(*process, id, clock.true_now());
+            let recipient = outbound.message.get().message().recipient.to_string();
+            meta.submitted.lock().push((recipient, clock.now()));
             let Some(response) = meta.request(self.instance, &outbound) else {
                 continue;
             };

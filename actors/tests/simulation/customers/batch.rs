@@ -8,8 +8,7 @@ use parking_lot::Mutex;
 use rand::Rng;
 use rand::rngs::SmallRng;
 use zajil_actors::batch::{BatchText, Duplicates, NewBatch, NewRow, Progress};
-use zajil_model::batch::BatchState;
-use zajil_model::batch::auto_pause::AutoPause;
+use zajil_model::batch::{BatchRules, BatchState};
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::message::OnAmbiguous;
@@ -148,7 +147,7 @@ impl SimulatedBatch {
             on_ambiguous: OnAmbiguous::Unknown,
             country: None,
             recipient_column: None,
-            auto_pause: AutoPause::default(),
+            rules: BatchRules::default(),
         }
     }
 

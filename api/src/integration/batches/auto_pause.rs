@@ -4,9 +4,8 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_model::batch::auto_pause::AutoPause;
 
-use crate::json::JsonValue;
-use crate::validate::typed::{FromMember, FromValue, from_parts};
-use crate::validate::{FieldError, ObjectReader, field};
+use crate::validate::typed::{FromObject, FromValue};
+use crate::validate::{ObjectReader, field};
 
 /// Smallest threshold: one of 10,000.
 const MIN_PERCENT: f64 = 0.01;
@@ -34,7 +33,7 @@ pub(crate) struct AutoPauseRules {
 
 impl AutoPauseRules {
     /// Returns `None` if no rule is set.
-    pub(super) fn of(rules: &AutoPause) -> Option<Self> {
+    pub(crate) fn of(rules: &AutoPause) -> Option<Self> {
         (*rules != AutoPause::default()).then_some(Self {
             failed_percent: rules.failed_percent,
             limited_percent: rules.limited_percent,
@@ -42,7 +41,9 @@ impl AutoPauseRules {
             on_restriction: rules.on_restriction,
         })
     }
+}
 
+impl FromObject for AutoPauseRules {
     fn read(form: &mut ObjectReader<'_, '_>) -> Self {
         let mut percent = |name| form.optional(name, field::number(MIN_PERCENT..=100.0));
         let rules = Self {
@@ -68,15 +69,5 @@ impl From<AutoPauseRules> for AutoPause {
             opt_out_percent: rules.opt_out_percent,
             on_restriction: rules.on_restriction,
         }
-    }
-}
-
-impl FromMember for Option<AutoPauseRules> {
-    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
-        from_parts(value)
-    }
-
-    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
-        form.nested(name, AutoPauseRules::read)
     }
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use http::StatusCode;
 use zajil_actors::batch::{self, BatchText};
-use zajil_model::batch::MAX_BATCH_AGE;
+use zajil_model::batch::{BatchRules, MAX_BATCH_AGE};
 use zajil_model::id::TemplateId;
 use zajil_model::instance::Instance;
 use zajil_model::template::Template;
@@ -14,6 +14,7 @@ use zajil_model::time::Timestamp;
 
 use super::BatchDetail;
 use super::new_batch::{NewBatch, parse};
+use super::rules::RuleFields;
 use super::template;
 use crate::auth::{Authorized, Caller, SendGrant};
 use crate::body::MAX_BODY;
@@ -48,7 +49,7 @@ pub(crate) async fn create_batch(
             caller
                 .audit(&api, "batch.created", view.record.id, None)
                 .await;
-            envelope::data(BatchDetail::new(&api, &view, Vec::new()))
+            envelope::data(BatchDetail::new(&api, &view, Vec::new()).await)
                 .status(StatusCode::CREATED)
                 .message("Batch created successfully")
                 .warnings(warnings)
@@ -89,6 +90,23 @@ impl NewBatch {
             Some(choice) => choice.find(api, caller, &mut report).await?,
             None => None,
         };
+        let base = match self.account_rules {
+            Some(false) => BatchRules::default(),
+            _ => {
+                api.engine
+                    .directory()
+                    .campaign_settings(caller.account)
+                    .await?
+                    .rules
+            }
+        };
+        let rules = RuleFields {
+            sending_hours: self.sending_hours.without_null(),
+            end_at: Some(self.end_at),
+            rate: self.rate.without_null(),
+            auto_pause: self.auto_pause.without_null(),
+        };
+        let rules = rules.applied_to(base, &mut report);
         let warnings = report.into_warnings()?;
         let text = text.or_else(|| file.as_ref().map(|_| BatchText::default()));
         let mut text = text.ok_or(ApiError::Internal)?;
@@ -115,7 +133,7 @@ impl NewBatch {
             on_ambiguous: self.on_ambiguous.unwrap_or(defaults.on_ambiguous),
             country: self.country.or(defaults.country),
             recipient_column: self.recipient_column.map(|column| column.0),
-            auto_pause: self.auto_pause.unwrap_or_default().into(),
+            rules,
         };
         Ok((new, warnings))
     }

@@ -9,18 +9,21 @@ use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 
 use super::auto_pause::AutoPauseRules;
+use super::hours::SendingHours;
+use super::rules;
 use super::template::BatchTemplate;
 use crate::error::ApiError;
+use crate::integration::instances::pacing::Rate;
 use crate::integration::media::choice::MediaChoice;
 use crate::integration::sends::values::{Parameters, Ttl};
 use crate::json::{self, JsonValue};
 use crate::validate::typed::{
-    FromMember, FromObject, FromValue, from_parts, read_values, request_body,
+    FromMember, FromObject, FromValue, Setting, from_parts, read_values, request_body,
 };
 use crate::validate::values::{IdOrName, Text};
 use crate::validate::{self, FieldError, ObjectReader, ValidationReport, field};
 
-const MAX_NAME: usize = 255;
+pub(super) const MAX_NAME: usize = 255;
 
 pub(crate) const DUPLICATES: &[(&str, Duplicates)] =
     &[("skip", Duplicates::Skip), ("keep", Duplicates::Keep)];
@@ -86,7 +89,19 @@ request_body! {
         #[schema(value_type = Option<String>, format = "Purpose", example = "marketing")]
         purpose: Option<Purpose>,
         /// Your own rules for pausing the batch.
-        auto_pause: Option<AutoPauseRules>,
+        #[schema(value_type = Option<AutoPauseRules>)]
+        auto_pause: Setting<AutoPauseRules>,
+        /// Local times at which rows are sent.
+        #[schema(value_type = Option<SendingHours>)]
+        sending_hours: Setting<SendingHours>,
+        /// Time at which unsent rows expire, even during a pause.
+        #[schema(value_type = Option<String>, format = DateTime)]
+        end_at: Option<Timestamp>,
+        /// Highest rate of all its instances together.
+        #[schema(value_type = Option<Rate>)]
+        rate: Setting<Rate>,
+        /// Whether rules that are left out come from the account. Default: true.
+        account_rules: Option<bool>,
     }
 }
 
@@ -148,11 +163,7 @@ fn read_with_errors(form: &mut ObjectReader<'_, '_>) -> NewBatch {
     let body = NewBatch::read(form);
     form.reject_unsupported();
     form.refuse_other_times("start_at");
-    for name in ["autoPause", "AutoPause", "autopause", "auto-pause"] {
-        if form.take(name).is_some() {
-            form.error(name, "is not known: the rules for pausing are auto_pause.");
-        }
-    }
+    form.refuse_similar(rules::meant_by);
     body
 }
 

@@ -10,8 +10,10 @@ use zajil_actors::batch::{BatchPreview, Progress, Wording};
 use zajil_lists::{ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
 
+use super::hours::TimeZoneRows;
 use super::new_batch::{NewBatch, parse};
-use super::warnings::closed_windows;
+use super::results::Cost;
+use super::warnings::{closed_windows, united_states};
 use crate::auth::{Authorized, SendGrant};
 use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
@@ -25,6 +27,8 @@ mod sample;
 
 use form::PreviewForm;
 use sample::Sample;
+use zajil_model::results::{Charge, PriceCategory};
+use zajil_model::time::Timestamp;
 
 /// What a batch would send to a list.
 #[derive(Debug, Serialize, ToSchema)]
@@ -55,6 +59,11 @@ pub(crate) struct Preview {
     samples: Vec<Sample>,
     /// The first rows that would be refused, at most 100.
     refused: Vec<RefusedRowBody>,
+    /// Messages by time zone, if the batch has sending hours.
+    #[schema(required = false)]
+    time_zones: Vec<TimeZoneRows>,
+    /// What Meta would charge if it delivered every template.
+    cost: Option<Cost>,
 }
 
 /// Number of rows by result.
@@ -71,7 +80,7 @@ pub(crate) struct PreviewCounts {
 }
 
 impl Preview {
-    fn new(list: Summary, preview: BatchPreview) -> Self {
+    fn new(list: Summary, preview: BatchPreview, cost: Cost, now: Timestamp) -> Self {
         let Progress {
             rows_received,
             accepted,
@@ -83,6 +92,8 @@ impl Preview {
         let template = preview.record().text.channel_template.as_deref();
         let sample = |(row, message): &(u64, Message)| Sample::new(*row, message, template);
         Self {
+            time_zones: preview.zones(now).iter().map(TimeZoneRows::from).collect(),
+            cost: Some(cost),
             format: list.format.name(),
             encoding: list.encoding,
             delimiter: list.delimiter,
@@ -150,9 +161,24 @@ pub(crate) async fn preview_batch(
     warnings.extend(list.warnings().into_iter().chain(reader.warnings()));
     let (people, rows) = (&preview.people, preview.progress.accepted);
     warnings.extend(closed_windows(&api, preview.record(), people, rows).await);
-    envelope::data(Preview::new(list, preview))
+    let charges = charges(&preview);
+    warnings.extend(united_states(&charges));
+    let cost = Cost::estimate(&api, caller.account, charges).await;
+    envelope::data(Preview::new(list, preview, cost, api.now()))
         .warnings(warnings)
         .answer()
+}
+
+fn charges(preview: &BatchPreview) -> Vec<(Charge, u64)> {
+    let template = preview.record().text.channel_template.as_ref();
+    let category = template
+        .and_then(|it| PriceCategory::parse(it.template.category.label()))
+        .unwrap_or_default();
+    preview
+        .countries
+        .iter()
+        .map(|(country, rows)| (Charge::new(category, *country), *rows))
+        .collect()
 }
 
 /// Reads all rows outside the event loop. Ends early if the client disconnects.

@@ -86,7 +86,7 @@ pub(crate) async fn retry_batch(
                     ApiTime(at)
                 )
             });
-            envelope::data(BatchDetail::new(&api, &view, Vec::new()))
+            envelope::data(BatchDetail::new(&api, &view, Vec::new()).await)
                 .status(StatusCode::CREATED)
                 .message("Batch created successfully")
                 .warnings(wait.into_iter().collect())

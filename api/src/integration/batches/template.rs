@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use zajil_actors::batch::{BatchText, ChosenTemplate};
-use zajil_model::channel_template::{HEADER, NOT_A_FILE, TemplateSlots, check_value};
+use zajil_model::channel_template::{
+    ComponentsPattern, HEADER, NOT_A_FILE, TemplateSlots, check_value,
+};
 use zajil_model::instance::Instance;
 use zajil_model::message::link;
 use zajil_model::template::Template;
@@ -11,7 +13,7 @@ use zajil_model::template::Template;
 use crate::error::ApiError;
 use crate::integration::media::choice::{FileChoice, MediaChoice};
 use crate::integration::media::header::HeaderFields;
-use crate::integration::sends::template::find as find_one;
+use crate::integration::sends::template::{Components, find as find_one};
 use crate::integration::sends::values::Parameters;
 use crate::state::ApiState;
 use crate::validate::ValidationReport;
@@ -34,6 +36,10 @@ request_body! {
         /// column. A variable without a value here takes the column of its own name.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         parameters: Option<Parameters>,
+        /// Parameters in Meta's own format, in place of `parameters`: for carousels, limited-time
+        /// offers and products. `{{column}}` in a string inserts the value of a column.
+        #[schema(value_type = Option<Vec<Object>>)]
+        components: Option<Components>,
         /// Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp
         /// allows none in templates, so by default such a row is refused.
         replace_line_breaks: Option<bool>,
@@ -72,31 +78,68 @@ pub(crate) async fn find(
     let Some((template, slots)) = common else {
         return Ok((None, None));
     };
-    if let Some(part) = slots.unsupported_part() {
-        let error = format!(
-            "names a template with {part}. Only single messages can have it: use components in \
-             /messages/send-template."
-        );
+    if let (Some(part), None) = (slots.unsupported_part(), &chosen.components) {
+        let error =
+            format!("names a template with {part}, which needs components (`--components`).");
         report.add_error(format_args!("{PATH_PREFIX}name"), error);
         return Ok((None, None));
     }
     let mut parameters = chosen.parameters.unwrap_or_default().0;
+    if chosen.components.is_some() && !parameters.is_empty() {
+        let error = "must not be present beside components.";
+        report.add_error(format_args!("{PATH_PREFIX}parameters"), error);
+    }
     let header = HeaderFields {
         media,
         parameters: &mut parameters,
         path_prefix: PATH_PREFIX,
     };
     let file = header.choose(api, &slots, report);
-    check_parameters(&slots, &parameters, report);
+    match &chosen.components {
+        Some(components) => check_components(api, slots, components, file.is_some(), report),
+        None => check_parameters(&slots, &parameters, report),
+    }
     let text = BatchText {
         channel_template: Some(Box::new(ChosenTemplate {
             template,
             parameters,
+            components: chosen.components.map(|it| it.0),
             replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
         })),
         ..BatchText::default()
     };
     Ok((Some(text), file))
+}
+
+/// `has_file` says whether a stored file fills the header.
+fn check_components(
+    api: &ApiState,
+    mut slots: TemplateSlots,
+    components: &Components,
+    has_file: bool,
+    report: &mut ValidationReport,
+) {
+    let path = format!("{PATH_PREFIX}components");
+    if !api.engine.channel_management().are_nodes_upgraded() {
+        report.add_error(&path, "needs version 0.3 on all nodes: finish the upgrade.");
+    }
+    if has_file {
+        if !slots
+            .missing_parts(&components.0)
+            .iter()
+            .any(|it| it == HEADER)
+        {
+            report.add_error(&path, "must have no header beside media.");
+        }
+        slots.remove_header_file();
+    }
+    components.require_parts(&slots, &path, report);
+    if let Some(fault) = ComponentsPattern::parse(&components.0).error() {
+        report.add_error(
+            format_args!("{PATH_PREFIX}{}", fault.path),
+            fault.error.clone(),
+        );
+    }
 }
 
 /// Refuses values now with which every row would be refused.

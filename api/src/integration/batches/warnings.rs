@@ -8,6 +8,7 @@ use zajil_actors::inbound::last_written;
 use zajil_model::address::Address;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
+use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 
 use crate::api_time::ApiTime;
@@ -25,14 +26,36 @@ pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<String> {
     }
     let expiry = view.record.rows_expire_at(now);
     if let Some(expiry) = expiry.filter(|expiry| eta > *expiry) {
+        let rules = &view.record.rules;
+        let (cause, remedy) =
+            if rules.hours.is_some() || rules.rate.is_some() || rules.end_at.is_some() {
+                (
+                    "The time is too short",
+                    "Allow longer hours, a higher rate or a later end, or use several batches",
+                )
+            } else {
+                (
+                    "The instances are too slow",
+                    "Add instances, raise their limits, or use several batches",
+                )
+            };
         warnings.push(format!(
-            "The instances are too slow: rows that are not sent by {} expire, and the estimated \
-             completion time is {}. Add instances, raise their limits, or use several batches.",
+            "{cause}: rows that are not sent by {} expire, and the estimated \
+             completion time is {}. {remedy}.",
             ApiTime(expiry),
             ApiTime(eta)
         ));
     }
     warnings
+}
+
+pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<String> {
+    let is_lost =
+        |it: &Charge| it.category == PriceCategory::Marketing && it.country() == Some("US");
+    let (_, rows) = charges.iter().find(|(charge, _)| is_lost(charge))?;
+    Some(format!(
+        "Meta delivers no marketing templates to the United States. Rows that go there: {rows}."
+    ))
 }
 
 /// Like [`closed_windows`], for the last rows of a batch.

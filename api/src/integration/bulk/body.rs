@@ -82,6 +82,8 @@ request_body! {
         /// Default text for messages that have no `content` of their own.
         #[schema(value_type = Option<String>, max_length = 4096)]
         content: Option<Content>,
+        /// Whether the first link of each text gets a preview. Not for linked phones.
+        link_preview: Option<bool>,
         /// The messages, each for one recipient.
         #[schema(value_type = Vec<BulkMessage<'a>>, min_items = 1, max_items = 100)]
         messages: Unread<'a>,
@@ -166,6 +168,7 @@ pub(super) fn read(
         on_ambiguous: body.on_ambiguous.unwrap_or(context.on_ambiguous),
         purpose: body.purpose,
         reply_to: body.reply_to.map(|id| id.0),
+        link_preview: body.link_preview.unwrap_or(false),
     };
     delivery.check_due(context, &mut report);
     let of_items = SendContext {
@@ -243,6 +246,7 @@ fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
         on_ambiguous: body.on_ambiguous.unwrap_or(context.on_ambiguous),
         purpose: body.purpose,
         reply_to: body.reply_to.map(|id| id.0),
+        link_preview: false,
     };
     delivery.check_due(context, &mut report);
     BulkItem {

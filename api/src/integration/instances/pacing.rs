@@ -2,6 +2,7 @@
 
 use serde::{Serialize, Serializer};
 use utoipa::ToSchema;
+use zajil_model::batch::rate::BatchRate;
 use zajil_model::pace::{MAX_SINGLES_PERCENT, PaceSpec, Per};
 
 use crate::json::JsonValue;
@@ -126,6 +127,24 @@ impl From<&PaceSpec> for Pacing {
             time_zone: Some(pace.time_zone.clone().map(Text)),
             follows_channel: Some(pace.follows_channel),
             singles_percent: Some(Whole(pace.singles_percent.into())),
+        }
+    }
+}
+
+impl From<Rate> for BatchRate {
+    fn from(rate: Rate) -> Self {
+        Self {
+            count: rate.count,
+            per: rate.per.0,
+        }
+    }
+}
+
+impl From<BatchRate> for Rate {
+    fn from(rate: BatchRate) -> Self {
+        Self {
+            count: rate.count,
+            per: RateUnit(rate.per),
         }
     }
 }

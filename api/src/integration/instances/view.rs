@@ -6,12 +6,14 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_actors::instance::InstanceView;
 use zajil_actors::instance::SessionStatus;
+use zajil_model::channel_warning::WarningKind;
 use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::phone::Phone;
 use zajil_model::refusal::ChannelError;
 
 use super::pacing::Pacing;
+use super::warnings::WarningShown;
 use crate::api_time::{ApiTime, optional_time};
 use crate::integration::linked_phones::view::{Ban, FirstContacts, remedy};
 use crate::integration::waits::Wait;
@@ -54,6 +56,8 @@ pub(crate) struct TransportSettings {
     app_id: Option<String>,
     /// `true` if the Meta app requires a proof of its secret in each request.
     appsecret_proof: Option<String>,
+    /// `true` if marketing templates go through Meta's Marketing Messages API.
+    marketing_messages: Option<String>,
     /// Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
     pairing: Option<String>,
     /// People without a chat to whom a linked phone writes in a minute. Default: 5.
@@ -77,6 +81,9 @@ pub(crate) struct InstanceSummary {
     connection_status: &'static str,
     /// Phone number in E.164 format, once it is known.
     phone_number: Option<String>,
+    /// Each `kind` among the `channel_warnings` of the instance. Earlier versions do not return it.
+    #[schema(required = false)]
+    warning_kinds: Vec<&'static str>,
     /// Time at which the instance was created.
     #[schema(value_type = String, format = DateTime)]
     created_at: ApiTime,
@@ -122,6 +129,8 @@ pub(crate) struct InstanceDetail {
     restricted_until: Option<ApiTime>,
     /// Restrictions: messages that the channel does not accept for a while.
     holds: Vec<HoldShown>,
+    /// Warnings of the last 7 days, newest first. `null` if they cannot be read now.
+    channel_warnings: Option<Vec<WarningShown>>,
     /// What keeps the instance from sending any message.
     waiting: Option<Wait>,
     /// Quality rating of the number, in the channel's own words.
@@ -241,12 +250,13 @@ fn phone(instance: &Instance, current: Option<Phone>) -> Option<String> {
 }
 
 impl InstanceSummary {
-    pub(super) fn new(instance: &Instance, status: &SessionStatus) -> Self {
+    pub(super) fn new(instance: &Instance, status: &SessionStatus, warned: &[WarningKind]) -> Self {
         Self {
             id: instance.id.get(),
             instance_name: instance.name.clone(),
             connection_status: status.session.label(),
             phone_number: phone(instance, status.phone),
+            warning_kinds: warned.iter().map(|kind| kind.label()).collect(),
             created_at: ApiTime(instance.created_at),
         }
     }
@@ -270,6 +280,7 @@ impl InstanceDetail {
         api: &ApiState,
         instance: &Instance,
         view: &InstanceView,
+        channel_warnings: Option<Vec<WarningShown>>,
         missing: Vec<String>,
     ) -> Self {
         let [high, normal, bulk] = view.depth;
@@ -294,6 +305,7 @@ impl InstanceDetail {
             rate_now: view.rate,
             restricted_until: optional_time(view.restricted_until),
             holds: view.holds.iter().map(shown).collect(),
+            channel_warnings,
             waiting: waiting.map(|wait| {
                 Wait::new(wait, wait.hold().and_then(error), advice).with_remedy(remedy(view))
             }),

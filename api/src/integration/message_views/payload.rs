@@ -6,6 +6,7 @@ use zajil_model::message::{List, MediaMessage, Payload};
 pub(super) fn payload_json(payload: &Payload) -> Value {
     match payload {
         Payload::Text(content) => json!({ "content": content }),
+        Payload::TextWithPreview(content) => json!({ "content": content, "link_preview": true }),
         Payload::Poll(poll) => json!({
             "name": poll.question,
             "values": poll.options,

@@ -41,7 +41,8 @@ request_body! {
 
 /// Replaces a text that was sent in the last 15 minutes.
 ///
-/// The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+/// The instance needs the channel `web` or `simulator`: others refuse this with
+/// `unsupported_by_channel`.
 #[utoipa::path(
     post, path = "/{id}/edit", operation_id = "edit_message", tag = "Messages",
     params(("id" = u64, Path, description = "The id of the message")),
@@ -57,7 +58,10 @@ pub(crate) async fn edit_message(
     let record = find(&api, &caller, &id).await?;
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<MessageEdit>()?;
-    let is_text = matches!(record.message().payload, Payload::Text(_));
+    let is_text = matches!(
+        record.message().payload,
+        Payload::Text(_) | Payload::TextWithPreview(_)
+    );
     let sent_at = record.state.sent_at.or(record.state.first_attempt_at);
     let is_recent = sent_at.is_some_and(|at| api.now().since(at) <= EDITABLE_FOR);
     let body = if is_text && is_recent && is_sent(&record) {
@@ -78,7 +82,8 @@ pub(crate) async fn edit_message(
 /// Deletes a sent message for everyone.
 ///
 /// This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance
-/// needs the channel `web`: others refuse this with `unsupported_by_channel`.
+/// needs the channel `web` or `simulator`: others refuse this with
+/// `unsupported_by_channel`.
 #[utoipa::path(
     post, path = "/{id}/delete", operation_id = "delete_message", tag = "Messages",
     params(("id" = u64, Path, description = "The id of the message")),

@@ -176,6 +176,7 @@ impl SendOptions {
             ttl: self.ttl,
             on_ambiguous: self.on_ambiguous.unwrap_or(context.on_ambiguous),
             purpose: None,
+            link_preview: false,
             reply_to: self.reply_to.take(),
         };
         delivery.check_due(context, report);

@@ -113,8 +113,7 @@ request_body! {
 
 /// Sends a text message with buttons.
 ///
-/// A 201 response means the message is stored durably. The instance needs the channel `cloud`: the
-/// simulator refuses this with `unsupported_by_channel`.
+/// A 201 response means the message is stored durably.
 #[utoipa::path(
     post, path = "/send-buttons", operation_id = "send_buttons", tag = "Messages",
     request_body = SendButtons,
@@ -133,8 +132,7 @@ pub(crate) async fn send_buttons(
 
 /// Sends a location.
 ///
-/// A 201 response means the message is stored durably. The instance needs the channel `cloud`: the
-/// simulator refuses this with `unsupported_by_channel`.
+/// A 201 response means the message is stored durably.
 #[utoipa::path(
     post, path = "/send-location", operation_id = "send_location", tag = "Messages",
     request_body = SendLocation,
@@ -158,8 +156,7 @@ pub(crate) async fn send_location(
 
 /// Sends contacts that the recipient can save.
 ///
-/// A 201 response means the message is stored durably. The instance needs the channel `cloud`: the
-/// simulator refuses this with `unsupported_by_channel`.
+/// A 201 response means the message is stored durably.
 #[utoipa::path(
     post, path = "/send-contact", operation_id = "send_contact", tag = "Messages",
     request_body = SendContact,

@@ -3,7 +3,9 @@
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
-use zajil_model::channel_template::{ChannelTemplate, ParameterFault, TemplateSlots};
+use zajil_model::channel_template::{
+    ChannelTemplate, MAX_COMPONENTS, ParameterFault, TemplateSlots,
+};
 use zajil_model::instance::Instance;
 use zajil_model::message::{Payload, TemplateMessage};
 
@@ -14,6 +16,7 @@ use super::values::Parameters;
 use crate::auth::{Authorized, SendGrant};
 use crate::envelope::{Data, HandlerResult};
 use crate::error::ApiError;
+use crate::integration::channel_rules::channel_of;
 use crate::integration::media::choice::FileChoice;
 use crate::integration::media::header::HeaderFields;
 use crate::integration::send_common;
@@ -22,8 +25,8 @@ use crate::state::ApiState;
 use crate::validate::typed::FromValue;
 use crate::validate::{FieldError, ValidationReport};
 
-/// Maximum size of `components` in bytes: far more than fits into a template.
-const MAX_COMPONENTS: usize = 32 * 1_024;
+pub(crate) const UNKNOWN_TEMPLATE: &str =
+    "is not a template of this instance. GET /channel-templates lists them.";
 
 send_request! {
     /// A message from a template that WhatsApp approved.
@@ -53,9 +56,25 @@ send_request! {
     }
 }
 
-/// Parameters in the channel's own format, as JSON text.
-#[derive(Debug)]
-pub(crate) struct Components(Box<str>);
+/// Parts or parameters of a template in the channel's own format, as JSON text.
+#[derive(Debug, Default)]
+pub(crate) struct Components(pub(crate) Box<str>);
+
+impl Components {
+    /// Reports the parts of the template that get no parameters. `path` is that of this field.
+    pub(crate) fn require_parts(
+        &self,
+        slots: &TemplateSlots,
+        path: &str,
+        report: &mut ValidationReport,
+    ) {
+        let missing = slots.missing_parts(&self.0);
+        if !missing.is_empty() {
+            let error = format!("lacks parts of the template: {}.", missing.join(", "));
+            report.add_error(path, error);
+        }
+    }
+}
 
 impl FromValue for Components {
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
@@ -72,8 +91,8 @@ impl FromValue for Components {
 
 /// Sends a template that WhatsApp approved.
 ///
-/// A 201 response means the message is stored durably. The instance needs the channel `cloud`: the
-/// simulator refuses this with `unsupported_by_channel`.
+/// A 201 response means the message is stored durably. The instance needs the channel `cloud` or
+/// `simulator`.
 #[utoipa::path(
     post, path = "/send-template", operation_id = "send_template", tag = "Messages",
     request_body = SendTemplate,
@@ -126,20 +145,14 @@ pub(crate) async fn find(
         .channel_templates()
         .find(instance, name, language)
         .await?;
-    let languages = |templates: &[ChannelTemplate]| {
-        let all: Vec<&str> = templates.iter().map(|it| &*it.language).collect();
-        all.join(", ")
-    };
     match templates.len() {
         0 => {
             let others = api.engine.channel_templates().find(instance, name, None);
             let others = Box::pin(others).await?;
             if others.is_empty() {
-                let error =
-                    "is not a template of this instance. GET /channel-templates lists them.";
-                report.add_error(format_args!("{path_prefix}name"), error);
+                report.add_error(format_args!("{path_prefix}name"), UNKNOWN_TEMPLATE);
             } else {
-                let error = format!("must be one that the template has: {}.", languages(&others));
+                let error = unknown_language(&others);
                 report.add_error(format_args!("{path_prefix}language"), error);
             }
         }
@@ -150,11 +163,11 @@ pub(crate) async fn find(
         }
         1 => {
             let slots = TemplateSlots::of(&templates[0]);
-            if !slots.has_gif() {
+            if !slots.has_gif() || channel_of(api, instance)?.sends_gifs(&instance.settings) {
                 return Ok(templates.pop().zip(Some(slots)));
             }
             let error = "names a template with a GIF, which Meta sends only through its Marketing \
-                         Messages API. Use a template with a video.";
+                         Messages API. Set the option marketing_messages of the instance.";
             report.add_error(format_args!("{path_prefix}name"), error);
         }
         _ => {
@@ -164,6 +177,15 @@ pub(crate) async fn find(
         }
     }
     Ok(None)
+}
+
+pub(crate) fn unknown_language(all: &[ChannelTemplate]) -> String {
+    format!("must be one that the template has: {}.", languages(all))
+}
+
+fn languages(templates: &[ChannelTemplate]) -> String {
+    let all: Vec<&str> = templates.iter().map(|it| &*it.language).collect();
+    all.join(", ")
 }
 
 /// Returns the template parameters of a message as JSON, and the stored file of its header. Reports
@@ -179,11 +201,7 @@ fn fill(
         if !parameters.is_empty() {
             report.add_error("parameters", "must not be present beside components.");
         }
-        let missing = slots.missing_parts(&components.0);
-        if !missing.is_empty() {
-            let error = format!("lacks parts of the template: {}.", missing.join(", "));
-            report.add_error("components", error);
-        }
+        components.require_parts(&slots, "components", report);
         return (Some(components.0.clone()), None);
     }
     if let Some(part) = slots.unsupported_part() {

@@ -48,6 +48,8 @@ request_body! {
         /// Message text, 1 to 4,096 characters. Set either `content` or `template_id`.
         #[schema(value_type = Option<String>, example = "Hello from our API!", max_length = 4096)]
         content: Option<Content>,
+        /// Whether the first link of the text gets a preview. Not for linked phones.
+        link_preview: Option<bool>,
         /// Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.
         #[schema(value_type = Option<String>, example = "SA")]
         country: Option<Country>,
@@ -137,6 +139,7 @@ pub(crate) async fn send_message(
     let read = TypedSend::read_checked::<SendMessage>(&api, &caller, request, require_fields);
     let (body, mut message) = read.await?;
     message.purpose = body.purpose;
+    message.link_preview = body.link_preview.unwrap_or(false);
     let text = text_source(body.content, body.template_id, body.template_variables);
     let sending = message.send_with(DraftBody::Text(text), |sent| {
         let data = Sent {

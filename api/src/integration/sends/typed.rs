@@ -24,6 +24,7 @@ pub(super) struct TypedSend<'a> {
     context: SendContext,
     pub(super) options: SendOptions,
     pub(super) purpose: Option<Purpose>,
+    pub(super) link_preview: bool,
     /// File that gets the text as its caption, or fills the header of the template.
     pub(super) file: Option<FileChoice>,
     /// Errors in the body. If there are any, nothing is sent.
@@ -62,6 +63,7 @@ impl<'a> TypedSend<'a> {
             context,
             options,
             purpose: None,
+            link_preview: false,
             file: None,
             report,
         };
@@ -84,6 +86,7 @@ impl<'a> TypedSend<'a> {
         let (mut options, mut report) = (self.options, self.report);
         let (target, mut delivery) = options.check(self.context, &mut report);
         delivery.purpose = self.purpose;
+        delivery.link_preview = self.link_preview;
         let draft = SendDraft {
             instance: options.instance,
             target,

@@ -14,6 +14,7 @@ use zajil_actors::engine::MessageRecord;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::ListPosition;
+use zajil_model::results::Charge;
 
 use super::csv_text::CsvText;
 use super::{StreamError, streamed};
@@ -22,6 +23,7 @@ use crate::auth::{Authorized, Caller, SendGrant};
 use crate::envelope::HandlerResult;
 use crate::error::ApiError;
 use crate::integration::batches;
+use crate::integration::batches::results::ButtonLabels;
 use crate::integration::message_views::{InstanceNames, MessageSummary};
 use crate::integration::messages;
 use crate::json::JsonValue;
@@ -39,6 +41,7 @@ struct MessageStream {
     batch: BatchId,
     status: Option<Status>,
     next: StreamPosition,
+    buttons: ButtonLabels,
 }
 
 #[derive(Clone, Copy)]
@@ -158,7 +161,7 @@ pub(crate) async fn get_batch_report(
             StreamPosition::End | StreamPosition::Over => return Ok(None),
         };
         let (records, next) = download.step(before).await?;
-        report(&records, &names, &mut csv)?;
+        report(&records, &names, &download.buttons, &mut csv)?;
         download.next = next;
         Ok(Some((csv.take()?, (download, csv, names))))
     });
@@ -207,11 +210,12 @@ async fn begin(
         batch,
         status,
         next: StreamPosition::Begin(before),
+        buttons: ButtonLabels::of(&record.text),
     };
     Ok((download, names))
 }
 
-const REPORT_HEADER: [&str; 13] = [
+const REPORT_HEADER: [&str; 19] = [
     "message_id",
     "recipient",
     "instance",
@@ -225,11 +229,18 @@ const REPORT_HEADER: [&str; 13] = [
     "channel_code",
     "row",
     "line",
+    "time_zone",
+    "replied_at",
+    "button",
+    "opted_out",
+    "billed_category",
+    "billed_country",
 ];
 
 fn report(
     records: &[MessageRecord],
     names: &InstanceNames,
+    buttons: &ButtonLabels,
     csv: &mut CsvText,
 ) -> Result<(), StreamError> {
     let time = |time: Option<_>| {
@@ -237,7 +248,7 @@ fn report(
             .unwrap_or_default()
     };
     for record in records {
-        let (message, state) = (record.message(), &record.state);
+        let (message, state, results) = (record.message(), &record.state, record.state.results);
         let code = state.failure.map(|it| it.code).filter(|code| *code != 0);
         let (row, line) = message
             .list_position
@@ -259,6 +270,28 @@ fn report(
             code.map(|code| code.to_string()).unwrap_or_default(),
             row.map(|row| row.to_string()).unwrap_or_default(),
             line.map(|line| line.to_string()).unwrap_or_default(),
+            record
+                .chunk
+                .queue
+                .zone()
+                .map(|zone| zone.to_string())
+                .unwrap_or_default(),
+            time(results.replied_at()),
+            results
+                .button
+                .map(|key| buttons.label(key))
+                .unwrap_or_default(),
+            if results.opted_out { "true" } else { "" }.to_owned(),
+            results
+                .charge
+                .map_or("", |it| it.category.label())
+                .to_owned(),
+            results
+                .charge
+                .as_ref()
+                .and_then(Charge::country)
+                .unwrap_or_default()
+                .to_owned(),
         ])?;
     }
     Ok(())

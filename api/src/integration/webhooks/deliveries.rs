@@ -149,8 +149,10 @@ pub(crate) async fn list_webhook_deliveries(
     let capped = attempts.len() > MAX_ATTEMPTS;
     attempts.truncate(MAX_ATTEMPTS);
     let mut deliveries = by_event(attempts);
-    // Clients of version 0.2 cannot read a page with this type. `last_gap` shows the same.
-    deliveries.retain(|delivery| delivery.event != EventKind::EndpointGap.label());
+    // Clients of version 0.2 cannot read a page with newer types. `last_gap` and the
+    // `channel_warnings` of an instance show the same.
+    deliveries
+        .retain(|delivery| EventKind::parse(delivery.event).is_none_or(EventKind::is_in_format_2));
     page::answer_part(&url, query, deliveries.into_iter(), capped)
 }
 

@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::part::{ButtonKind, Part, Values};
 use super::{FILE_NAME, HEADER, Slot, TemplateSlots, between_braces, variables};
+use crate::channel_template::{MAX_BODY, MAX_HEADER, MAX_URL};
 use crate::message::limits::MAX_FILE_NAME;
 use crate::message::link;
 
@@ -11,10 +12,7 @@ use crate::message::link;
 pub const NOT_A_FILE: &str =
     "must be a URL that begins with https://, or the id of one stored file for the whole request.";
 
-/// Meta's limits in characters. They apply to the filled texts.
-const MAX_HEADER: usize = 60;
-const MAX_BODY: usize = 1_024;
-const MAX_URL: usize = 2_000;
+/// Meta's limit in characters.
 const MAX_LOGIN_CODE: usize = 15;
 
 /// Parameter with the one-time code of an authentication template.
@@ -115,12 +113,10 @@ impl Slot {
         if is_file && !link::is_url(value) {
             return Err(invalid(NOT_A_FILE));
         }
-        let url = link::encoded(value);
-        // In a value such as an order number, `#` would hide the rest from the server.
         Ok(Some(if is_file {
-            url
+            link::encoded(value)
         } else {
-            url.replace('#', "%23")
+            link::encoded_end(value)
         }))
     }
 }

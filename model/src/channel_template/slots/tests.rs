@@ -15,6 +15,7 @@ fn slots_in(category: TemplateCategory, components: &Value) -> TemplateSlots {
         language: "ar".into(),
         category,
         status: TemplateStatus::Approved,
+        details: Default::default(),
         components: components.to_string().into(),
     })
 }

@@ -1,12 +1,16 @@
 //! `zajil batch send --dry-run`: shows how a list is read and what would be sent. Sends nothing.
 
 use std::io::Read;
+use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
+use zajil_model::time::Clock;
 
+use super::results;
 use super::send::{self, SendArgs};
 use crate::client::Client;
+use crate::clock::SystemClock;
 use crate::command::explain_instances;
 use crate::command::list_file::HiddenRows;
 use crate::input::{name, open};
@@ -29,10 +33,28 @@ const LIST: [Column; 10] = [
 ];
 
 /// Uploads the list, which the node does not store, and prints the preview.
-pub(super) async fn show(client: &Client, args: SendArgs, json: bool) -> Result<()> {
-    let file = name(&args.file);
+pub(super) async fn show(client: &Client, file: &Path, args: &SendArgs, json: bool) -> Result<()> {
+    let media = send::choose_media(client, args).await?;
+    let preview = fetch(client, file, args, &send::request(args, media.as_ref())).await;
+    if let Some(media) = media {
+        media.discard(client).await?;
+    }
+    if json {
+        Ok(output::print_json(&preview?)?)
+    } else {
+        print(preview?)
+    }
+}
+
+pub(super) async fn fetch(
+    client: &Client,
+    path: &Path,
+    args: &SendArgs,
+    batch: &Value,
+) -> Result<Value> {
+    let file = name(path);
     let mut list = Vec::new();
-    let read = open(&args.file)?.take(MAX_LIST + 1).read_to_end(&mut list);
+    let read = open(path)?.take(MAX_LIST + 1).read_to_end(&mut list);
     read.with_context(|| format!("cannot read {file}"))?;
     ensure!(
         list.len() as u64 <= MAX_LIST,
@@ -44,8 +66,7 @@ pub(super) async fn show(client: &Client, args: SendArgs, json: bool) -> Result<
         HiddenRows::Skip => "skip",
         HiddenRows::Include => "include",
     };
-    let media = send::choose_media(client, &args).await?;
-    let batch = send::request(args, media.as_ref()).to_string();
+    let batch = batch.to_string();
     let boundary = format!("zajil-{:032x}", rand::random::<u128>());
     let fields = [
         ("batch", batch.as_bytes()),
@@ -56,20 +77,20 @@ pub(super) async fn show(client: &Client, args: SendArgs, json: bool) -> Result<
     let kind = format!("multipart/form-data; boundary={boundary}");
     let body = form(&boundary, &fields).into();
     let answer = client.upload("/batches/preview", &kind, body).await;
-    if let Some(media) = media {
-        media.discard(client).await?;
-    }
     let mut answer = answer.map_err(|error| explain_instances(error, "instances", "--instance"))?;
     output::warnings(&answer);
-    let mut preview = answer["data"].take();
-    if json {
-        return Ok(output::print_json(&preview)?);
-    }
+    Ok(answer["data"].take())
+}
+
+pub(super) fn print(mut preview: Value) -> Result<()> {
     if preview["delimiter"] == "\t" {
         preview["delimiter"] = json!("tab");
     }
     output::print_record(&preview, &LIST, false)?;
     output::print(&rows(&preview))?;
+    for paragraph in results::paragraphs(&preview, SystemClock::new().now()) {
+        output::print(&format!("\n{paragraph}"))?;
+    }
     Ok(())
 }
 

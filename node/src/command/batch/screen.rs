@@ -5,10 +5,11 @@ use std::io;
 use serde_json::{Value, json};
 use zajil_model::time::{Clock, Timestamp};
 
+use super::{results, rules};
 use crate::clock::SystemClock;
 use crate::output::{self, Column, format_value};
 
-const COLUMNS: [Column; 16] = [
+const COLUMNS: [Column; 20] = [
     ("id", "/id"),
     ("name", "/name"),
     ("retry of", "/retry_of"),
@@ -23,6 +24,10 @@ const COLUMNS: [Column; 16] = [
     ("messages", "/by_status"),
     ("rate now", "/rate_now"),
     ("done by", "/eta"),
+    ("starts", "/start_at"),
+    ("ends", "/end_at"),
+    ("hours", "/sending_hours"),
+    ("rate", "/rate"),
     ("auto pause", "/auto_pause"),
     ("not confirmed", "/missing"),
 ];
@@ -48,7 +53,13 @@ fn text(batch: &Value, now: Timestamp) -> String {
     let mut shown = batch.clone();
     let rate = batch["rate_now"].as_f64().unwrap_or(0.0);
     shown["rate_now"] = json!(format!("{rate:.1} a second"));
-    shown["eta"] = json!(output::relative_time(&batch["eta"], now));
+    for time in ["eta", "start_at", "end_at"] {
+        shown[time] = json!(output::relative_time(&batch[time], now));
+    }
+    if batch["state"] != "draft" {
+        shown["start_at"].take();
+    }
+    rules::describe_hours(&mut shown);
     let mut paragraphs = vec![output::record(&shown, &COLUMNS)];
     if let [only] = items(&batch["instances"]).collect::<Vec<_>>()[..] {
         shown["pause"]["instance"] = only.clone();
@@ -72,6 +83,7 @@ fn text(batch: &Value, now: Timestamp) -> String {
         ));
     }
     paragraphs.extend(items(&shown["failures"]).map(failure));
+    paragraphs.extend(results::paragraphs(batch, now));
     paragraphs.extend(next_steps(batch, now));
     paragraphs.join("\n")
 }
@@ -166,7 +178,7 @@ fn lines(thing: &Value, columns: &[Column]) -> String {
         .collect()
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
+pub(super) fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 

@@ -1,33 +1,40 @@
 //! `zajil batch send`: creates a batch, uploads its rows, starts, seals and follows it.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use http::Method;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use zajil_lists::{ListOptions, NATIONAL_NUMBERS, empty_values_warning};
 
-use super::{auto_pause, post, preview, progress, read, screen};
+use super::rules::{RuleOptions, TimeOptions};
+use super::{audience, confirm, post, preview, progress, read, screen};
 use crate::client::Client;
+use crate::command::contact::group;
 use crate::command::instance::pair;
 use crate::command::list_file::upload::upload_block;
 use crate::command::list_file::{HiddenRows, RecipientFile};
 use crate::command::media::choice::{Choice, KINDS};
 use crate::command::{duration, explain_instances};
+use crate::exit::UsageError;
 use crate::progress::Progress;
 use crate::{input, output};
 
 /// Number of refused rows to print: enough to see what is wrong with a file.
-const SHOWN_REFUSALS: usize = 5;
+pub(super) const SHOWN_REFUSALS: usize = 5;
 
 /// Options of `zajil batch send`.
 #[derive(Args, Debug)]
 pub struct SendArgs {
     /// List of recipients, or `-` for standard input.
-    pub file: PathBuf,
+    #[arg(required_unless_present = "group")]
+    pub file: Option<PathBuf>,
+    /// Send to this group of contacts instead of a file. It has the columns `name` and `label`.
+    #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true, conflicts_with_all = ["file", "dry_run"])]
+    pub group: Option<String>,
     /// Column with the phone numbers [default: found by its name].
     #[arg(long, value_name = "NAME")]
     pub column: Option<String>,
@@ -64,6 +71,9 @@ pub struct SendArgs {
     #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "channel_template",
           value_parser = pair)]
     pub parameters: Vec<(String, String)>,
+    /// JSON file with the parameters in Meta's format, such as cards. Its strings may have {{column}}.
+    #[arg(long, value_name = "FILE", requires = "channel_template", conflicts_with = "parameters", value_parser = input::named_json_file())]
+    pub components: Option<Value>,
     /// Send spaces instead of line breaks in cells, which approved templates do not allow.
     #[arg(long, requires = "channel_template")]
     pub replace_line_breaks: bool,
@@ -79,12 +89,23 @@ pub struct SendArgs {
     /// Send a message for every row, even if a phone number occurs several times.
     #[arg(long)]
     pub keep_duplicates: bool,
-    /// Your own rules for pausing, such as failed=25%,limited=50%,opt-out=2%,restriction. Every batch
-    /// pauses when nearly all rows fail for one reason.
-    #[arg(long, value_name = "RULES", value_parser = auto_pause::parse, conflicts_with = "resume")]
-    pub auto_pause: Option<Map<String, Value>>,
+    /// Start and end.
+    #[command(flatten)]
+    pub times: TimeOptions,
+    /// Rules.
+    #[command(flatten)]
+    pub rules: RuleOptions,
+    /// Take no rules from the account.
+    #[arg(long)]
+    pub no_account_rules: bool,
+    /// Upload the list, but do not start the batch. Test it, change it, and start it later.
+    #[arg(long, conflicts_with = "start_at")]
+    pub draft: bool,
+    /// In a terminal, do not ask before sending 100 messages or more.
+    #[arg(long, short)]
+    pub yes: bool,
     /// Resume the interrupted upload of this batch.
-    #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country"])]
+    #[arg(long, value_name = "ID", conflicts_with_all = ["instance", "content", "media", "template", "channel_template", "ttl", "country", "RuleOptions", "end_at", "no_account_rules"])]
     pub resume: Option<u64>,
     /// Show how the file is read and what would be sent. Sends nothing.
     #[arg(long, conflicts_with = "resume")]
@@ -96,63 +117,98 @@ pub struct SendArgs {
 
 pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Result<()> {
     let inputs = [
-        args.file.to_str(),
+        args.file.as_deref().and_then(Path::to_str),
         args.content.as_deref(),
         args.media.as_deref(),
     ];
     input::ensure_one_stdin(&inputs)?;
     args.content = args.content.map(input::text).transpose()?;
-    if args.dry_run {
-        return preview::show(client, args, json).await;
+    ensure!(
+        args.no_account_rules || !args.rules.fields().values().any(Value::is_null),
+        UsageError("to send without the rules of the account, use --no-account-rules".to_owned())
+    );
+    if let Some(file) = args.file.as_deref().filter(|_| args.dry_run) {
+        return preview::show(client, file, &args, json).await;
     }
-    let follow = !args.no_follow;
-    let includes_hidden = args.hidden_rows == HiddenRows::Include;
+    let (id, request) = Box::pin(fill(client, &args)).await?;
+    let batch = read(client, id).await?;
+    ensure!(
+        batch["taken"].as_u64() != Some(0),
+        "no row can be sent: batch {id} was not started"
+    );
+    let is_due = batch["state"] == "draft" && !args.draft && batch["start_at"].is_null();
+    let is_wanted =
+        !is_due || confirm::is_wanted(client, &args, (request.as_ref(), &batch), json).await?;
+    if is_due && is_wanted {
+        start(client, id, &args.times).await?;
+    }
+    if batch["sealed"] != true {
+        let sealed = post(client, id, "seal").await?;
+        if args.draft {
+            output::warnings(&sealed);
+        }
+    }
+    ensure!(
+        is_wanted,
+        "nothing was sent: batch {id} stays a draft, which you can test, start or cancel"
+    );
+    let batch = read(client, id).await?;
+    if args.no_follow || batch["state"] == "draft" {
+        return Ok(screen::print(&batch, json)?);
+    }
+    progress::follow(client, id, json).await
+}
+
+/// Creates the batch unless it exists, and adds its rows. Also returns the request that created it.
+async fn fill(client: &Client, args: &SendArgs) -> Result<(u64, Option<Value>)> {
     let existing = match args.resume {
         Some(id) => Some(read(client, id).await?),
         None => None,
     };
-    let (rows, path) = open(&args, existing.as_ref()).await?;
-    let id = match args.resume {
-        Some(id) => id,
-        None => create(client, args).await?,
+    let list = match &args.file {
+        Some(file) => Some(open(file, args, existing.as_ref()).await?),
+        None => None,
     };
-    let batch = match existing {
-        Some(batch) => batch,
+    let group = group::find(client, args.group.as_deref()).await?;
+    let (id, request) = match args.resume {
+        Some(id) => (id, None),
         None => {
-            // Without the option, the rows would have other numbers.
-            let option = if includes_hidden {
-                " --hidden-rows include"
-            } else {
-                ""
-            };
-            eprintln!(
-                "created batch {id}; to resume an interrupted upload: zajil batch send FILE{option} --resume {id}"
-            );
-            read(client, id).await?
+            let request = request(args, choose_media(client, args).await?.as_ref());
+            (create(client, args, request.clone()).await?, Some(request))
         }
     };
-    let refusals = upload(client, &format!("/batches/{id}/{path}"), rows).await?;
-    let uploaded = read(client, id).await?;
-    print_refused_rows(id, &uploaded, &refusals);
-    ensure!(
-        uploaded["taken"].as_u64() != Some(0),
-        "no row can be sent: batch {id} was not started"
-    );
-    if batch["state"] == "draft" {
-        output::warnings(&post(client, id, "start").await?);
-    }
-    if batch["sealed"] != true {
-        post(client, id, "seal").await?;
-    }
-    if follow {
-        return progress::follow(client, id, json).await;
-    }
-    Ok(screen::print(&read(client, id).await?, json)?)
+    let refusals = match list {
+        Some((rows, path)) => upload(client, &format!("/batches/{id}/{path}"), rows).await?,
+        None => audience::copy(client, id, group.context("name a file or a group")?).await?,
+    };
+    print_refused_rows(id, &read(client, id).await?, &refusals);
+    Ok((id, request))
+}
+
+async fn start(client: &Client, id: u64, times: &TimeOptions) -> Result<()> {
+    let answer = match &times.start_at {
+        Some(at @ Value::String(_)) => {
+            let body = Some(json!({ "start_at": at }));
+            let scheduled = client
+                .call_shared(Method::PATCH, &format!("/batches/{id}"), body)
+                .await;
+            scheduled.with_context(|| {
+                format!("the batch stays a draft; try zajil batch set {id} --start-at TIME")
+            })?
+        }
+        _ => post(client, id, "start").await?,
+    };
+    output::warnings(&answer);
+    Ok(())
 }
 
 /// Opens the list, and skips the rows that the batch already has. Also returns the route for the
 /// upload, relative to the batch.
-async fn open(args: &SendArgs, batch: Option<&Value>) -> Result<(RecipientFile, &'static str)> {
+async fn open(
+    file: &Path,
+    args: &SendArgs,
+    batch: Option<&Value>,
+) -> Result<(RecipientFile, &'static str)> {
     let stored = batch.and_then(|batch| batch["recipient_column"].as_str());
     let options = ListOptions {
         recipient_column: args.column.as_deref().or(stored).map(str::to_owned),
@@ -166,7 +222,7 @@ async fn open(args: &SendArgs, batch: Option<&Value>) -> Result<(RecipientFile, 
         None => "recipients?from_row=",
     };
     let stored_rows = batch.and_then(|batch| batch["rows_received"].as_u64());
-    let rows = RecipientFile::open(&args.file, options, stored_rows.unwrap_or(0)).await?;
+    let rows = RecipientFile::open(file, options, stored_rows.unwrap_or(0)).await?;
     Ok((rows, path))
 }
 
@@ -182,21 +238,22 @@ pub(super) async fn choose_media(client: &Client, args: &SendArgs) -> Result<Opt
 }
 
 /// Returns the body of the request that creates the batch.
-pub(super) fn request(args: SendArgs, media: Option<&Choice>) -> Value {
-    let file_name = || match args.file.file_stem() {
+pub(super) fn request(args: &SendArgs, media: Option<&Choice>) -> Value {
+    let file_name = || match args.file.as_deref().and_then(Path::file_stem) {
         Some(name) if name != "-" => name.to_string_lossy().into_owned(),
-        _ => "standard input".to_owned(),
+        _ => args.group.as_deref().unwrap_or("standard input").to_owned(),
     };
-    let parameters: BTreeMap<_, _> = args.parameters.into_iter().collect();
-    let template = args.channel_template.map(|name| {
+    let parameters: BTreeMap<_, _> = args.parameters.iter().cloned().collect();
+    let template = args.channel_template.as_ref().map(|name| {
         json!({
             "name": name,
             "language": args.language,
             "parameters": parameters,
+            "components": args.components,
             "replace_line_breaks": args.replace_line_breaks.then_some(true),
         })
     });
-    json!({
+    let mut body = json!({
         "channel_template": template,
         "name": args.name.clone().unwrap_or_else(file_name),
         "instances": args.instance,
@@ -205,20 +262,50 @@ pub(super) fn request(args: SendArgs, media: Option<&Choice>) -> Value {
         "template_id": args.template,
         "ttl": args.ttl.map(|time| time.as_secs()),
         "country": args.country,
-        "auto_pause": args.auto_pause,
+        "account_rules": args.no_account_rules.then_some(false),
         "recipient_column": args.column,
         "duplicates": if args.keep_duplicates { "keep" } else { "skip" },
-    })
+    });
+    for (name, value) in args.rules.fields().into_iter().chain(args.times.fields()) {
+        body[name] = value;
+    }
+    body
 }
 
-async fn create(client: &Client, args: SendArgs) -> Result<u64> {
-    let media = choose_media(client, &args).await?;
-    let body = Some(request(args, media.as_ref()));
-    let answer = client.call_shared(Method::POST, "/batches", body).await;
+async fn create(client: &Client, args: &SendArgs, mut body: Value) -> Result<u64> {
+    // The batch is scheduled when it has all its rows, and its sender has agreed.
+    let start_at = body["start_at"].take();
+    let answer = client
+        .call_shared(Method::POST, "/batches", Some(body))
+        .await;
     let answer = answer.map_err(|error| explain_instances(error, "instances", "--instance"))?;
-    answer["data"]["id"]
+    let batch = &answer["data"];
+    let id = batch["id"]
         .as_u64()
-        .context("the node returned no batch id")
+        .context("the node returned no batch id")?;
+    let mut rules = args.rules.fields().into_iter().chain(args.times.fields());
+    if let Some((rule, _)) = rules.find(|(rule, _)| batch.get(rule).is_none()) {
+        bail!("the node is too old for {rule}, so batch {id} stays empty: upgrade the node");
+    }
+    // Without these options, the rows would have other numbers, or be sent at once.
+    let options = [
+        Some(
+            if args.file.is_some() {
+                "FILE"
+            } else {
+                "--group GROUP"
+            }
+            .to_owned(),
+        ),
+        (args.hidden_rows == HiddenRows::Include).then(|| "--hidden-rows include".to_owned()),
+        args.draft.then(|| "--draft".to_owned()),
+        start_at.as_str().map(|at| format!("--start-at {at}")),
+    ];
+    let options = options.into_iter().flatten().collect::<Vec<_>>().join(" ");
+    eprintln!(
+        "created batch {id}; to resume an interrupted upload: zajil batch send {options} --resume {id}"
+    );
+    Ok(id)
 }
 
 fn print_refused_rows(id: u64, batch: &Value, first: &[Value]) {

@@ -6,8 +6,8 @@ use anyhow::Result;
 use clap::Args;
 use serde_json::{Map, Value, json};
 
-use super::rate::{self, Rate};
 use super::{fields, pair, secrets};
+use crate::command::rate::{self, Rate};
 use crate::input;
 
 /// Options of `zajil instance create`.

@@ -36,7 +36,13 @@ pub(super) async fn overview(
         add_account(&mut overview, client, account, today).await?;
     }
     let instances = &mut overview.instances;
-    instances.sort_by_key(|line| (Reverse(line.waiting), line.session == "open"));
+    instances.sort_by_key(|line| {
+        (
+            line.problems.is_empty(),
+            Reverse(line.waiting),
+            line.session == "open",
+        )
+    });
     overview.others = instances.len().saturating_sub(SHOWN);
     instances.truncate(SHOWN);
     for line in instances {
@@ -109,6 +115,10 @@ async fn add_account(
             name: format_value(instance, "/instance_name"),
             session: format_value(instance, "/connection_status"),
             waiting: backlogs.get(&id).copied().unwrap_or_default(),
+            problems: array(&instance["warning_kinds"])
+                .iter()
+                .map(warning)
+                .collect(),
             ..InstanceLine::default()
         };
         count(&mut overview.sessions, &line.session, 1);
@@ -143,7 +153,14 @@ async fn add_details(line: &mut InstanceLine, client: &Client) {
     let instance = &answer["data"];
     line.in_flight = instance["in_flight"].as_u64();
     line.rate_now = instance["rate_now"].as_f64();
-    line.problems = problems(instance);
+    line.problems.extend(problems(instance));
+}
+
+fn warning(kind: &Value) -> String {
+    format!(
+        "WhatsApp warns: {}",
+        format_value(kind, "").replace('_', " ")
+    )
 }
 
 fn problems(instance: &Value) -> Vec<String> {
@@ -162,7 +179,9 @@ fn problems(instance: &Value) -> Vec<String> {
         let what = match hold["reason"].as_str() {
             Some(reason @ ("invalid_token" | "missing_permission" | "payment_required")) => reason,
             Some("throttled") if instance["transport"] == "web" => "budget used",
-            Some("throttled") => "daily limit",
+            Some("throttled") if scope == "first_contacts" => "daily limit",
+            Some("throttled") => "rate limit",
+            Some("temporary") => "fault or maintenance at WhatsApp",
             _ => "restricted",
         };
         problems.push(format!(

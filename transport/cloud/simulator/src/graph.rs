@@ -23,6 +23,8 @@ mod account;
 mod error;
 mod media;
 mod subscription;
+mod templates;
+mod uploads;
 
 #[derive(Deserialize)]
 pub(crate) struct Target {
@@ -38,10 +40,22 @@ pub(crate) fn router(simulator: Arc<Simulator>) -> Router {
     let guarded = Router::new()
         .route("/me/permissions", get(account::permissions))
         .route("/debug_token", get(account::debug_token))
-        .route("/{id}", get(account::object).delete(media::delete))
+        .route(
+            "/{id}",
+            get(account::object)
+                .post(post_to_object)
+                .delete(media::delete),
+        )
+        .route("/{id}/unpause", post(templates::unpause))
+        .route("/{id}/uploads", post(uploads::begin))
         .route("/{id}/media", post(media::upload))
         .route("/{id}/phone_numbers", get(account::phone_numbers))
-        .route("/{id}/message_templates", get(account::templates))
+        .route(
+            "/{id}/message_templates",
+            get(account::templates)
+                .post(templates::create)
+                .delete(templates::delete),
+        )
         .route("/{id}/message_history", get(account::message_history))
         .route("/{id}/register", post(account::register))
         .route("/{id}/subscriptions", get(subscription::of_app))
@@ -57,6 +71,7 @@ pub(crate) fn router(simulator: Arc<Simulator>) -> Router {
     // requests with a wrong token.
     let graph = guarded
         .route("/{id}/messages", post(messages::post))
+        .route("/{id}/marketing_messages", post(messages::post))
         .method_not_allowed_fallback(async || ApiError::with_details(100, "Unsupported request"))
         .layer(from_fn_with_state(Arc::clone(&simulator), proven))
         .layer(from_fn(versioned))
@@ -69,6 +84,21 @@ pub(crate) fn router(simulator: Arc<Simulator>) -> Router {
         .with_state(simulator)
 }
 
+/// Takes the bytes of an upload, or the edit of a template.
+async fn post_to_object(
+    State(simulator): State<Arc<Simulator>>,
+    Path(target): Path<Target>,
+    request: Request,
+) -> Result<Response, ApiError> {
+    let (head, body) = request.into_parts();
+    let body = axum::body::to_bytes(body, MAX_FILE).await;
+    let body = body.map_err(|error| ApiError::with_details(100, error.to_string()))?;
+    match target.id.strip_prefix("upload:") {
+        Some(session) => uploads::finish(session, &head, &body),
+        None => templates::edit(&simulator, &target.id, &body),
+    }
+}
+
 /// Responds as a gateway does during an outage: without an error of Meta.
 async fn gateway(
     State(simulator): State<Arc<Simulator>>,
@@ -76,7 +106,7 @@ async fn gateway(
     next: Next,
 ) -> Response {
     let outage = simulator.script.read().outage;
-    let is_message = request.uri().path().ends_with("/messages");
+    let is_message = request.uri().path().ends_with("messages");
     if outage == Some(Outage::All) || (outage == Some(Outage::Messages) && is_message) {
         return (StatusCode::BAD_GATEWAY, "<html>502 Bad Gateway</html>").into_response();
     }

@@ -9,7 +9,7 @@ use axum::Extension;
 use axum::extract::{Path, State};
 use axum::response::Response;
 use bytes::Bytes;
-use http::{HeaderMap, StatusCode};
+use http::{HeaderMap, StatusCode, Uri};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
@@ -41,6 +41,7 @@ pub(crate) async fn post(
     State(simulator): State<Arc<Simulator>>,
     Extension(disconnect): Extension<Disconnect>,
     Path(target): Path<Target>,
+    uri: Uri,
     headers: HeaderMap,
     body: Bytes,
 ) -> Result<Response, ApiError> {
@@ -51,7 +52,9 @@ pub(crate) async fn post(
         authorized?;
         return mark_read(&simulator, &target.id, &request);
     }
-    let accepted = authorized.and_then(|()| accept::accept(&simulator, &target.id, &request));
+    let is_marketing_api = uri.path().ends_with("/marketing_messages");
+    let accepted = authorized
+        .and_then(|()| accept::accept(&simulator, &target.id, &request, is_marketing_api));
     simulator.record(&ledger_line(&simulator, &target.id, &request, &accepted))?;
     let accepted = accepted?;
     accepted.schedule(&simulator);

@@ -27,6 +27,10 @@ pub(crate) struct Setup {
     pub(crate) is_on_biz_app: bool,
     /// "Require App Secret": requests need `appsecret_proof`.
     pub(crate) requires_proof: bool,
+    /// Whether new and edited templates are approved at once. Otherwise they stay pending.
+    pub(crate) approves_templates: bool,
+    /// Whether only the Marketing Messages API takes marketing templates.
+    pub(crate) requires_marketing_api: bool,
     /// Fields of callbacks to which the app has subscribed. `None`: all.
     pub(crate) webhook_fields: Option<Vec<String>>,
 }
@@ -53,6 +57,8 @@ impl Default for Setup {
             health: vec![number],
             is_on_biz_app: false,
             requires_proof: false,
+            approves_templates: true,
+            requires_marketing_api: false,
             webhook_fields: None,
         }
     }

@@ -1,10 +1,16 @@
 //! Message templates of the simulated account, and their pagination.
 
+use rustc_hash::FxHashMap;
 use serde_json::{Value, json};
+use zajil_model::time::Mono;
 
 use crate::credentials::WABA_ID;
 
 mod builtin;
+mod changes;
+
+/// Meta's limit for an account.
+pub(crate) const MAX_TEMPLATES: usize = 6_000;
 
 /// Id of the first template. Each further template has the next higher id.
 const FIRST_TEMPLATE_ID: u64 = 400_000_000_000_001;
@@ -24,6 +30,34 @@ impl Template {
         components.iter().find(|part| part["type"] == kind)
     }
 
+    /// Returns the members by which a callback names the template.
+    pub(crate) fn named(&self) -> Value {
+        json!({
+            // Meta sends a number here, but a string in the list of templates.
+            "message_template_id": self.text("id").parse::<u64>().unwrap_or_default(),
+            "message_template_name": self.text("name"),
+            // Meta's examples have a hyphen here, but `en_US` in the list.
+            "message_template_language": self.text("language").replace('_', "-"),
+        })
+    }
+
+    /// Returns the field and the value of the callback. A locked template keeps its status.
+    pub(crate) fn set_status(
+        &mut self,
+        status: &str,
+        reason: Option<&str>,
+    ) -> (&'static str, Value) {
+        let (mut value, reason) = (self.named(), reason.unwrap_or("NONE"));
+        if status != "LOCKED" {
+            self.0["status"] = json!(status);
+            self.0["rejected_reason"] = json!(reason);
+        }
+        value["event"] = json!(status);
+        value["message_template_category"] = json!(self.text("category"));
+        value["reason"] = json!(reason);
+        ("message_template_status_update", value)
+    }
+
     /// Returns the category that determines the price.
     pub(crate) fn category(&self) -> &'static str {
         match self.text("category") {
@@ -34,9 +68,13 @@ impl Template {
     }
 }
 
-/// All templates, ordered by id.
-#[derive(Debug)]
-pub(crate) struct Templates(Vec<Template>);
+#[derive(Debug, Default)]
+pub(crate) struct Templates {
+    all: Vec<Template>,
+    created: u64,
+    /// Until when an id cannot be edited, or a name and language cannot be created.
+    blocked: FxHashMap<String, Mono>,
+}
 
 impl Templates {
     pub(crate) fn builtin() -> Self {
@@ -45,27 +83,30 @@ impl Templates {
             Template(template)
         };
         let ids = FIRST_TEMPLATE_ID..;
-        Self(ids.zip(builtin::templates()).map(numbered).collect())
+        Self {
+            all: ids.zip(builtin::templates()).map(numbered).collect(),
+            ..Self::default()
+        }
     }
 
     pub(crate) fn find(&self, name: &str, language: &str) -> Option<&Template> {
-        self.0
+        self.all
             .iter()
             .find(|one| one.text("name") == name && one.text("language") == language)
     }
 
     /// Without a language, returns the first template with the name.
     pub(crate) fn find_mut(&mut self, name: &str, language: Option<&str>) -> Option<&mut Template> {
-        self.0.iter_mut().find(|one| {
+        self.all.iter_mut().find(|one| {
             one.text("name") == name && language.is_none_or(|code| one.text("language") == code)
         })
     }
 
     /// Removes the last templates, or adds some that are named `template_N`.
     pub(crate) fn resize(&mut self, count: usize) {
-        self.0.truncate(count);
-        for n in self.0.len()..count {
-            self.0.push(Template(json!({
+        self.all.truncate(count);
+        for n in self.all.len()..count {
+            self.all.push(Template(json!({
                 "id": (FIRST_TEMPLATE_ID + n as u64).to_string(), "name": format!("template_{n}"),
                 "language": "en_US", "category": "UTILITY", "status": "APPROVED",
                 "components": [{"type": "BODY", "text": "Hello {{1}}, your order is ready."}],
@@ -75,7 +116,7 @@ impl Templates {
 
     /// Returns a page. A cursor is a position in the filtered list.
     pub(crate) fn page(&self, filter: &TemplateFilter<'_>) -> Value {
-        let matching: Vec<&Template> = self.0.iter().filter(|one| filter.matches(one)).collect();
+        let matching: Vec<&Template> = self.all.iter().filter(|one| filter.matches(one)).collect();
         let start = filter.after.min(matching.len());
         let end = start.saturating_add(filter.limit).min(matching.len());
         let mut paging = json!({"cursors": {"before": cursor(start), "after": cursor(end)}});

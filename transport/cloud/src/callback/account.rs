@@ -1,6 +1,7 @@
 //! Parses callbacks from Meta about a whole business account: restrictions, templates and limits.
 
 use serde::Deserialize;
+use zajil_model::channel_warning::ChannelWarning;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::time::Timestamp;
 use zajil_transport::{Notice, Quality, SessionEvent, TransportEvent};
@@ -49,14 +50,20 @@ struct Ban<'a> {
 
 impl AccountChange<'_> {
     /// `time` is when Meta noticed the change, in seconds.
-    pub(super) fn read(&self, account: &str, time: &Scalar<'_>, read: &mut Read) {
+    pub(super) fn read(
+        &self,
+        account: &str,
+        time: &Scalar<'_>,
+        warning: Option<ChannelWarning>,
+        read: &mut Read,
+    ) {
         let mut stated_at = None;
-        let events = match (self.event.text(), self.message_template_name.boxed()) {
+        let mut events = match (self.event.text(), self.message_template_name.boxed()) {
             // Whether the status, the text or the category has changed, the callback may be days
             // old. Only a new read shows the present.
             (_, name @ Some(_)) => vec![TransportEvent::Template { name }],
             ("ACCOUNT_RESTRICTION", None) => self.restrictions(read),
-            ("DISABLED_UPDATE", None) => {
+            ("DISABLED_UPDATE", None) if warning.is_none() => {
                 stated_at = time.number().map(Timestamp::from_seconds);
                 self.ban(read)
             }
@@ -65,6 +72,7 @@ impl AccountChange<'_> {
             }
             _ => self.limits(),
         };
+        events.extend(warning.map(|it| TransportEvent::Warned(Box::new(it))));
         if events.is_empty() {
             return Skipped::Unknown.count();
         }

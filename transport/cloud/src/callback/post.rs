@@ -14,6 +14,7 @@ use super::account::AccountChange;
 use super::inbound::{self, Contact};
 use super::preference::PreferenceItem;
 use super::status::Status;
+use super::warning;
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
 
@@ -108,7 +109,10 @@ impl Read {
         match metadata.and_then(|metadata| metadata.phone_number_id.get()) {
             Some(number) => self.number_change(account, number, &change),
             None => match serde_json::from_str::<AccountChange<'_>>(value.get()) {
-                Ok(change) => change.read(account, &entry.time, self),
+                Ok(change) => {
+                    let warning = warning::read(value.get(), time(&entry.time, self.now), self.now);
+                    change.read(account, &entry.time, warning, self);
+                }
                 Err(_) => Skipped::Malformed.count(),
             },
         }

@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use serde::Deserialize;
 use zajil_model::hold::{Hold, HoldScope};
+use zajil_model::phone::{Country, Phone};
 use zajil_model::refusal::{ChannelError, Failure, Reason, Refusal};
+use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_transport::TransportEvent;
@@ -34,6 +36,19 @@ pub(super) struct Status<'a> {
     recipient_user_id: Scalar<'a>,
     #[serde(borrow)]
     errors: Items<StatusError<'a>>,
+    #[serde(borrow)]
+    pricing: Lenient<Pricing<'a>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Pricing<'a> {
+    #[serde(borrow, rename = "type")]
+    kind: Scalar<'a>,
+    /// Deprecated. It decides only if there is no type.
+    billable: Lenient<bool>,
+    #[serde(borrow)]
+    category: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -66,6 +81,10 @@ impl Status<'_> {
             "failed" => self.read_failure(wa_id, now, events),
             _ => return Skipped::Unknown.count(),
         }
+        events.extend(
+            self.charge()
+                .map(|charge| TransportEvent::Billed { wa_id, charge }),
+        );
         // The first status of a message is one of these. Its id is news if the response was lost.
         if matches!(self.status.text(), "sent" | "failed") && !self.id.text().is_empty() {
             events.push(TransportEvent::Named {
@@ -84,6 +103,32 @@ impl Status<'_> {
                 at: time(&self.timestamp, now),
             });
         }
+    }
+
+    /// Meta states the pricing with `sent` too, but charges only for a delivery.
+    fn charge(&self) -> Option<Charge> {
+        let pricing = self.pricing.0.as_ref()?;
+        let costs = pricing
+            .kind
+            .get()
+            .map(|kind| kind == "regular")
+            .or(pricing.billable.0)?;
+        (costs && matches!(self.status.text(), "delivered" | "read" | "played")).then(|| {
+            let category = PriceCategory::parse(pricing.category.text()).unwrap_or_default();
+            let country = Phone::from_digits(self.recipient_id.text())
+                .ok()
+                .and_then(Country::of);
+            // A user id begins with the letters of its country.
+            let of_user = || {
+                self.recipient_user_id
+                    .text()
+                    .split_once('.')?
+                    .0
+                    .parse()
+                    .ok()
+            };
+            Charge::new(category, country.or_else(of_user))
+        })
     }
 
     /// Adds the failure of the message, and then its effect on other messages.

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use futures_util::future::poll_immediate;
 use zajil_model::hold::HoldScope;
-use zajil_model::message::MediaFile;
+use zajil_model::message::{Lane, MediaFile, Payload};
 use zajil_model::refusal::{ChannelError, Reason, Refusal};
 use zajil_transport::{MediaIdError, Outbound};
 
 use super::Instance;
-use crate::errors;
+use crate::errors::{self, UNAVAILABLE};
 use crate::graph::CALL_TIMEOUT;
 use crate::outcome::{Outcome, Particulars};
 
@@ -33,7 +33,7 @@ impl Instance {
         file: &MediaFile,
         particulars: &mut Particulars,
     ) -> Outcome {
-        let id = match self.file_id(file, None, particulars).await {
+        let id = match self.file_id(frame, file, None, particulars).await {
             Ok(id) => id,
             Err(outcome) => return outcome,
         };
@@ -42,7 +42,7 @@ impl Instance {
             return outcome;
         }
         // Meta certainly did not send the message, so a second request cannot duplicate it.
-        match self.file_id(file, Some(&id), particulars).await {
+        match self.file_id(frame, file, Some(&id), particulars).await {
             Ok(id) => self.post(frame, Some(&id), particulars).await,
             Err(outcome) => outcome,
         }
@@ -52,6 +52,7 @@ impl Instance {
     /// `rejected` is an earlier id that Meta no longer knows.
     async fn file_id(
         &self,
+        frame: &Outbound,
         file: &MediaFile,
         rejected: Option<&str>,
         particulars: &mut Particulars,
@@ -75,16 +76,19 @@ impl Instance {
                 particulars.error = Some(Box::new(ChannelError::new(code, &message, None)));
                 Err(refused(errors::refusal(code, 0), code))
             }
-            MediaIdError::Temporary(_) => {
-                // During an outage, retries would soon use up all attempts of the message. So the
-                // instance goes offline, as after a message that could not be sent.
-                let is_reachable = self.shared.graph.is_reachable().await;
-                Err(if is_reachable {
-                    uploading()
-                } else {
-                    Outcome::NotSent
-                })
+            // During an outage, retries would soon use up all attempts of the message. So the instance
+            // goes offline, as after a message that could not be sent.
+            MediaIdError::Temporary(_) if !self.shared.graph.is_reachable().await => {
+                Err(Outcome::NotSent)
             }
+            // All rows of the batch need this file. As a hold, their wait has a visible reason.
+            MediaIdError::Temporary(_) if is_row_with_template(frame) => {
+                let explained = ChannelError::new(UNAVAILABLE, &error.to_string(), None);
+                particulars.error = Some(Box::new(explained));
+                let (scope, seconds) = (HoldScope::Template, UPLOAD_WAIT);
+                Err(refused(Refusal::Hold { scope, seconds }, UNAVAILABLE))
+            }
+            MediaIdError::Temporary(_) => Err(uploading()),
         }
     }
 
@@ -114,6 +118,12 @@ const fn uploading() -> Outcome {
         seconds: UPLOAD_WAIT,
     };
     refused(refusal, 0)
+}
+
+fn is_row_with_template(frame: &Outbound) -> bool {
+    let message = frame.message.get();
+    message.chunk().queue.lane() == Lane::Bulk
+        && matches!(message.message().payload, Payload::Template(_))
 }
 
 const fn refused(refusal: Refusal, code: u32) -> Outcome {

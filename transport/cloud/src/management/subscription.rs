@@ -16,7 +16,7 @@ use crate::token::{self, Token};
 pub(super) const CHECK: &str = "webhook";
 
 /// Fields of callbacks that Zajil reads besides `messages`. It works without them, but learns later.
-const OTHER_FIELDS: [&str; 7] = [
+const OTHER_FIELDS: [&str; 9] = [
     "user_preferences",
     "message_template_status_update",
     "message_template_components_update",
@@ -24,6 +24,8 @@ const OTHER_FIELDS: [&str; 7] = [
     "account_update",
     "phone_number_quality_update",
     "business_capability_update",
+    "account_alerts",
+    "message_template_quality_update",
 ];
 
 const WHERE: &str = "In the Meta app under WhatsApp > Configuration";

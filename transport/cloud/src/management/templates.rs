@@ -2,13 +2,18 @@
 
 use serde::Deserialize;
 use serde_json::value::RawValue;
-use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
+use zajil_model::channel_template::{
+    ChannelTemplate, TemplateCategory, TemplateDetails, TemplateStatus,
+};
 use zajil_transport::ManagementError;
 
 use super::get;
 use crate::fields::Access;
 use crate::graph::{Graph, encoded};
 use crate::json::{Items, Lenient, Scalar};
+use crate::profile::rating;
+
+const FIELDS: &str = "id,name,language,category,status,components,rejected_reason,quality_score";
 
 /// Page size.
 const PAGE: usize = 200;
@@ -41,6 +46,19 @@ struct Item<'a> {
     status: Scalar<'a>,
     #[serde(borrow)]
     components: Option<&'a RawValue>,
+    #[serde(borrow)]
+    id: Scalar<'a>,
+    #[serde(borrow)]
+    rejected_reason: Scalar<'a>,
+    #[serde(borrow)]
+    quality_score: Lenient<Quality<'a>>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Quality<'a> {
+    #[serde(borrow)]
+    score: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -67,7 +85,7 @@ pub(super) async fn read(
 ) -> Result<Vec<ChannelTemplate>, ManagementError> {
     let filter = name.map(|name| format!("&name={}", encoded(name)));
     let first = format!(
-        "{}/message_templates?fields=name,language,category,status,components&limit={PAGE}{}",
+        "{}/message_templates?fields={FIELDS}&limit={PAGE}{}",
         access.account,
         filter.unwrap_or_default()
     );
@@ -118,12 +136,19 @@ impl Item<'_> {
             "PAUSED" => TemplateStatus::Paused,
             _ => TemplateStatus::Disabled,
         };
+        let reason = self.rejected_reason.get().filter(|it| *it != "NONE");
+        let quality = self.quality_score.and_then(|it| rating(it.score.text()));
         Some(ChannelTemplate {
             name: self.name.boxed()?,
             language: self.language.boxed()?,
             category,
             status,
             components: self.components.map_or("[]", RawValue::get).into(),
+            details: TemplateDetails {
+                id: self.id.boxed(),
+                quality: quality.map(Into::into),
+                rejection_reason: reason.map(|it| it.to_ascii_lowercase().into()),
+            },
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Uploads files to Meta, so that messages can refer to them.
+//! Uploads files to Meta, so that messages and new templates can refer to them.
 
 use std::time::Duration;
 
@@ -10,9 +10,9 @@ use serde::Deserialize;
 use zajil_model::message::MediaFile;
 use zajil_transport::{ManagementError, MediaBytes, UploadedMedia};
 
-use super::refused;
+use super::{change, refused};
 use crate::fields::Access;
-use crate::graph::StreamedBody;
+use crate::graph::{Graph, StreamedBody, encoded};
 use crate::json::Scalar;
 use crate::media_types;
 use crate::shared::Shared;
@@ -29,6 +29,8 @@ const UPLOAD_ERROR: u32 = 131_053;
 struct Answer<'a> {
     #[serde(borrow)]
     id: Scalar<'a>,
+    #[serde(borrow, rename = "h")]
+    handle: Scalar<'a>,
 }
 
 pub(super) async fn upload(
@@ -58,13 +60,42 @@ pub(super) async fn upload(
         .map_err(|error| refused(error.to_string()))?;
     let body = shared.graph.upload(request).await?;
     let answer: Answer<'_> = serde_json::from_slice(&body).unwrap_or_default();
-    let id = answer.id.boxed().ok_or_else(|| {
-        ManagementError::Unreachable("the response to an upload has no id".to_owned())
-    })?;
+    let id = answer.id.boxed().ok_or_else(no_id)?;
     Ok(UploadedMedia {
         id,
         until: shared.clock.now() + LIFETIME,
     })
+}
+
+/// Returns the handle of the file. Such uploads belong to the app, and take two requests.
+pub(super) async fn upload_example(
+    graph: &Graph,
+    access: Access,
+    app: Option<&str>,
+    file: &MediaFile,
+    bytes: MediaBytes,
+) -> Result<Box<str>, ManagementError> {
+    let no_app = "a file in a template needs the option app_id of the instance";
+    let app = app.ok_or_else(|| refused(no_app.to_owned()))?;
+    let (length, kind) = (bytes.length(), encoded(&file.mime_type));
+    let path = format!("{app}/uploads?file_name=example&file_length={length}&file_type={kind}");
+    let session = change(graph, &access, Method::POST, &path, None).await?;
+    let session: Answer<'_> = serde_json::from_slice(&session).unwrap_or_default();
+    // The id ends with a query, so it must not be encoded.
+    let session = session.id.get().filter(|id| id.starts_with("upload:"));
+    let uri = session.and_then(|id| access.uri(graph, id));
+    let request = Request::post(uri.ok_or_else(no_id)?)
+        .header(AUTHORIZATION, access.authorization)
+        .header("file_offset", "0")
+        .body(StreamedBody(bytes))
+        .map_err(|error| refused(error.to_string()))?;
+    let body = graph.upload(request).await?;
+    let answer: Answer<'_> = serde_json::from_slice(&body).unwrap_or_default();
+    answer.handle.boxed().ok_or_else(no_id)
+}
+
+fn no_id() -> ManagementError {
+    ManagementError::Unreachable("the response to an upload has no id".to_owned())
 }
 
 /// Returns a form with the file and the fields that Meta requires.

@@ -249,3 +249,13 @@ fn file_without_id_has_no_body() {
     let message = message("+966501234567", file(MediaKind::Image, "image/png"));
     assert_eq!(body(&message, WA_ID.parse().unwrap(), None), None);
 }
+
+#[test]
+fn link_gets_a_preview_on_request() {
+    let text = Payload::TextWithPreview("https://shop.example".into());
+    let expected = json!({ "body": "https://shop.example", "preview_url": true });
+    assert_eq!(
+        serialized(&message("+966501234567", text))["text"],
+        expected
+    );
+}

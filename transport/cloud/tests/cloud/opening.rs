@@ -136,3 +136,18 @@ async fn at_most_four_profiles_are_read_concurrently() {
         server.read().await.answer(200, PROFILE);
     }
 }
+
+#[tokio::test]
+async fn instance_reopened_during_the_read_gets_its_number() {
+    let server = Server::start().await;
+    let client = TestClient::new(&server.url);
+    let first = client.open(NUMBER).await;
+    let read = server.read().await;
+    drop(first);
+    let (_transport, mut events) = client.open(NUMBER).await;
+    assert_eq!(events.next().await, online(None));
+
+    read.answer(200, PROFILE);
+
+    assert_eq!(events.next().await, online(Some("+966501234567")));
+}

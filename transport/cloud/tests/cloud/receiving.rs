@@ -404,7 +404,8 @@ fn accounts_are_held_and_lifted() {
         template: None,
     };
     assert_eq!(ban("REINSTATE"), [TransportEvent::Session(lifted)]);
-    assert_eq!(ban("SCHEDULE_FOR_DISABLE"), []);
+    let warned = ban("SCHEDULE_FOR_DISABLE");
+    assert!(matches!(&warned[..], [TransportEvent::Warned(it)] if it.text.contains("today")));
 }
 
 #[test]

@@ -118,9 +118,11 @@ fn describe(event: &Event) -> String {
         | Event::Template { .. }
         | Event::HeldBack { .. }
         | Event::Explained { .. }
+        | Event::Billed { .. }
         | Event::Inbound(_)
         | Event::Linked(_)
         | Event::Preference { .. }
+        | Event::Warned(_)
         | Event::Quality(_)) => {
             format!("{other:?}")
         }

@@ -25,7 +25,9 @@ pub(super) async fn build(
 ) -> Result<Box<wa::Message>, Outcome> {
     let mut content = Box::<wa::Message>::default();
     match &message.payload {
-        Payload::Text(text) => content.conversation = Some(String::from(&**text)),
+        Payload::Text(text) | Payload::TextWithPreview(text) => {
+            content.conversation = Some(String::from(&**text))
+        }
         Payload::List(list) => content.conversation = Some(plain_text::list(list)),
         Payload::Buttons(buttons) => content.conversation = Some(plain_text::buttons(buttons)),
         Payload::Link(link) => content.conversation = Some(plain_text::link(link)),

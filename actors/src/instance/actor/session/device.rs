@@ -93,7 +93,7 @@ impl SessionManager {
             PairingAction::Start(wanted) => self.start_pairing(me, wanted)?,
             PairingAction::Show => false,
             PairingAction::Cancel => {
-                self.on_pairing(me, INTERRUPTED);
+                self.on_pairing(me, &INTERRUPTED);
                 false
             }
         };
@@ -106,7 +106,7 @@ impl SessionManager {
         Ok(PairingView { pairing, is_new })
     }
 
-    pub(in crate::instance::actor) fn on_pairing(&mut self, me: &ActorContext, step: Pairing) {
+    pub(in crate::instance::actor) fn on_pairing(&mut self, me: &ActorContext, step: &Pairing) {
         let Some(device) = &mut self.device else {
             return;
         };
@@ -114,7 +114,7 @@ impl SessionManager {
             return;
         }
         tracing::info!(instance = %me.id(), result = step.label(), "a pairing ended");
-        let Pairing::Paired(phone) = step else {
+        let Pairing::Paired(phone) = *step else {
             return self.discard(me, || {});
         };
         (device.phone, device.pairing) = (Some(phone), None);
@@ -178,7 +178,7 @@ impl SessionManager {
 
     pub(super) fn end_overdue_pairing(&mut self, me: &ActorContext) {
         if self.pairing_ends_at().is_some_and(|at| at <= me.now()) {
-            self.on_pairing(me, INTERRUPTED);
+            self.on_pairing(me, &INTERRUPTED);
         }
     }
 
@@ -189,7 +189,7 @@ impl SessionManager {
         };
         device.said = DeviceView::default();
         if let Some(phone) = phone {
-            self.on_pairing(me, Pairing::Paired(phone));
+            self.on_pairing(me, &Pairing::Paired(phone));
         }
     }
 

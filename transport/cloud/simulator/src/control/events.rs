@@ -83,7 +83,7 @@ pub(super) async fn any(State(simulator): State<Arc<Simulator>>, body: Bytes) ->
 
 impl Simulator {
     /// Sends a callback, if the app has subscribed to its field.
-    pub(super) fn notify(&self, field: &str, value: Value) {
+    pub(crate) fn notify(&self, field: &str, value: Value) {
         if self.setup.read().is_subscribed_to(field) {
             self.callbacks
                 .push(self.clock.mono(), Update::event(field, value));

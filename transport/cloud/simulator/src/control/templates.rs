@@ -9,10 +9,7 @@ use serde_json::{Value, json};
 
 use super::{Answer, ControlError, ok, parse};
 use crate::simulator::Simulator;
-use crate::templates::Template;
-
-/// Meta's limit for an account.
-const MAX_TEMPLATES: usize = 6_000;
+use crate::templates::{MAX_TEMPLATES, Template};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -22,6 +19,7 @@ struct TemplateChange {
     status: Option<Status>,
     reason: Option<String>,
     category: Option<Category>,
+    quality: Option<Quality>,
     /// In Meta's format.
     components: Option<Vec<Value>>,
 }
@@ -46,6 +44,14 @@ enum Category {
     Authentication,
 }
 
+#[derive(Clone, Copy, Deserialize, Serialize)]
+#[serde(rename_all = "SCREAMING_SNAKE_CASE")]
+enum Quality {
+    Green,
+    Yellow,
+    Red,
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Size {
@@ -64,7 +70,7 @@ pub(super) async fn change(State(simulator): State<Arc<Simulator>>, body: Bytes)
     };
     if events.is_empty() {
         return Err(ControlError::new(
-            "name one of status, category and components",
+            "name one of status, category, quality and components",
         ));
     }
     for (field, value) in events {
@@ -88,13 +94,7 @@ pub(super) async fn resize(State(simulator): State<Arc<Simulator>>, body: Bytes)
 impl TemplateChange {
     /// Returns the field and the value of each callback.
     fn apply(self, template: &mut Template) -> Vec<(&'static str, Value)> {
-        let named = json!({
-            // Meta sends a number here, but a string in the list of templates.
-            "message_template_id": template.text("id").parse::<u64>().unwrap_or_default(),
-            "message_template_name": template.text("name"),
-            // Meta's examples have a hyphen here, but `en_US` in the list.
-            "message_template_language": template.text("language").replace('_', "-"),
-        });
+        let named = template.named();
         let mut events = Vec::new();
         if let Some(components) = self.components {
             template.0["components"] = components.into();
@@ -110,15 +110,16 @@ impl TemplateChange {
             template.0["category"] = json!(category);
             events.push(("template_category_update", value));
         }
-        if let Some(status) = self.status {
-            if status != Status::Locked {
-                template.0["status"] = json!(status);
-            }
+        if let Some(quality) = self.quality {
             let mut value = named;
-            value["event"] = json!(status);
-            value["message_template_category"] = json!(template.text("category"));
-            value["reason"] = json!(self.reason.as_deref().unwrap_or("NONE"));
-            events.push(("message_template_status_update", value));
+            let before = template.0["quality_score"]["score"].as_str();
+            value["previous_quality_score"] = json!(before.unwrap_or("UNKNOWN"));
+            value["new_quality_score"] = json!(quality);
+            template.0["quality_score"] = json!({"score": quality});
+            events.push(("message_template_quality_update", value));
+        }
+        if let Value::String(status) = json!(self.status) {
+            events.push(template.set_status(&status, self.reason.as_deref()));
         }
         events
     }

@@ -26,9 +26,9 @@ const PERMISSIONS: [&str; 2] = [
     "whatsapp_business_messaging",
 ];
 
-type Parameters = Query<HashMap<String, String>>;
+pub(super) type Parameters = Query<HashMap<String, String>>;
 
-fn ok(body: &Value) -> Response {
+pub(super) fn ok(body: &Value) -> Response {
     respond(StatusCode::OK, body)
 }
 

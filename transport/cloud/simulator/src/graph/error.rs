@@ -14,6 +14,7 @@ pub(crate) struct ApiError {
     /// Replaces the title of the code.
     message: Option<&'static str>,
     details: Option<String>,
+    user_message: Option<&'static str>,
     retry_after_s: Option<u32>,
 }
 
@@ -26,6 +27,7 @@ impl ApiError {
             subcode: None,
             message: None,
             details: None,
+            user_message: None,
             retry_after_s: None,
         }
     }
@@ -43,6 +45,14 @@ impl ApiError {
         Self {
             message: Some(message),
             ..Self::new(code)
+        }
+    }
+
+    /// Creates the refusal of a change to a template, which has its explanation in `error_user_msg`.
+    pub(crate) fn for_user(message: &'static str) -> Self {
+        Self {
+            user_message: Some(message),
+            ..Self::new(100)
         }
     }
 
@@ -92,6 +102,9 @@ impl IntoResponse for ApiError {
         });
         if let Some(subcode) = self.subcode {
             error["error_subcode"] = json!(subcode);
+        }
+        if let Some(message) = self.user_message {
+            error["error_user_msg"] = json!(message);
         }
         if let Some(details) = self.details {
             error["error_data"] = json!({"messaging_product": "whatsapp", "details": details});

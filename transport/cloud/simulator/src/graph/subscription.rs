@@ -14,7 +14,7 @@ use crate::credentials::APP_ID;
 use crate::simulator::{Simulator, check_account};
 
 /// Fields that an app shows if it has subscribed to all.
-const ALL_FIELDS: [&str; 8] = [
+const ALL_FIELDS: [&str; 10] = [
     "messages",
     "user_preferences",
     "message_template_status_update",
@@ -23,6 +23,8 @@ const ALL_FIELDS: [&str; 8] = [
     "account_update",
     "phone_number_quality_update",
     "business_capability_update",
+    "account_alerts",
+    "message_template_quality_update",
 ];
 
 pub(super) async fn of_app(

@@ -28,13 +28,21 @@ pub(super) fn accept(
     simulator: &Simulator,
     phone_number_id: &str,
     request: &Value,
+    is_marketing_api: bool,
 ) -> Result<Accepted, ApiError> {
     let number = simulator.number(phone_number_id)?;
     if !simulator.is_registered(number) {
         return Err(ApiError::new(133_010));
     }
     let mut person = recipient(request)?;
-    let category = check_content(simulator, number, request, &person)?;
+    let category = match check_content(simulator, number, request, &person)? {
+        "marketing" if is_marketing_api => "marketing_lite",
+        "marketing" if simulator.setup.read().requires_marketing_api => {
+            return Err(ApiError::new(131_063));
+        }
+        _ if is_marketing_api => return Err(ApiError::new(134_100)),
+        category => category,
+    };
     let faults = select_faults(simulator, number, request, &person);
     faults.refusal()?;
     let script = simulator.script.read().clone();

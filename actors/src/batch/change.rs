@@ -1,0 +1,181 @@
+//! Changes the name, the times and the rules of a batch that has not ended.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::batch::{BatchRules, BatchState, CommandEffect};
+use zajil_model::id::{AccountId, BatchId};
+use zajil_model::message::limits::check_due;
+use zajil_model::time::Timestamp;
+
+use super::command::RunBatchCommand;
+use super::create::{check_end, field};
+use super::job::BatchJob;
+use super::{BatchError, BatchRecord, BatchUpdate, Batches, retry};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// What can change after the creation of a batch. Texts cannot: each row is stored with its own.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BatchSettings {
+    pub name: String,
+    pub start_at: Option<Timestamp>,
+    pub deadline: Option<Timestamp>,
+    pub rules: BatchRules,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ChangeBatch {
+    account: AccountId,
+    id: BatchId,
+    settings: BatchSettings,
+    /// As in [`RunBatchCommand`].
+    after: u64,
+}
+
+impl Batches {
+    /// Replaces the settings that a batch had in `record`. Returns when every instance has confirmed
+    /// them, or is named as missing.
+    ///
+    /// # Errors
+    /// `Field` if a setting cannot change now, `Outdated` if another command came first.
+    pub async fn change(
+        &self,
+        record: &BatchRecord,
+        settings: BatchSettings,
+    ) -> Result<BatchUpdate, BatchError> {
+        self.ensure_followed(settings.rules.first_field().or(Some("body")))
+            .await?;
+        let (account, id, after) = (record.account, record.id, record.life.commands);
+        self.ask_owner(
+            id,
+            ChangeBatch {
+                account,
+                id,
+                settings,
+                after,
+            },
+        )
+        .await
+    }
+}
+
+impl OwnerRequest for ChangeBatch {
+    const METHOD: Method = Method(37);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    const TIMEOUT: Duration = RunBatchCommand::TIMEOUT;
+    type Response = Result<BatchUpdate, BatchError>;
+    type Owner = Batches;
+
+    async fn execute(self, batches: &Batches) -> Self::Response {
+        let shared = Arc::clone(&batches.find(self.account, self.id).await?.shared);
+        let record = shared.record();
+        // While this is held, no upload adds the first rows.
+        let mut no_upload = None;
+        if record.changes_zones(&self.settings.rules) {
+            no_upload = Arc::clone(&shared.upload).try_lock_owned().ok();
+            let totals = batches
+                .0
+                .ports
+                .queries
+                .totals(record.totals_filter())
+                .await?;
+            if no_upload.is_none() || totals.sum() > 0 {
+                return Err(zones_are_fixed(&record));
+            }
+        }
+        let job = |reply| BatchJob::Change(Box::new(self.clone()), reply);
+        let update = batches
+            .run_job((self.account, self.id), self.after, job)
+            .await;
+        drop(no_upload);
+        update
+    }
+
+    fn is_redirect(response: &Self::Response) -> bool {
+        RunBatchCommand::is_redirect(response)
+    }
+}
+
+impl ChangeBatch {
+    pub(super) fn apply(
+        &self,
+        record: &mut BatchRecord,
+        now: Timestamp,
+    ) -> Result<CommandEffect, BatchError> {
+        let (new, state) = (self.settings.clone(), record.life.state);
+        if state.is_ended() {
+            return Err(BatchError::NotPossible(format!(
+                "A {state} batch cannot be changed."
+            )));
+        }
+        if new != record.settings() && self.after != record.life.commands {
+            return Err(BatchError::Outdated);
+        }
+        if new.start_at != record.start_at {
+            check_new_start(record, new.start_at, now)?;
+        }
+        if (new.start_at, new.rules.end_at) != (record.start_at, record.rules.end_at) {
+            check_end(
+                new.rules.end_at,
+                new.start_at.filter(|_| state == BatchState::Draft),
+                now,
+            )?;
+        }
+        record.has_zones |= new.rules.needs_zones();
+        (record.name, record.start_at, record.deadline) = (new.name, new.start_at, new.deadline);
+        record.rules = new.rules;
+        record.life.count_change();
+        Ok(CommandEffect::Changed)
+    }
+}
+
+impl BatchRecord {
+    pub fn settings(&self) -> BatchSettings {
+        BatchSettings {
+            name: self.name.clone(),
+            start_at: self.start_at,
+            deadline: self.deadline,
+            rules: self.rules.clone(),
+        }
+    }
+
+    fn changes_zones(&self, new: &BatchRules) -> bool {
+        match (&self.rules.hours, &new.hours) {
+            (Some(old), Some(new)) => (old.by_recipient, old.zone) != (new.by_recipient, new.zone),
+            _ => new.needs_zones() && !self.has_zones,
+        }
+    }
+}
+
+fn zones_are_fixed(record: &BatchRecord) -> BatchError {
+    let message = match record.rules.hours {
+        Some(_) => {
+            "The time zones cannot change once a batch has rows: leave them out, or create a new batch."
+        }
+        None => {
+            "The rows were stored without their time zones: name one zone for all of them, or \
+                 create a new batch with these hours."
+        }
+    };
+    field("sending_hours.time_zone", message)
+}
+
+fn check_new_start(
+    record: &BatchRecord,
+    at: Option<Timestamp>,
+    now: Timestamp,
+) -> Result<(), BatchError> {
+    if record.life.state != BatchState::Draft {
+        return Err(field(
+            "start_at",
+            "The batch has started already: pause it instead.",
+        ));
+    }
+    let Some(at) = at else { return Ok(()) };
+    // The batch is cancelled at a fixed age, so the limit counts from its creation.
+    check_due("start_at", at, record.ttl_seconds, record.life.created_at)
+        .map_err(|it| field("start_at", it))?;
+    retry::check_start(record, at.max(now))
+}

@@ -1,0 +1,66 @@
+//! Divides the rows of a part into the chunks in which they are stored.
+
+use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, RequestId};
+use zajil_model::message::{Chunk, Message, Queue};
+use zajil_model::zone::Zone;
+use zajil_storage::StoreError;
+
+use super::BatchPorts;
+use super::zones::RowZones;
+
+/// Maximum size of a chunk: messages that are stored together as one record
+/// (`docs/ARCHITECTURE.md#limits`). The size is estimated from the messages.
+const CHUNK_BYTES: usize = 64 * 1_024;
+
+/// Estimated size of a message without its texts.
+const MESSAGE_BYTES: usize = 32;
+
+/// Messages of one zone that fit into a chunk.
+type Group = (Option<Zone>, Vec<Message>);
+
+/// Creates a chunk of a part with new ids, and returns it with the epoch of these ids. `from` is
+/// the first row of the block.
+pub(super) async fn chunk(
+    ports: &BatchPorts,
+    (account, batch): (AccountId, BatchId),
+    instance: InstanceId,
+    from: u64,
+    (zone, messages): Group,
+) -> Result<(Chunk, Epoch), StoreError> {
+    let shard = instance.shard();
+    let (tick, epoch) = ports.clocks.allocate(shard, messages.len() as u64).await?;
+    let chunk = Chunk {
+        account,
+        instance,
+        queue: Queue::of_rows(batch, zone),
+        first: MessageId::from_tick(tick, shard),
+        created_at: ports.clock.now(),
+        bulk: None,
+        request: RequestId(u128::from(batch.get()) << 64 | u128::from(from)),
+        messages,
+    };
+    Ok((chunk, epoch))
+}
+
+/// Splits numbered rows into groups. Also returns the numbers, in the order of the groups.
+pub(super) fn groups(mut rows: Vec<(u64, Message)>, zones: &RowZones) -> (Vec<u64>, Vec<Group>) {
+    rows.sort_by_key(|(row, _)| zones.get(row));
+    let numbers = rows.iter().map(|(row, _)| *row).collect();
+    let (mut chunks, mut room) = (Vec::<Group>::new(), 0);
+    for (row, message) in rows {
+        let zone = zones.get(&row).copied();
+        let client_ref = message.client_ref.as_deref().unwrap_or_default();
+        let bytes = message.payload.size_bytes() + client_ref.len() + MESSAGE_BYTES;
+        match chunks.last_mut() {
+            Some((same, chunk)) if bytes <= room && *same == zone => {
+                chunk.push(message);
+                room -= bytes;
+            }
+            _ => {
+                room = CHUNK_BYTES.saturating_sub(bytes);
+                chunks.push((zone, vec![message]));
+            }
+        }
+    }
+    (numbers, chunks)
+}

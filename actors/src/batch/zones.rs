@@ -1,0 +1,138 @@
+//! Finds the time zone of a row, and counts the rows of a batch by zone.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use rustc_hash::FxHashMap;
+use serde::{Deserialize, Serialize};
+use zajil_model::batch::hours::LocalHours;
+use zajil_model::id::InstanceId;
+use zajil_model::time::Timestamp;
+use zajil_model::zone::Zone;
+use zajil_storage::Totals;
+
+use super::row_conversion::fault;
+use super::{BatchRecord, NewRow, RowErrors, rate};
+
+/// Zones by the numbers of their rows. Rows without a zone are missing.
+pub(super) type RowZones = FxHashMap<u64, Zone>;
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct ZoneRows {
+    pub zone: Zone,
+    pub rows: u64,
+    /// `None` if it is open now, or at the start of a scheduled batch.
+    pub opens_at: Option<Timestamp>,
+}
+
+/// Empty for a batch without sending hours.
+#[derive(Debug, Default)]
+pub(super) struct UnsettledZones {
+    pub(super) rows: Vec<ZoneRows>,
+    pub(super) parts: FxHashMap<InstanceId, PartZones>,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct PartZones {
+    pub(super) rows: Vec<(LocalHours, u64)>,
+    /// Number of rows in closed zones, and when the first of these opens.
+    pub(super) closed: Option<(u64, Timestamp)>,
+}
+
+impl UnsettledZones {
+    pub(super) fn new(record: &BatchRecord, totals: &Totals, at: Timestamp) -> Self {
+        let Some(hours) = record
+            .rules
+            .hours
+            .as_ref()
+            .filter(|_| !record.life.state.is_ended())
+        else {
+            return Self::default();
+        };
+        let mut others: FxHashMap<_, _> = totals
+            .by_instance
+            .iter()
+            .map(|(id, it)| (*id, rate::unsettled(it)))
+            .collect();
+        for zone in &totals.zones {
+            others
+                .entry(zone.instance)
+                .and_modify(|rows| *rows -= zone.unsettled);
+        }
+        let queues = totals
+            .zones
+            .iter()
+            .map(|it| (it.instance, Some(it.zone), it.unsettled));
+        let queues = queues.chain(
+            others
+                .into_iter()
+                .map(|(instance, rows)| (instance, None, rows)),
+        );
+        let (mut parts, mut counts) = (FxHashMap::<_, PartZones>::default(), BTreeMap::new());
+        for (instance, zone, rows) in queues.filter(|(.., rows)| *rows > 0) {
+            let local = LocalHours::new(hours, zone, record.life.started_at.unwrap_or(at));
+            let part = parts.entry(instance).or_default();
+            if let Some(opens_at) = local.span(at).opens_at() {
+                let (closed, first) = part.closed.unwrap_or((0, opens_at));
+                part.closed = Some((closed + rows, first.min(opens_at)));
+            }
+            part.rows.push((local, rows));
+            *counts.entry(zone).or_default() += rows;
+        }
+        Self {
+            rows: record.zone_rows(&counts, at),
+            parts,
+        }
+    }
+}
+
+impl BatchRecord {
+    /// Returns the largest zone first. Rows without a zone count for that of the sending hours.
+    pub(super) fn zone_rows(
+        &self,
+        counts: &BTreeMap<Option<Zone>, u64>,
+        at: Timestamp,
+    ) -> Vec<ZoneRows> {
+        let Some(hours) = &self.rules.hours else {
+            return Vec::new();
+        };
+        let mut merged = BTreeMap::new();
+        for (zone, rows) in counts {
+            *merged
+                .entry(zone.filter(|_| hours.by_recipient).unwrap_or(hours.zone))
+                .or_default() += rows;
+        }
+        let described = merged.into_iter().map(|(zone, rows)| {
+            let local = LocalHours::new(hours, Some(zone), self.life.started_at.unwrap_or(at));
+            ZoneRows {
+                zone,
+                rows,
+                opens_at: local.span(at).opens_at(),
+            }
+        });
+        let mut zones: Vec<_> = described.collect();
+        zones.sort_by_key(|zone| Reverse(zone.rows));
+        zones
+    }
+
+    /// The column `time_zone` comes before the phone number.
+    pub(super) fn zone_of(&self, row: &NewRow) -> Result<Option<Zone>, RowErrors> {
+        if !self.has_zones {
+            return Ok(None);
+        }
+        let is_zone = |(name, text): &&(String, String)| {
+            let letters = name.bytes().filter(|it| !b" _-".contains(it));
+            letters.map(|it| it.to_ascii_lowercase()).eq(*b"timezone") && !text.trim().is_empty()
+        };
+        let wrong = || {
+            fault(
+                "time_zone",
+                &format!("The time zone field {}", Zone::EXPECTED),
+            )
+        };
+        match row.variables.iter().find(is_zone) {
+            Some((_, name)) => Zone::named(name).map(Some).ok_or_else(wrong),
+            None => Ok(row.recipient.phone().and_then(Zone::of)),
+        }
+    }
+}

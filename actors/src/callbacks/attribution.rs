@@ -1,0 +1,162 @@
+//! Finds the batch rows that replies and opt-outs belong to.
+
+use rustc_hash::FxHashSet;
+use zajil_model::id::{BatchId, InstanceId, MessageId};
+use zajil_model::inbound::InboundMessage;
+use zajil_model::instance::Instance;
+use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
+use zajil_model::opt_out::StopWords;
+use zajil_model::results::{ButtonKey, MessageResult, REPLY_WITHIN, may_be_answered};
+use zajil_model::suppression::Wish;
+use zajil_model::time::Timestamp;
+use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError, StoredFormat};
+
+use super::Callbacks;
+use super::reply::Reply;
+use crate::batch::recent_rows_from;
+use crate::rows::read_all;
+
+/// Number of a person's latest messages among which the row is searched. After more, they are in a
+/// conversation about something else.
+const SEARCHED_MESSAGES: usize = 20;
+
+#[derive(Debug, Default)]
+pub(super) struct Attribution {
+    /// For each reply. Empty if none has a batch.
+    pub(super) batches: Vec<Option<BatchId>>,
+    /// Results that their rows do not have yet.
+    pub(super) outcomes: Vec<Outcome>,
+}
+
+impl Callbacks {
+    /// `quoted` has for each reply the message that it answers. A read that fails costs only the
+    /// figures of a batch, because a STOP must be stored in any case.
+    pub(super) async fn attribute(
+        &self,
+        instance: &Instance,
+        replies: &[Reply],
+        quoted: &[Option<MessageId>],
+        words: &StopWords,
+    ) -> Attribution {
+        let rows = self.rows_of(instance, replies, quoted).await.unwrap_or_else(|error| {
+            tracing::warn!(instance = %instance.id, %error, "cannot count replies for their batches");
+            Vec::new()
+        });
+        let (mut found, mut seen) = (Attribution::default(), FxHashSet::default());
+        for (reply, row) in replies.iter().zip(rows) {
+            found
+                .batches
+                .push(row.as_ref().and_then(|row| row.chunk.queue.batch()));
+            let Some(row) = row else { continue };
+            let (id, at, mut after) = (row.id(), reply.at(), row.state.results);
+            results(reply, words).for_each(|result| after.add(result, at));
+            let news = after
+                .since(row.state.results)
+                .filter(|it| seen.insert((id, *it)));
+            found
+                .outcomes
+                .extend(
+                    news.map(MessageEvent::Result)
+                        .map(|event| Outcome { id, at, event }),
+                );
+        }
+        found
+    }
+
+    async fn rows_of(
+        &self,
+        instance: &Instance,
+        replies: &[Reply],
+        quoted: &[Option<MessageId>],
+    ) -> Result<Vec<Option<MessageRecord>>, StoreError> {
+        let first = replies
+            .iter()
+            .filter(|it| is_response(it))
+            .map(Reply::at)
+            .min();
+        let Some(first) = first.filter(|_| self.node.format() >= StoredFormat::V3) else {
+            return Ok(Vec::new());
+        };
+        let from = recent_rows_from(&*self.node.store, instance, first - REPLY_WITHIN).await?;
+        let mut reads = Vec::new();
+        for (reply, quoted) in replies.iter().zip(quoted) {
+            reads.push(async move {
+                let row = match (quoted, from) {
+                    _ if !is_response(reply) => None,
+                    (Some(id), _) => self.node.store.message(*id).await?,
+                    (None, Some(from)) => self.latest_row(instance.id, reply, from).await?,
+                    (None, None) => None,
+                };
+                Ok(row.filter(|row| row.chunk.queue.batch().is_some()))
+            });
+        }
+        read_all(reads).await
+    }
+
+    async fn latest_row(
+        &self,
+        instance: InstanceId,
+        reply: &Reply,
+        from: Timestamp,
+    ) -> Result<Option<MessageRecord>, StoreError> {
+        let (sender, is_choice) = match reply {
+            Reply::Message(message) => (&message.sender, false),
+            Reply::Notice { sender, .. } => (sender, true),
+        };
+        for address in sender.addresses() {
+            let filter = ListFilter {
+                instances: vec![instance],
+                from: Some(from),
+                recipient: Some(address),
+                ..ListFilter::default()
+            };
+            let request = ListRequest {
+                filter,
+                before: None,
+                skip: 0,
+                limit: SEARCHED_MESSAGES,
+            };
+            let messages = self.node.store.list(request).await?.messages.into_iter();
+            // The channel also reports an old choice when it refuses a row because of it.
+            let rows = messages.filter(|it| {
+                it.chunk.queue.batch().is_some()
+                    && (!is_choice || matches!(it.state.status, Status::Delivered | Status::Read))
+            });
+            let sent = rows.filter_map(|row| Some((may_be_answered(&row.state, reply.at())?, row)));
+            if let Some((_, row)) = sent.max_by_key(|(at, _)| *at) {
+                return Ok(Some(row));
+            }
+        }
+        Ok(None)
+    }
+}
+
+fn is_response(reply: &Reply) -> bool {
+    match reply {
+        Reply::Message(it) => {
+            it.is_by_person()
+                && it.group.is_none()
+                && ![InboundMessage::EDIT, InboundMessage::DELETE].contains(&&*it.kind)
+        }
+        Reply::Notice { wish, .. } => matches!(wish, Some(Wish::Stop(_))),
+    }
+}
+
+fn results(reply: &Reply, words: &StopWords) -> impl Iterator<Item = MessageResult> {
+    let message = match reply {
+        Reply::Message(message) => Some(message),
+        Reply::Notice { .. } => None,
+    };
+    let stop = reply
+        .request(words)
+        .filter(|it| matches!(it.wish, Wish::Stop(_)));
+    let button = message
+        .and_then(|it| it.template_button())
+        .map(ButtonKey::of);
+    let all = [
+        message.map(|_| MessageResult::Replied),
+        button.map(MessageResult::Tapped),
+        stop.map(|_| MessageResult::OptedOut),
+    ];
+    all.into_iter().flatten()
+}

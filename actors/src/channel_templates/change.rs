@@ -1,0 +1,53 @@
+//! Changes that users make to templates. The channel makes them, and a read stores their result.
+
+use std::sync::Arc;
+
+use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateCommand};
+use zajil_model::instance::Instance;
+
+use super::ChannelTemplates;
+use crate::channel_management::{ChannelError, ExampleFile};
+
+impl ChannelTemplates {
+    /// Returns all languages of a template, as the channel has them now.
+    ///
+    /// # Errors
+    /// The channel has no templates or cannot be reached, or the result cannot be stored.
+    pub async fn current(
+        &self,
+        instance: &Arc<Instance>,
+        name: &str,
+    ) -> Result<Vec<ChannelTemplate>, ChannelError> {
+        Box::pin(self.read(instance, ReadCause::Announced(name.into()))).await?;
+        Ok(self.stored(instance, Some(name), None).await?)
+    }
+
+    /// Returns the template after the change, unless it is deleted.
+    ///
+    /// # Errors
+    /// The channel refuses the change. If it cannot be reached, it may have made the change.
+    pub async fn change(
+        &self,
+        instance: &Arc<Instance>,
+        mut command: TemplateCommand,
+        files: Vec<ExampleFile>,
+    ) -> Result<Option<ChannelTemplate>, ChannelError> {
+        if command.is_done() {
+            return Ok(command.result());
+        }
+        if self.management.sample_templates(instance).is_some() {
+            return self.change_simulated(instance, &command).await;
+        }
+        self.management
+            .change_template(instance, &mut command, files)
+            .await?;
+        let (name, language) = command.name_and_language();
+        // An error now would make the client repeat a change that has been made.
+        let current = self.current(instance, name).await.unwrap_or_else(|error| {
+            tracing::warn!(instance = %instance.id, %error, "cannot read a changed template");
+            Vec::new()
+        });
+        let read = current.into_iter().find(|it| *it.language == *language);
+        Ok(command.result().map(|expected| read.unwrap_or(expected)))
+    }
+}

@@ -1,0 +1,60 @@
+//! Templates of a simulated channel. The stored ones are the originals, so all nodes have the same,
+//! also after a restart.
+
+use zajil_model::channel_template::{
+    ChannelTemplate, ReadCause, TemplateChanges, TemplateCommand, TemplateStatus,
+};
+use zajil_model::instance::Instance;
+use zajil_transport::ManagementError;
+
+use super::ChannelTemplates;
+use crate::channel_management::ChannelError;
+use crate::runtime::EngineError;
+
+/// Meta's limit for a business that it has not verified.
+const MAX_TEMPLATES: usize = 250;
+
+impl ChannelTemplates {
+    /// Gives the samples to an instance that has no templates.
+    pub(super) async fn add_samples(
+        &self,
+        instance: &Instance,
+        samples: &[ChannelTemplate],
+        cause: &ReadCause,
+    ) -> Result<(), EngineError> {
+        if *cause != ReadCause::Age && self.stored(instance, None, None).await?.is_empty() {
+            self.replace(instance, &[], samples).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn change_simulated(
+        &self,
+        instance: &Instance,
+        command: &TemplateCommand,
+    ) -> Result<Option<ChannelTemplate>, ChannelError> {
+        let mut stored = self.stored(instance, None, None).await?;
+        if matches!(command, TemplateCommand::Create(_)) && stored.len() >= MAX_TEMPLATES {
+            let message = format!("an instance has at most {MAX_TEMPLATES} templates; delete one");
+            return Err(ManagementError::Refused { code: 0, message }.into());
+        }
+        stored.retain(|it| (&*it.name, &*it.language) == command.name_and_language());
+        let status = TemplateStatus::Approved;
+        let changed = command.result().map(|it| ChannelTemplate { status, ..it });
+        self.replace(instance, &stored, changed.as_slice()).await?;
+        Ok(changed)
+    }
+
+    async fn replace(
+        &self,
+        instance: &Instance,
+        old: &[ChannelTemplate],
+        new: &[ChannelTemplate],
+    ) -> Result<(), EngineError> {
+        let changes = TemplateChanges::between(old, new);
+        Ok(self
+            .directory
+            .change_channel_templates(instance.id, &changes)
+            .await?)
+    }
+}

@@ -1,0 +1,50 @@
+//! The default rules and the prices of an account. They have a row of their own, because prices can
+//! take 100 kB, and the row of the account is read often.
+
+use serde::{Deserialize, Serialize};
+use zajil_model::batch::BatchRules;
+use zajil_model::id::AccountId;
+use zajil_model::results::Prices;
+use zajil_storage::{StoreError, Table};
+
+use super::{Directory, DirectoryError};
+use crate::rows::TypedTable;
+
+const SETTINGS: TypedTable<AccountId, (), CampaignSettings> =
+    TypedTable::new(Table::Meta, "settings for batches").prefixed("campaigns");
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct CampaignSettings {
+    /// Copied into each new batch.
+    pub rules: BatchRules,
+    pub prices: Option<Prices>,
+}
+
+impl Directory {
+    pub async fn campaign_settings(
+        &self,
+        account: AccountId,
+    ) -> Result<CampaignSettings, StoreError> {
+        Ok(SETTINGS
+            .row(account, ())
+            .get(self.store())
+            .await?
+            .unwrap_or_default())
+    }
+
+    pub async fn change_campaign_settings(
+        &self,
+        account: AccountId,
+        change: impl Fn(&mut CampaignSettings) + Send,
+    ) -> Result<CampaignSettings, DirectoryError> {
+        let change = move |settings: &mut CampaignSettings| {
+            change(settings);
+            Ok(())
+        };
+        Ok(SETTINGS
+            .row(account, ())
+            .update_default(self.store(), change)
+            .await?)
+    }
+}

@@ -1,0 +1,137 @@
+//! Names of contact groups, and their members. A group needs no name: it is a number that contacts
+//! have.
+
+use serde::{Deserialize, Serialize};
+use zajil_model::id::{AccountId, ContactId};
+use zajil_storage::{StoreError, Table};
+
+use super::SEARCH_ROWS;
+use super::partitions::NewestFirst;
+use crate::directory::{Contact, Directory, DirectoryError};
+use crate::rows::TypedTable;
+
+/// Maximum number of named groups of an account. They share a row, which keeps their names unique.
+const MAX_GROUPS: usize = 1_000;
+
+/// Ordered by name.
+const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> =
+    TypedTable::new(Table::Meta, "contact groups").prefixed("groups");
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ContactGroup {
+    pub id: i64,
+    pub name: String,
+}
+
+/// Reads the contacts of a group, newest first.
+pub struct GroupMembers<'a> {
+    all: NewestFirst<'a>,
+    group: i64,
+}
+
+impl Directory {
+    pub async fn contact_groups(
+        &self,
+        account: AccountId,
+    ) -> Result<Vec<ContactGroup>, StoreError> {
+        Ok(GROUPS
+            .row(account, ())
+            .get(self.store())
+            .await?
+            .unwrap_or_default())
+    }
+
+    /// Names or renames a group. Without an id, it gets a new one.
+    ///
+    /// # Errors
+    /// `Field` if another group has the name, or the account has too many.
+    pub async fn name_contact_group(
+        &self,
+        account: AccountId,
+        id: Option<i64>,
+        name: String,
+    ) -> Result<ContactGroup, DirectoryError> {
+        let id = match id {
+            Some(id) => id,
+            None => self
+                .inner
+                .ids
+                .allocate::<ContactId>()
+                .await?
+                .get()
+                .cast_signed(),
+        };
+        let named = ContactGroup { id, name };
+        let add = |groups: &mut Vec<ContactGroup>| {
+            groups.retain(|group| group.id != id);
+            if groups.len() >= MAX_GROUPS {
+                let message = format!("An account can name {MAX_GROUPS} groups: delete one first.");
+                return Err(DirectoryError::Field {
+                    field: "name",
+                    message,
+                });
+            }
+            let at = groups
+                .binary_search_by_key(&named.name.to_lowercase(), |it| it.name.to_lowercase());
+            groups.insert(
+                at.err().ok_or_else(|| DirectoryError::taken("name"))?,
+                named.clone(),
+            );
+            Ok(())
+        };
+        GROUPS
+            .row(account, ())
+            .update_default(self.store(), add)
+            .await?;
+        Ok(named)
+    }
+
+    /// # Errors
+    /// `NotFound` if the group has no name.
+    pub async fn delete_group_name(
+        &self,
+        account: AccountId,
+        id: i64,
+    ) -> Result<(), DirectoryError> {
+        let remove = |groups: &mut Vec<ContactGroup>| {
+            let at = groups.iter().position(|group| group.id == id);
+            groups.remove(at.ok_or(DirectoryError::NotFound("group"))?);
+            Ok(())
+        };
+        GROUPS
+            .row(account, ())
+            .update_default(self.store(), remove)
+            .await?;
+        Ok(())
+    }
+
+    pub async fn group_members(
+        &self,
+        account: AccountId,
+        group: i64,
+    ) -> Result<GroupMembers<'_>, StoreError> {
+        let all = NewestFirst::open(self.store(), account, None, SEARCH_ROWS).await?;
+        Ok(GroupMembers { all, group })
+    }
+}
+
+impl GroupMembers<'_> {
+    /// Returns none at the end.
+    pub async fn next_page(&mut self, limit: usize) -> Result<Vec<Contact>, StoreError> {
+        let mut members = Vec::new();
+        while members.len() < limit
+            && let Some(contact) = self.all.next().await?
+        {
+            members.extend(Some(contact).filter(|it| it.group_id == Some(self.group)));
+        }
+        Ok(members)
+    }
+}
+
+impl std::fmt::Debug for GroupMembers<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("GroupMembers")
+            .field("group", &self.group)
+            .finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,218 @@
+//! The batch parts of an inbox: their states, and the gates of their queues.
+
+use zajil_model::id::{BatchId, MessageId};
+use zajil_model::message::{MessageRef, Queue};
+use zajil_model::time::Timestamp;
+use zajil_storage::ZoneBacklog;
+
+use super::{Inbox, InboxQueue, NEVER};
+use crate::batch::{PartPhase, PartState};
+use crate::instance::actor::part_status::{Gate, PartChange, PartStatus};
+use crate::instance::actor::queue_reader::LAST;
+
+impl Inbox {
+    pub(in crate::instance::actor) fn gate(&self, queue: Queue) -> Gate {
+        match (queue, queue.batch().and_then(|_| self.queues.get(&queue))) {
+            (_, Some(entry)) => entry.gate,
+            (Queue::Zone(..), None) => Gate::Held,
+            (_, None) => Gate::Open,
+        }
+    }
+
+    pub(crate) fn is_held(&self, queue: Queue) -> bool {
+        self.gate(queue) != Gate::Open
+    }
+
+    pub(crate) fn is_cancelled(&self, queue: Queue) -> bool {
+        queue
+            .batch()
+            .is_some_and(|batch| self.gate(Queue::Part(batch)) == Gate::Cancelled)
+    }
+
+    pub(crate) fn part_state(&self, batch: BatchId) -> Option<&PartState> {
+        self.parts.get(&batch)?.state()
+    }
+
+    /// Returns the time from which a message may be sent. A row waits for the start of its batch.
+    pub(crate) fn due_at(&self, message: &MessageRef) -> Timestamp {
+        let part = message
+            .chunk()
+            .queue
+            .batch()
+            .and_then(|batch| self.parts.get(&batch));
+        message
+            .due_at()
+            .max(part.and_then(PartStatus::started_at).unwrap_or_default())
+    }
+
+    pub(crate) fn expires_at(&self, message: &MessageRef) -> Timestamp {
+        let (chunk, message) = (message.chunk(), message.message());
+        let Some(batch) = chunk.queue.batch() else {
+            return message.expires_at(chunk.created_at);
+        };
+        self.parts
+            .get(&batch)
+            .and_then(|part| part.expires_at(message.ttl_seconds))
+            .unwrap_or(NEVER)
+    }
+
+    /// Continues with the new rows of a part. `was_purged` says whether this actor has cancelled
+    /// all queues. If so, the readers have skipped to the id of the cancel, and the new rows may
+    /// have lower ids. Returns whether the state or the zones of the part have to be read.
+    pub(crate) fn part_grew(&mut self, batch: BatchId, was_purged: bool) -> bool {
+        let part = self.part(batch);
+        // For a cancelled part, reading the state repeats the cancel, which then covers the new rows.
+        let is_known = part.was_read() && !part.is_in(PartPhase::Cancelled);
+        let has_zones = part.has_zones();
+        for (_, InboxQueue { reader, .. }) in self.queues_of(batch) {
+            if was_purged && is_known {
+                // Reading from the start adds no duplicates: messages that were read and still wait
+                // are in the window, which ignores repeated ids.
+                reader.restart(None);
+            }
+            reader.read_on();
+        }
+        !is_known || has_zones
+    }
+
+    pub(crate) fn begin_part_read(&mut self, batch: BatchId) {
+        self.part(batch).begin_read();
+    }
+
+    /// Ends a read of the state of a part. `purged` is the id up to which all queues were
+    /// cancelled. Each new queue gets an expiry scan up to this id.
+    pub(crate) fn on_part_read(
+        &mut self,
+        batch: BatchId,
+        zones: &[ZoneBacklog],
+        purged: Option<MessageId>,
+    ) {
+        self.forget_ended_zones();
+        let mut new = Vec::from_iter(self.part(batch).on_read().then_some(Queue::Part(batch)));
+        for zone in zones {
+            let queue = Queue::Zone(batch, zone.zone);
+            if !self.queues.contains_key(&queue) {
+                self.queues
+                    .entry(queue)
+                    .or_default()
+                    .reader
+                    .set_unseen(zone.processing);
+                new.push(queue);
+            }
+        }
+        if let Some(last) = purged {
+            for queue in new {
+                self.queues
+                    .entry(queue)
+                    .or_default()
+                    .reader
+                    .schedule_scan(last);
+            }
+        }
+    }
+
+    /// Removes a part whose batch does not exist.
+    pub(crate) fn remove_part(&mut self, batch: BatchId) {
+        self.parts.remove(&batch);
+        self.queues.retain(|queue, _| queue.batch() != Some(batch));
+    }
+
+    pub(crate) fn needs_part_read(&self, batch: BatchId) -> bool {
+        self.parts.get(&batch).is_some_and(PartStatus::needs_read)
+    }
+
+    /// Applies the time to a part, and a state unless a newer one is known. Also returns the queues
+    /// whose gate has changed.
+    pub(in crate::instance::actor) fn update_part(
+        &mut self,
+        batch: BatchId,
+        state: Option<PartState>,
+        now: Timestamp,
+    ) -> (PartChange, Vec<(Queue, Gate)>) {
+        let part = self.part(batch);
+        let mut change = state.map_or(PartChange::Nothing, |state| part.apply(state));
+        if part.check_end(now) && change == PartChange::Nothing {
+            change = PartChange::Expiry;
+        }
+        let mut changed = Vec::new();
+        for (queue, entry) in self
+            .queues
+            .iter_mut()
+            .filter(|(it, _)| it.batch() == Some(batch))
+        {
+            let before = entry.gate;
+            (entry.gate, entry.changes_at) = self.parts[&batch].gate(*queue, now);
+            if change == PartChange::Expiry {
+                entry.reader.forget_expiries();
+            }
+            match entry.gate {
+                gate if gate == before => continue,
+                Gate::Cancelled => entry.reader.schedule_scan(LAST),
+                // Its rows leave the window.
+                Gate::Closed(_) => entry.reader.reload(),
+                Gate::Open | Gate::Held => {}
+            }
+            changed.push((*queue, entry.gate));
+        }
+        let next = self
+            .queues
+            .values()
+            .filter_map(|entry| entry.changes_at)
+            .min();
+        self.gates_valid = next.map(|next| now..next);
+        (change, changed)
+    }
+
+    /// Returns the parts whose gates may be wrong, because time has passed or the clock was set back.
+    pub(crate) fn outdated_parts(&mut self, now: Timestamp) -> Vec<BatchId> {
+        if self
+            .gates_valid
+            .take_if(|valid| !valid.contains(&now))
+            .is_none()
+        {
+            return Vec::new();
+        }
+        let timed = self
+            .queues
+            .iter()
+            .filter(|(it, entry)| it.zone().is_none() && entry.changes_at.is_some());
+        timed.filter_map(|(queue, _)| queue.batch()).collect()
+    }
+
+    pub(crate) fn gates_change_at(&self) -> Option<Timestamp> {
+        Some(self.gates_valid.as_ref()?.end)
+    }
+
+    /// Returns the number of zones that are open and have unread rows.
+    pub(crate) fn busy_zones(&self) -> usize {
+        let zones = self
+            .queues
+            .iter()
+            .filter(|(queue, _)| queue.zone().is_some());
+        zones
+            .filter(|(_, it)| it.gate == Gate::Open && !it.reader.is_at_end())
+            .count()
+    }
+
+    /// An actor may run for months, and a batch may have hundreds of zones.
+    fn forget_ended_zones(&mut self) {
+        self.queues.retain(|queue, entry| {
+            let Queue::Zone(batch, _) = queue else {
+                return true;
+            };
+            let is_scanned = entry.gate != Gate::Cancelled || entry.reader.next_expiry().is_none();
+            !(self.parts[batch].has_ended() && entry.is_idle(*queue) && is_scanned)
+        });
+    }
+
+    fn part(&mut self, batch: BatchId) -> &mut PartStatus {
+        self.queues.entry(Queue::Part(batch)).or_default();
+        self.parts.entry(batch).or_default()
+    }
+
+    fn queues_of(&mut self, batch: BatchId) -> impl Iterator<Item = (&Queue, &mut InboxQueue)> {
+        self.queues
+            .iter_mut()
+            .filter(move |(queue, _)| queue.batch() == Some(batch))
+    }
+}

@@ -1,0 +1,127 @@
+//! Replies, opt-outs and charges count once, for the right row.
+
+use std::time::Duration;
+
+use zajil_model::inbound::InboundMessage;
+use zajil_model::lifecycle::Status;
+use zajil_model::refusal::{Reason, Refusal};
+use zajil_model::results::{Charge, MessageResult, PriceCategory, REPLY_WITHIN};
+use zajil_transport::TransportEvent;
+
+use super::{like_meta, seconds};
+use crate::support::people::{inbound_page, nth_person, report, written};
+use crate::support::text;
+
+#[tokio::test(start_paused = true)]
+async fn reply_counts_for_the_quoted_row_or_the_latest() {
+    let world = like_meta().await;
+    let first = world.start_batch(world.offer_batch(), 5).await;
+    seconds(10).await;
+    let second = world.start_batch(world.offer_batch(), 3).await;
+    seconds(10).await;
+    world.send(vec![text("+966500000001", "Your code")]).await;
+    seconds(10).await;
+    let says = |n, words| written(&nth_person(n), words, world.clock.now());
+    let reply_to = Some(world.whatsapp.frames()[0].wa_id.to_string().into());
+    let late = InboundMessage {
+        at: world.clock.now() + REPLY_WITHIN,
+        ..says(4, "Late")
+    };
+    let early = InboundMessage {
+        at: world.clock.now() - Duration::from_secs(60),
+        ..says(2, "Early")
+    };
+    let replies = [
+        InboundMessage {
+            reply_to,
+            ..says(0, "This one")
+        },
+        says(1, "Hello"),
+        says(1, "STOP"),
+        says(3, "Yes"),
+        says(9, "Who?"),
+        late,
+        early,
+    ];
+
+    for _ in 0..2 {
+        report(&world.engine, &world.instance, replies.clone())
+            .await
+            .unwrap();
+    }
+
+    for (id, expected) in [(first, [2, 0]), (second, [1, 1])] {
+        let results = world.batch(id).await.results;
+        assert_eq!(
+            [MessageResult::Replied, MessageResult::OptedOut].map(|it| results.of(it)),
+            expected
+        );
+    }
+    let (_, inbound) = inbound_page(&world.engine, &[&world.instance], 10).await;
+    let batches: Vec<_> = inbound.iter().rev().map(|it| it.batch).collect();
+    assert_eq!(
+        batches,
+        [
+            Some(first),
+            Some(second),
+            Some(second),
+            Some(first),
+            None,
+            None,
+            None
+        ]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn repeated_charge_counts_once_after_a_restart() {
+    let mut world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 3).await;
+    seconds(3).await;
+    let charge = Charge::new(PriceCategory::Marketing, "SA".parse().ok());
+    let frames = world.whatsapp.frames();
+    let billed = || {
+        frames[..2]
+            .iter()
+            .map(|it| TransportEvent::Billed {
+                wa_id: it.wa_id,
+                charge,
+            })
+            .collect()
+    };
+
+    world.callback(billed()).await;
+    world.crash_and_restart().await;
+    world.callback(billed()).await;
+
+    assert_eq!(
+        world.batch(id).await.results.charges().collect::<Vec<_>>(),
+        [(charge, 2)]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn failure_of_an_earlier_attempt_leaves_the_row_sent() {
+    let world = like_meta().await;
+    world.whatsapp.set_script(crate::support::silent_once());
+    world.start_batch(world.offer_batch(), 1).await;
+    seconds(1).await;
+    let frame = world.whatsapp.frames().remove(0);
+    world
+        .whatsapp
+        .report(world.refused(&frame, Refusal::Temporary, 7))
+        .await;
+    world.wait_for_status(frame.id, Status::Sent).await;
+    let named = |id: &str| TransportEvent::Named {
+        wa_id: frame.wa_id,
+        channel_id: id.into(),
+        at: world.clock.now(),
+    };
+    let failed = || world.refused(&frame, Refusal::Permanent(Reason::Dropped), 7);
+    world.callback(vec![named("second")]).await;
+
+    world.callback(vec![failed(), named("first")]).await;
+    assert_eq!(world.state(frame.id).await.status, Status::Sent);
+    world.callback(vec![failed(), named("second")]).await;
+    assert_eq!(world.state(frame.id).await.status, Status::Failed);
+}

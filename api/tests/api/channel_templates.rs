@@ -1,0 +1,162 @@
+//! Tests of channel templates on a simulated instance: their changes, and `components` in batches.
+
+use serde_json::{Value, json};
+use zajil_actors::directory::Permission;
+
+use crate::batches::upload;
+use crate::support::{TestServer, text};
+
+/// A body for every route of a template.
+fn sale(language: &str, text: &str) -> Value {
+    json!({
+        "instance": "my-instance", "name": "sale", "language": language, "category": "MARKETING",
+        "components": [{ "type": "BODY", "text": text }], "examples": { "name": "Sara" },
+    })
+}
+
+fn carousel(links: &[&str]) -> Value {
+    let card = |(index, link)| {
+        let picture = json!({ "type": "image", "image": { "link": link } });
+        json!({ "card_index": index, "components": [{ "type": "header", "parameters": [picture] }] })
+    };
+    let cards: Value = links.iter().enumerate().map(card).collect();
+    let components = json!([{ "type": "carousel", "cards": cards }]);
+    json!({
+        "name": "Dresses", "instance": "my-instance",
+        "channel_template": { "name": "new_dresses", "components": components },
+    })
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_concern_one_language_and_survive_a_sync() {
+    let server = TestServer::new().await;
+    let post = async |path: &str, body| {
+        server
+            .post(&format!("/channel-templates{path}"), body)
+            .await
+    };
+    for language in ["ar", "en"] {
+        assert_eq!(post("", sale(language, "Hello")).await.status, 201);
+    }
+
+    assert_eq!(
+        post("", sale("ar", "Hello")).await.invalid_fields(),
+        ["name"]
+    );
+    assert_eq!(
+        post("/delete", sale("", "")).await.invalid_fields(),
+        ["language"]
+    );
+    assert_eq!(post("/delete", sale("ar", "")).await.status, 200);
+    assert_eq!(
+        post("/edit", sale("", "Hi {{name}}, come.")).await.status,
+        200
+    );
+
+    let all = post("/sync", sale("", "")).await.data();
+    let own = all
+        .as_array()
+        .unwrap()
+        .iter()
+        .filter(|it| it["name"] == "sale");
+    let own: Value = own
+        .map(|it| json!([it["language"], it["parameters"]]))
+        .collect();
+    assert_eq!(own, json!([["en", ["name"]]]));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn draft_is_refused_with_all_its_faults() {
+    let server = TestServer::new().await;
+
+    let refused = server
+        .post("/channel-templates", sale("en-US", "Hi {{city}}"))
+        .await;
+
+    let expected = ["components.0.example", "components.0.text", "language"];
+    assert_eq!(refused.invalid_fields(), expected);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn changes_need_the_account_and_the_permission() {
+    let server = TestServer::new().await;
+    let (_, foreign) = server.other_account().await;
+    let sender = server
+        .new_key(server.account, &[Permission::SendMessage])
+        .await;
+    let mut body = sale("en", "Hello");
+    body["instance"] = server.get("/instances/my-instance").await.data()["id"].take();
+
+    for path in ["", "/edit", "/unpause", "/delete"] {
+        let path = format!("/channel-templates{path}");
+        let refused = server
+            .call_with("POST", &path, &foreign, body.clone())
+            .await;
+        assert_eq!(refused.invalid_fields(), ["instance"]);
+        assert_eq!(
+            server
+                .call_with("POST", &path, &sender, body.clone())
+                .await
+                .status,
+            403
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn columns_fill_the_cards_of_a_carousel() {
+    let server = TestServer::new().await;
+    let batch = carousel(&["https://shop.example/new.png", "{{photo}}"]);
+    let path = format!(
+        "/batches/{}",
+        server.post("/batches", batch).await.data()["id"]
+    );
+    let rows = "phone,photo\n+966501234567,https://shop.example/é.png\n+966501234568,red.png\n";
+
+    let uploaded = upload(&server, &format!("{path}/recipients"), "text/csv", rows).await;
+
+    assert!(
+        uploaded.text.contains("the column `photo`"),
+        "{}",
+        uploaded.text
+    );
+    let messages = server.get(&format!("{path}/messages")).await.data();
+    let message = server
+        .get(&format!("/messages/{}", messages[0]["id"]))
+        .await
+        .data();
+    let expected = carousel(&[
+        "https://shop.example/new.png",
+        "https://shop.example/%C3%A9.png",
+    ]);
+    assert_eq!(
+        message["payload"]["components"], expected["channel_template"]["components"],
+        "{messages}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn batch_with_a_missing_card_is_refused() {
+    let server = TestServer::new().await;
+
+    let refused = server.post("/batches", carousel(&["{{photo"])).await;
+
+    for words in ["of the template: card 1", "is not closed"] {
+        assert!(refused.text.contains(words), "{}", refused.text);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_content_is_refused_until_all_nodes_are_upgraded() {
+    let server = TestServer::without_owners().await;
+    let mut link = text("https://shop.example");
+    link["link_preview"] = json!(true);
+
+    for (path, body) in [
+        ("/batches", carousel(&["{{a}}", "{{b}}"])),
+        ("/messages/send", link),
+    ] {
+        let refused = server.post(path, body).await.text;
+        assert!(refused.contains("version 0.3 on all nodes"), "{refused}");
+    }
+}

@@ -1,0 +1,130 @@
+//! The rate of a batch, kept by all its parts together without a message between them.
+//!
+//! From the start of the batch, time is divided into slots of one message each. Every part computes
+//! which slots are its own. So the next owner of a part needs nothing from the last one, and ten
+//! numbers do not send at once in a batch of five messages a minute.
+
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::pace::{MAX_RATE, Per};
+use crate::time::Timestamp;
+
+/// How late a row may be taken for its slot, and again how much later it may be submitted. A row that
+/// is later uses up the next slot too.
+pub const GRACE: Duration = Duration::from_millis(500);
+
+/// Slots are longer by this factor, so that late rows put no minute above the rate.
+const MARGIN: f64 = 1.02;
+
+/// A fast part takes its rows at multiples of this, in microseconds, so that they share an append.
+const GROUP_MICROS: u64 = 50_000;
+
+/// Smallest share of a part. It bounds the search for the next slot.
+const MIN_SHARE: f64 = 1e-4;
+
+/// The golden ratio of 2³². Its multiples spread evenly over any range.
+const GOLDEN: u32 = 0x9E37_79B9;
+
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct BatchRate {
+    pub count: f64,
+    pub per: Per,
+}
+
+/// The slots of one part.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct PartRate {
+    pub batch: BatchRate,
+    /// A range within 0..1. Those of all parts fill it.
+    share: (f64, f64),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct PartPacer {
+    rate: PartRate,
+    first_at: Timestamp,
+    /// The first own slot that is not used.
+    next: u64,
+}
+
+impl BatchRate {
+    /// Completes a sentence that begins with the name of a field.
+    pub const EXPECTED: &str = "must be from 1 an hour to 1,000,000 a second.";
+
+    pub fn is_valid(self) -> bool {
+        (1.0 / 3_600.0..=MAX_RATE).contains(&(self.count / self.per.seconds()))
+    }
+
+    /// `weights` has those of all parts, by which the rows are divided too.
+    pub fn of_part(self, weights: &[f64], index: usize) -> PartRate {
+        let least = weights.iter().sum::<f64>() * MIN_SHARE;
+        let sum = |parts: usize| weights[..parts].iter().map(|it| it.max(least)).sum::<f64>();
+        let all = sum(weights.len());
+        PartRate {
+            batch: self,
+            share: (sum(index) / all, sum(index + 1) / all),
+        }
+    }
+
+    fn slot_seconds(self) -> f64 {
+        self.per.seconds() * MARGIN / self.count
+    }
+}
+
+impl PartRate {
+    pub fn per_second(self) -> f64 {
+        (self.share.1 - self.share.0) / self.batch.slot_seconds()
+    }
+
+    fn own_slot(self, from: u64) -> u64 {
+        let place = |slot: u64| f64::from((slot as u32).wrapping_mul(GOLDEN)) / 2_f64.powi(32);
+        (from..=u64::MAX)
+            .find(|slot| (self.share.0..self.share.1).contains(&place(*slot)))
+            .unwrap_or(from)
+    }
+
+    /// Whether a part may send ahead of its slot after it has missed one. If its slots are minutes
+    /// apart, all parts could do so in the same minute.
+    fn may_make_up(self) -> bool {
+        self.share == (0.0, 1.0) || self.per_second() * self.batch.per.seconds().max(60.0) >= 4.0
+    }
+}
+
+impl PartPacer {
+    pub fn new(rate: PartRate, started_at: Timestamp, now: Timestamp) -> Self {
+        let mut pacer = Self {
+            rate,
+            first_at: started_at + GRACE,
+            next: 0,
+        };
+        pacer.skip_to(now);
+        pacer
+    }
+
+    pub const fn rate(&self) -> PartRate {
+        self.rate
+    }
+
+    /// Gives up the slots before a time.
+    pub fn skip_to(&mut self, at: Timestamp) {
+        let slot = at.since(self.first_at).as_secs_f64() / self.rate.batch.slot_seconds();
+        self.next = self.rate.own_slot(self.next.max(slot.ceil() as u64));
+    }
+
+    /// Returns when the part may take its next row, unless it may now.
+    pub fn waits_until(&mut self, now: Timestamp) -> Option<Timestamp> {
+        if !self.rate.may_make_up() {
+            self.skip_to(now - GRACE);
+        }
+        let micros = (self.next as f64 * self.rate.batch.slot_seconds() * 1e6) as u64;
+        let at = self.first_at + Duration::from_micros(micros.next_multiple_of(GROUP_MICROS));
+        (at > now).then_some(at)
+    }
+
+    pub fn take(&mut self, now: Timestamp) {
+        self.skip_to(now - GRACE);
+        self.next = self.rate.own_slot(self.next + 1);
+    }
+}

@@ -1,0 +1,40 @@
+//! The rules that a sender sets for a batch, or for all new batches of an account.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+
+use super::auto_pause::AutoPause;
+use super::hours::SendingHours;
+use super::rate::BatchRate;
+use crate::time::Timestamp;
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct BatchRules {
+    pub hours: Option<Arc<SendingHours>>,
+    /// Unsent rows expire at this time, even during a pause.
+    pub end_at: Option<Timestamp>,
+    pub rate: Option<BatchRate>,
+    pub auto_pause: AutoPause,
+}
+
+impl BatchRules {
+    /// Returns the field of a rule that is set.
+    pub fn first_field(&self) -> Option<&'static str> {
+        let fields = [
+            ("sending_hours", self.hours.is_some()),
+            ("end_at", self.end_at.is_some()),
+            ("rate", self.rate.is_some()),
+            ("auto_pause", self.auto_pause != AutoPause::default()),
+        ];
+        fields
+            .into_iter()
+            .find_map(|(name, is_set)| is_set.then_some(name))
+    }
+
+    /// Whether rows have to be queued by the zones of their recipients.
+    pub fn needs_zones(&self) -> bool {
+        self.hours.as_ref().is_some_and(|hours| hours.by_recipient)
+    }
+}

@@ -1,0 +1,208 @@
+//! Meta's rules for the structure of a new template. Meta names one fault at a time, some only after
+//! a review, and allows few edits. Rules that it does not publish exactly are left to it.
+
+use serde_json::Value;
+
+use super::{
+    MEDIA_ID, TemplateDraft, file_kind, header_format, items, kind, media_id, numbered, text,
+};
+use crate::channel_template::{MAX_BODY, MAX_HEADER, MAX_NAME, TemplateCategory};
+
+/// Meta's limits in characters.
+const MAX_OFFER_BODY: usize = 600;
+const MAX_CARD_BODY: usize = 160;
+const MAX_FOOTER: usize = 60;
+const MAX_OFFER_TEXT: usize = 16;
+
+/// Meta's limits for counts.
+const MIN_CARDS: usize = 2;
+const MAX_CARDS: usize = 10;
+const MAX_BUTTONS: usize = 10;
+const MAX_CARD_BUTTONS: usize = 2;
+
+/// Meta's longest codes, such as `prs_AF`, have six characters.
+const MAX_LANGUAGE: usize = 8;
+
+const OFFER: &str = "LIMITED_TIME_OFFER";
+
+/// Collects the faults of a draft.
+pub(super) struct Checker {
+    category: TemplateCategory,
+    pub(super) has_named_variables: bool,
+    faults: Vec<(String, String)>,
+}
+
+/// What a list of components belongs to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Layout {
+    Plain,
+    Offer,
+    Card,
+}
+
+pub(super) fn check(draft: &TemplateDraft) -> Vec<(String, String)> {
+    let mut checker = Checker {
+        category: draft.category,
+        has_named_variables: draft.has_named_variables(),
+        faults: Vec::new(),
+    };
+    if draft.name.len() > MAX_NAME || !is_name(&draft.name) {
+        let error = format!("must have 1 to {MAX_NAME} of a-z, 0-9 and _, such as spring_sale.");
+        checker.add("name", &error);
+    }
+    if !is_language(&draft.language) {
+        checker.add(
+            "language",
+            "must be one of Meta's codes, such as ar or en_US.",
+        );
+    }
+    let parts = &draft.components;
+    if find(parts, "BODY").is_none() {
+        checker.add("components", "must have one of the type BODY.");
+    }
+    let buttons = find(parts, "BUTTONS").map_or(&Value::Null, |part| &part["buttons"]);
+    if checker.is_login() && find(buttons, "OTP").is_none() {
+        checker.add(
+            "components",
+            "must have a button of the type OTP for authentication.",
+        );
+    }
+    let layout = find(parts, OFFER).map_or(Layout::Plain, |_| Layout::Offer);
+    checker.parts("components", parts, layout);
+    checker.faults
+}
+
+pub(super) fn is_name(text: &str) -> bool {
+    !text.is_empty()
+        && text
+            .bytes()
+            .all(|it| matches!(it, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+}
+
+impl Checker {
+    /// `error` completes the sentence "The … field".
+    pub(super) fn add(&mut self, path: &str, error: &str) {
+        self.faults
+            .push((path.to_owned(), format!("The {path} field {error}")));
+    }
+
+    fn is_login(&self) -> bool {
+        self.category == TemplateCategory::Authentication
+    }
+
+    fn parts(&mut self, path: &str, parts: &Value, layout: Layout) {
+        let mut seen = Vec::new();
+        for (path, part) in numbered(path, parts) {
+            let kind = kind(part);
+            if kind.is_empty() {
+                self.add(&path, "must be an object with a type, such as BODY.");
+            } else if seen.contains(&kind) {
+                self.add(&path, &format!("is a second {kind}: join them."));
+            } else {
+                self.part(&path, part, layout);
+                seen.push(kind);
+            }
+        }
+    }
+
+    fn part(&mut self, path: &str, part: &Value, layout: Layout) {
+        match (kind(part).as_str(), layout) {
+            ("BODY" | "FOOTER", _) if self.is_login() && part["text"].is_null() => {}
+            ("HEADER" | "BODY" | "FOOTER", _) if self.is_login() => {
+                self.add(
+                    path,
+                    "must have no content: Meta writes that for authentication.",
+                );
+            }
+            ("CAROUSEL" | OFFER, _) if self.category != TemplateCategory::Marketing => {
+                self.add(path, "needs the category marketing.");
+            }
+            ("FOOTER" | "CAROUSEL" | OFFER, Layout::Card) => {
+                self.add(
+                    path,
+                    "must be removed: a card has a header, a body and buttons.",
+                );
+            }
+            ("FOOTER", Layout::Offer) => self.add(path, "must be removed: offers have no footer."),
+            ("HEADER", _) => self.header(path, part),
+            ("BODY", Layout::Plain) => self.body(path, part, MAX_BODY),
+            ("BODY", Layout::Offer) => self.body(path, part, MAX_OFFER_BODY),
+            ("BODY", Layout::Card) => self.body(path, part, MAX_CARD_BODY),
+            ("FOOTER", _) => self.fixed_text(path, part, "text", MAX_FOOTER),
+            ("BUTTONS", Layout::Card) => self.buttons(path, part, MAX_CARD_BUTTONS),
+            ("BUTTONS", _) => self.buttons(path, part, MAX_BUTTONS),
+            ("CAROUSEL", _) => self.cards(&format!("{path}.cards"), &part["cards"]),
+            (OFFER, _) => {
+                let path = format!("{path}.limited_time_offer");
+                self.fixed_text(&path, &part["limited_time_offer"], "text", MAX_OFFER_TEXT);
+            }
+            _ => {}
+        }
+    }
+
+    fn header(&mut self, path: &str, header: &Value) {
+        let has_file = media_id(header).is_some() || header["example"]["header_handle"].is_array();
+        match header_format(header).as_str() {
+            "" => {
+                let error = "is required: TEXT, IMAGE, VIDEO, DOCUMENT or LOCATION.";
+                self.add(&format!("{path}.format"), error);
+            }
+            "TEXT" => self.title(path, header, MAX_HEADER),
+            _ if file_kind(header).is_some() && !has_file => {
+                let error = "must be the id of a stored file, as an example for Meta's review.";
+                self.add(&format!("{path}.{MEDIA_ID}"), error);
+            }
+            _ => {}
+        }
+    }
+
+    fn cards(&mut self, path: &str, cards: &Value) {
+        if !(MIN_CARDS..=MAX_CARDS).contains(&items(cards).len()) {
+            return self.add(
+                path,
+                &format!("must have {MIN_CARDS} to {MAX_CARDS} cards."),
+            );
+        }
+        for (path, card) in numbered(path, cards) {
+            let (path, parts) = (format!("{path}.components"), &card["components"]);
+            let format = find(parts, "HEADER").map(header_format);
+            if !matches!(format.as_deref(), Some("IMAGE" | "VIDEO" | "PRODUCT")) {
+                self.add(
+                    &path,
+                    "must have a header of the format IMAGE, VIDEO or PRODUCT.",
+                );
+            } else if shape(parts) != shape(&cards[0]["components"]) {
+                self.add(
+                    &path,
+                    "must have the same kinds of parts and buttons as the first card.",
+                );
+            }
+            self.parts(&path, parts, Layout::Card);
+        }
+    }
+}
+
+fn find<'v>(list: &'v Value, wanted: &str) -> Option<&'v Value> {
+    items(list)
+        .iter()
+        .find(|it| text(it, "type").eq_ignore_ascii_case(wanted))
+}
+
+/// Returns what all cards of a carousel have in common.
+fn shape(parts: &Value) -> Vec<(String, String, Vec<String>)> {
+    let buttons = |part: &Value| items(&part["buttons"]).iter().map(kind).collect();
+    let each = items(parts).iter();
+    let mut shape: Vec<_> = each
+        .map(|it| (kind(it), header_format(it), buttons(it)))
+        .collect();
+    shape.sort();
+    shape
+}
+
+fn is_language(code: &str) -> bool {
+    let (language, country) = code.split_once('_').unwrap_or((code, ""));
+    code.len() <= MAX_LANGUAGE
+        && matches!(language.len(), 2 | 3)
+        && language.bytes().all(|byte| byte.is_ascii_lowercase())
+        && country.bytes().all(|byte| byte.is_ascii_uppercase())
+}

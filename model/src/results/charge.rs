@@ -1,0 +1,103 @@
+//! What decides the price of a message: its category, and the country of its recipient.
+
+use serde::{Deserialize, Serialize};
+
+use crate::phone::Country;
+
+/// The numbers are stored.
+#[derive(
+    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+)]
+pub enum PriceCategory {
+    /// One that this version does not know.
+    #[default]
+    Other = 0,
+    Marketing = 1,
+    /// Sent through the Marketing Messages API.
+    MarketingLite = 2,
+    Utility = 3,
+    Authentication = 4,
+    AuthenticationInternational = 5,
+    Service = 6,
+    ReferralConversion = 7,
+}
+
+impl PriceCategory {
+    /// Ordered by number.
+    pub const ALL: [Self; 8] = [
+        Self::Other,
+        Self::Marketing,
+        Self::MarketingLite,
+        Self::Utility,
+        Self::Authentication,
+        Self::AuthenticationInternational,
+        Self::Service,
+        Self::ReferralConversion,
+    ];
+
+    /// Value in the API and at Meta.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Other => "other",
+            Self::Marketing => "marketing",
+            Self::MarketingLite => "marketing_lite",
+            Self::Utility => "utility",
+            Self::Authentication => "authentication",
+            Self::AuthenticationInternational => "authentication-international",
+            Self::Service => "service",
+            Self::ReferralConversion => "referral_conversion",
+        }
+    }
+
+    /// Ignores case and dashes: Meta writes both `-` and `_`.
+    pub fn parse(word: &str) -> Option<Self> {
+        fn letters(word: &str) -> impl Iterator<Item = u8> {
+            word.bytes()
+                .filter(|it| !b"-_ ".contains(it))
+                .map(|it| it.to_ascii_lowercase())
+        }
+        Self::ALL
+            .into_iter()
+            .find(|it| letters(it.label()).eq(letters(word)))
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Charge {
+    pub category: PriceCategory,
+    /// The letters of ISO 3166, or zeros.
+    country: [u8; 2],
+}
+
+impl Charge {
+    pub fn new(category: PriceCategory, country: Option<Country>) -> Self {
+        let letters = country.and_then(|it| it.to_string().as_bytes().try_into().ok());
+        Self {
+            category,
+            country: letters.unwrap_or_default(),
+        }
+    }
+
+    pub fn country(&self) -> Option<&str> {
+        str::from_utf8(&self.country)
+            .ok()
+            .filter(|_| self.country != [0; 2])
+    }
+
+    #[must_use]
+    pub const fn in_category(self, category: PriceCategory) -> Self {
+        Self { category, ..self }
+    }
+
+    pub const fn to_bytes(self) -> [u8; 3] {
+        [self.category as u8, self.country[0], self.country[1]]
+    }
+
+    pub fn from_bytes([category, first, second]: [u8; 3]) -> Self {
+        let category = PriceCategory::ALL.get(usize::from(category));
+        Self {
+            category: category.copied().unwrap_or_default(),
+            country: [first, second],
+        }
+    }
+}

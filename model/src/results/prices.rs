@@ -1,0 +1,131 @@
+//! The prices of an account, in decimal arithmetic.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::iter::Sum;
+
+use serde::{Deserialize, Serialize};
+
+use super::{Charge, PriceCategory};
+
+/// Every category for every country.
+pub const MAX_PRICES: usize = 2_000;
+
+/// Meta's price lists have four.
+const DECIMALS: usize = 6;
+
+/// Digits before the point of a price. Ten million messages at the highest price still fit.
+const WHOLE_DIGITS: usize = 6;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Prices {
+    /// The letters of ISO 4217.
+    pub currency: String,
+    /// A price without a country applies to all countries that have none.
+    pub rates: BTreeMap<Charge, Amount>,
+}
+
+impl Prices {
+    /// `marketing_lite` has the price of `marketing`, unless it has its own.
+    pub fn of(&self, charge: Charge) -> Option<Amount> {
+        let anywhere = || self.rates.get(&Charge::new(charge.category, None));
+        match self.rates.get(&charge).or_else(anywhere) {
+            None if charge.category == PriceCategory::MarketingLite => {
+                self.of(charge.in_category(PriceCategory::Marketing))
+            }
+            price => price.copied(),
+        }
+    }
+}
+
+/// Millionths of a currency's unit.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Amount(u64);
+
+impl Amount {
+    /// Completes a sentence that begins with the name of a field.
+    pub const EXPECTED: &str =
+        "must be a price such as 0.0455, with at most six digits on each side of the point.";
+
+    pub fn parse(text: &str) -> Option<Self> {
+        let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
+        let digits = format!("{whole}{fraction:0<DECIMALS$}");
+        let fits = (1..=WHOLE_DIGITS).contains(&whole.len()) && fraction.len() <= DECIMALS;
+        digits
+            .parse()
+            .ok()
+            .filter(|_| fits && !whole.starts_with('+'))
+            .map(Self)
+    }
+
+    #[must_use]
+    pub const fn times(self, messages: u64) -> Self {
+        Self(self.0.saturating_mul(messages))
+    }
+}
+
+impl Sum for Amount {
+    fn sum<I: Iterator<Item = Self>>(amounts: I) -> Self {
+        Self(amounts.fold(0, |sum, it| it.0.saturating_add(sum)))
+    }
+}
+
+/// Exact, with at least two decimals.
+impl fmt::Display for Amount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let unit = 10_u64.pow(DECIMALS as u32);
+        let fraction = format!("{:0DECIMALS$}", self.0 % unit);
+        write!(
+            f,
+            "{}.{:0<2}",
+            self.0 / unit,
+            fraction.trim_end_matches('0')
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn amounts_are_exact() {
+        let total = |price, count| Amount::parse(price).map(|it| it.times(count).to_string());
+        assert_eq!(total("0.1", 3).unwrap(), "0.30");
+        assert_eq!(total("0.0455", 1_000_001).unwrap(), "45500.0455");
+        assert_eq!(total("999999", 10_000_000).unwrap(), "9999990000000.00");
+        for wrong in [
+            "",
+            ".",
+            "-1",
+            "+1",
+            "0,5",
+            "1e3",
+            "0.0000001",
+            "1000000",
+            "1.2.3",
+        ] {
+            assert_eq!(total(wrong, 1), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn most_exact_price_applies() {
+        let charge = |category, country: &str| Charge::new(category, country.parse().ok());
+        let rates =
+            [("SA", 5), ("", 7)].map(|(to, it)| (charge(PriceCategory::Marketing, to), Amount(it)));
+        let prices = Prices {
+            currency: "USD".to_owned(),
+            rates: rates.into(),
+        };
+        assert_eq!(
+            prices.of(charge(PriceCategory::MarketingLite, "SA")),
+            Some(Amount(5))
+        );
+        assert_eq!(
+            prices.of(charge(PriceCategory::Marketing, "EG")),
+            Some(Amount(7))
+        );
+        assert_eq!(prices.of(charge(PriceCategory::Utility, "SA")), None);
+    }
+}

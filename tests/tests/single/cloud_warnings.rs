@@ -1,0 +1,85 @@
+//! Meta's warnings before a ban: every place in which a user or an operator sees them.
+
+use anyhow::Result;
+use serde_json::json;
+use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID};
+use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder, post_signed_webhook};
+use zajil_tests::eventually;
+use zajil_tests::metrics_page::MetricsPage;
+use zajil_tests::node::NodeOptions;
+use zajil_tests::wait::seconds;
+use zajil_tests::webhook_receiver::WebhookReceiver;
+
+use crate::cloud_templates::{await_stored, change};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn repeated_warning_is_reported_once_and_survives_a_restart() -> Result<()> {
+    let options = NodeOptions::new().with("webhooks.allow_networks", "127.0.0.0/8");
+    let mut scenario = CloudScenarioBuilder::new()
+        .node_options(options)
+        .start()
+        .await?;
+    let receiver = WebhookReceiver::start().await?;
+    let mut webhook = receiver.webhook();
+    webhook["events"] = json!(["instance.warned"]);
+    scenario
+        .customer
+        .post("/webhooks", &webhook)
+        .await
+        .expect_status(201);
+    let value =
+        json!({ "event": "ACCOUNT_VIOLATION", "violation_info": { "violation_type": "SCAM" } });
+    let time = scenario
+        .node
+        .metric("zajil_start_time_seconds")
+        .await
+        .map(|it| it as i64);
+    let post =
+        json!({ "entry": [{ "id": WABA_ID, "time": time, "changes": [{ "value": value }] }] });
+
+    for _ in 0..2 {
+        post_signed_webhook(&scenario.node, APP_SECRET, &post.to_string())
+            .await
+            .expect_status(200);
+    }
+
+    let series = r#"zajil_channel_warnings_total{kind="policy_violation"}"#;
+    assert_eq!(MetricsPage::of(&scenario.node).await.value(series), 1.0);
+    eventually(seconds(20), 1, async || receiver.requests().len()).await;
+    assert_eq!(
+        receiver.requests()[0].body["data"]["kind"],
+        "policy_violation"
+    );
+    scenario.node.kill().await;
+    scenario.node.start_again().await?;
+    for (command, words) in [
+        ("status", "warns: policy violation"),
+        ("instance show cloud-0", "SCAM"),
+    ] {
+        let output = scenario.run_command(command, &[]).await?;
+        assert!(output.contains(words), "{output}");
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn falling_quality_shows_on_the_template_and_in_the_feed() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+
+    change(
+        &scenario,
+        json!({ "name": "autumn_offer", "quality": "RED" }),
+    )
+    .await;
+
+    await_stored(&scenario, "autumn_offer", "quality", json!("low")).await;
+    eventually(seconds(20), json!("template_quality"), async || {
+        let feed = scenario
+            .customer
+            .must_get("/messages/changes?types=instance.warned")
+            .await;
+        feed["changes"][0]["warning"]["kind"].clone()
+    })
+    .await;
+    Ok(())
+}

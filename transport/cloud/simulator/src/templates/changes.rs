@@ -1,0 +1,168 @@
+//! What Meta requires of a change to its templates. These checks share no code with those of Zajil,
+//! which they test.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use zajil_model::time::Mono;
+
+use super::{FIRST_TEMPLATE_ID, MAX_TEMPLATES, Template, Templates};
+use crate::graph::ApiError;
+
+/// Meta's waits after an approved template was edited, and after one was deleted.
+const EDIT_WAIT: Duration = Duration::from_secs(86_400);
+const NAME_WAIT: Duration = Duration::from_secs(30 * 86_400);
+
+impl Templates {
+    pub(crate) fn create(&mut self, request: Value, now: Mono) -> Result<&mut Template, ApiError> {
+        let mut template = Template(request);
+        check(&mut template)?;
+        let is_new = self
+            .find(template.text("name"), template.text("language"))
+            .is_none();
+        require(is_new, "The template exists in this language.")?;
+        require(
+            self.all.len() < MAX_TEMPLATES,
+            "The account has too many templates.",
+        )?;
+        let is_free = self.is_free(&key(&template), now);
+        require(
+            is_free,
+            "The name of a deleted template is blocked for 30 days.",
+        )?;
+        self.created += 1;
+        let id = (FIRST_TEMPLATE_ID + MAX_TEMPLATES as u64 + self.created).to_string();
+        template.0["id"] = json!(id);
+        self.all.push(template);
+        self.by_id(&id)
+    }
+
+    pub(crate) fn edit(
+        &mut self,
+        id: &str,
+        request: &Value,
+        now: Mono,
+    ) -> Result<&mut Template, ApiError> {
+        let mut edited = self.by_id(id)?.clone();
+        for field in ["components", "category", "parameter_format"] {
+            if let Some(value) = request.get(field) {
+                edited.0[field] = value.clone();
+            }
+        }
+        check(&mut edited)?;
+        match edited.text("status") {
+            "APPROVED" => {
+                require(
+                    request["category"].is_null(),
+                    "An approved category is final.",
+                )?;
+                require(
+                    self.is_free(id, now),
+                    "An approved template has one edit in 24 hours.",
+                )?;
+                self.blocked.insert(id.to_owned(), now + EDIT_WAIT);
+            }
+            "REJECTED" | "PAUSED" => {}
+            _ => return Err(ApiError::for_user("The status allows no edit.")),
+        }
+        let template = self.by_id(id)?;
+        *template = edited;
+        Ok(template)
+    }
+
+    /// Without an id, deletes all languages.
+    pub(crate) fn delete(
+        &mut self,
+        name: &str,
+        id: Option<&str>,
+        now: Mono,
+    ) -> Result<Vec<Template>, ApiError> {
+        let is_named =
+            |it: &mut Template| it.text("name") == name && id.is_none_or(|id| it.text("id") == id);
+        let deleted: Vec<Template> = self.all.extract_if(.., is_named).collect();
+        require(!deleted.is_empty(), "The template does not exist.")?;
+        let approved = deleted.iter().filter(|it| it.text("status") == "APPROVED");
+        self.blocked
+            .extend(approved.map(|it| (key(it), now + NAME_WAIT)));
+        Ok(deleted)
+    }
+
+    pub(crate) fn by_id(&mut self, id: &str) -> Result<&mut Template, ApiError> {
+        let found = self.all.iter_mut().find(|it| it.text("id") == id);
+        found.ok_or_else(|| ApiError::unknown_object(id))
+    }
+
+    fn is_free(&self, key: &str, now: Mono) -> bool {
+        self.blocked.get(key).is_none_or(|until| *until <= now)
+    }
+}
+
+fn key(template: &Template) -> String {
+    format!("{} {}", template.text("name"), template.text("language"))
+}
+
+/// Also gives the template the form in which Meta lists it.
+fn check(template: &mut Template) -> Result<(), ApiError> {
+    let is_complete = ["name", "language", "category"]
+        .iter()
+        .all(|it| !template.text(it).is_empty());
+    require(is_complete, "Name, language and category are required.")?;
+    capitalize(&mut template.0);
+    require(template.component("BODY").is_some(), "A body is required.")?;
+    check_examples(&template.0, template.text("parameter_format") == "NAMED")?;
+    if template.category() == "authentication" {
+        let parts = template.0["components"]
+            .as_array_mut()
+            .into_iter()
+            .flatten();
+        for body in parts.filter(|part| part["type"] == "BODY") {
+            body["text"] = json!("*{{1}}* is your verification code.");
+        }
+    }
+    Ok(())
+}
+
+/// `holder` is a template or a card.
+fn check_examples(holder: &Value, is_named: bool) -> Result<(), ApiError> {
+    for part in holder["components"].as_array().into_iter().flatten() {
+        let [kind, format, text] =
+            ["type", "format", "text"].map(|it| part[it].as_str().unwrap_or_default());
+        let ending = if is_named { "_named_params" } else { "" };
+        let values = &part["example"][format!("{}_text{ending}", kind.to_lowercase())];
+        require(
+            !text.contains("{{") || values.is_array(),
+            "A variable has no example.",
+        )?;
+        if matches!(format, "IMAGE" | "VIDEO" | "GIF" | "DOCUMENT") {
+            let handle = format!("4::{}", format.replace("GIF", "VIDEO"));
+            let is_uploaded = part["example"]["header_handle"][0] == handle;
+            require(
+                is_uploaded,
+                "A header lacks the handle of a file of its format.",
+            )?;
+        }
+        for card in part["cards"].as_array().into_iter().flatten() {
+            check_examples(card, is_named)?;
+        }
+    }
+    Ok(())
+}
+
+fn capitalize(value: &mut Value) {
+    for field in ["type", "format", "category", "parameter_format"] {
+        if let Some(Value::String(word)) = value.get_mut(field) {
+            word.make_ascii_uppercase();
+        }
+    }
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(capitalize),
+        Value::Object(members) => members.values_mut().for_each(capitalize),
+        _ => {}
+    }
+}
+
+fn require(is_met: bool, error: &'static str) -> Result<(), ApiError> {
+    is_met
+        .then_some(())
+        .ok_or_else(|| ApiError::for_user(error))
+}

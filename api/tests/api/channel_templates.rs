@@ -156,7 +156,7 @@ async fn new_content_is_refused_until_all_nodes_are_upgraded() {
         ("/batches", carousel(&["{{a}}", "{{b}}"])),
         ("/messages/send", link),
     ] {
-        let refused = server.post(path, body).await.text;
+        let refused = server.dashboard("POST", path, body).await.text;
         assert!(refused.contains("version 0.3 on all nodes"), "{refused}");
     }
 }

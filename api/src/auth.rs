@@ -136,6 +136,9 @@ pub(crate) struct InstancesGrant;
 pub(crate) struct ContactsGrant;
 #[derive(Debug)]
 pub(crate) struct TemplatesGrant;
+/// For templates at the channel, which several instances may share.
+#[derive(Debug)]
+pub(crate) struct SharedTemplatesGrant;
 /// For webhook endpoints, which can get the events of all instances.
 #[derive(Debug)]
 pub(crate) struct EndpointsGrant;
@@ -164,6 +167,10 @@ impl RouteGrant for ContactsGrant {
 }
 impl RouteGrant for TemplatesGrant {
     const ANY_OF: &'static [Permission] = &[Permission::ManageTemplates];
+}
+impl RouteGrant for SharedTemplatesGrant {
+    const ANY_OF: &'static [Permission] = &[Permission::ManageTemplates];
+    const ALL_INSTANCES: Option<&'static str> = Some("manage_templates for all instances");
 }
 impl RouteGrant for EndpointsGrant {
     const ANY_OF: &'static [Permission] = &[Permission::ManageWebhooks];

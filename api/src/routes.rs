@@ -293,7 +293,10 @@ mod tests {
     use crate::operations;
 
     /// Paths of both APIs that accept messages.
-    const ACCEPTING: [&str; 10] = [
+    const ACCEPTING: [&str; 13] = [
+        "/batches/{id}/test",
+        "/messages/{id}/delete",
+        "/messages/{id}/edit",
         "/messages/send",
         "/messages/send-bulk",
         "/messages/send-buttons",
@@ -307,7 +310,8 @@ mod tests {
     ];
 
     /// Paths of both APIs without a time limit.
-    const UNLIMITED: [&str; 7] = [
+    const UNLIMITED: [&str; 8] = [
+        "/batches/{id}/audience",
         "/contacts/import",
         "/batches/preview",
         "/batches/{id}/recipients",

@@ -31,7 +31,10 @@ impl Advice {
         use Resend::{Never, OnRequest, Yes};
         let (resend, remedy) = match reason {
             Reason::Throttled => (Yes, "Lower the rate with `zajil instance pace NAME`."),
-            Reason::Temporary | Reason::AttemptsExhausted => (Yes, "Try again later."),
+            Reason::Temporary | Reason::AttemptsExhausted => (
+                Yes,
+                "Waiting messages are tried again by themselves. Send failed ones again later.",
+            ),
             Reason::NoSuchRecipient => (Never, "Remove the number from your list."),
             Reason::InvalidContent => (OnRequest, "Correct the content, its file or its template."),
             Reason::NotAllowed => (OnRequest, "Reach this person in another way."),

@@ -42,7 +42,7 @@ pub use size::{
 };
 
 use queues::Queues;
-use recipient_queues::{RecipientQueues, SlotIndex, SlotState};
+use recipient_queues::{RecipientKey, RecipientQueues, SlotIndex, SlotState};
 use sorted_slots::SortedSlots;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,6 +50,9 @@ pub struct WindowEntry<T> {
     pub id: MessageId,
     pub queue: Queue,
     pub recipient: Address,
+    /// Whether a row keeps its order only within its batch. A batch with a rate of its own would
+    /// otherwise hold up all later batches to the same people.
+    pub is_paced: bool,
     /// Earliest time of the next attempt.
     pub not_before: Timestamp,
     /// Time from which the message must not be sent.
@@ -90,7 +93,7 @@ pub enum BlockedBy {
 #[derive(Clone, Debug)]
 enum EntryState {
     Waiting(SlotIndex),
-    InFlight(Lane, Address),
+    InFlight(Lane, RecipientKey),
 }
 
 #[derive(Debug)]
@@ -166,7 +169,7 @@ impl<T> SendWindow<T> {
         self.release_due();
         let at = self.queues.next_ready()?;
         let entry = self.take_for_send(at, true);
-        let in_flight = EntryState::InFlight(entry.queue.lane(), entry.recipient.clone());
+        let in_flight = EntryState::InFlight(entry.queue.lane(), entry.recipient_key());
         self.entries.insert(entry.id, in_flight);
         Some(Dequeued::Ready(entry))
     }

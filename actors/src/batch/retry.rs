@@ -12,7 +12,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{ListFilter, ListRequest, MessageRecord, Table, WriteResult};
 
 use super::copy::{CopiedRow, CopyRows};
-use super::create::field;
+use super::create::{check_end, field};
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
 use crate::rows::{TypedTable, Version};
@@ -247,9 +247,9 @@ impl Batches {
         let (ports, source) = (&self.0.ports, &plan.source);
         let retry_of = check(plan, start_at)?;
         let mut rules = source.rules.clone();
-        rules.end_at = rules
-            .end_at
-            .filter(|end| Some(*end) > start_at.max(Some(plan.not_before)));
+        let now = ports.clock.now();
+        rules.end_at = rules.end_at.filter(|end| *end > now);
+        check_end(rules.end_at, start_at, now)?;
         let record = BatchRecord {
             rules,
             id: ports.ids.allocate().await?,

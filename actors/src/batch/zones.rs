@@ -69,14 +69,18 @@ impl UnsettledZones {
                 .map(|(instance, rows)| (instance, None, rows)),
         );
         let (mut parts, mut counts) = (FxHashMap::<_, PartZones>::default(), BTreeMap::new());
+        let mut known = BTreeMap::new();
         for (instance, zone, rows) in queues.filter(|(.., rows)| *rows > 0) {
-            let local = LocalHours::new(hours, zone, record.life.started_at.unwrap_or(at));
+            let (span, local) = known.entry(zone).or_insert_with(|| {
+                let local = LocalHours::new(hours, zone, record.life.started_at.unwrap_or(at));
+                (local.span(at), local)
+            });
             let part = parts.entry(instance).or_default();
-            if let Some(opens_at) = local.span(at).opens_at() {
+            if let Some(opens_at) = span.opens_at() {
                 let (closed, first) = part.closed.unwrap_or((0, opens_at));
                 part.closed = Some((closed + rows, first.min(opens_at)));
             }
-            part.rows.push((local, rows));
+            part.rows.push((local.clone(), rows));
             *counts.entry(zone).or_default() += rows;
         }
         Self {

@@ -61,6 +61,7 @@ impl BatchInstances for Instances {
     async fn are_upgraded(&self) -> bool {
         let readable = self.node.readable_format().await;
         readable.is_ok_and(|format| format >= StoredFormat::V3)
+            && self.node.allow_format(StoredFormat::V3).await.is_ok()
     }
 
     async fn part_state(

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rand::Rng;
-use zajil_actors::batch::{BatchView, NewRow, RowErrors};
+use zajil_actors::batch::{BatchError, BatchUpdate, BatchView, NewRow, RowErrors};
 use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::ReportEvents;
 use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
@@ -19,7 +19,7 @@ use zajil_model::pace::PaceSpec;
 use crate::customers::batch::SimulatedBatch;
 use crate::variant::Variant;
 use crate::world::World;
-use crate::world::setup::create_instances;
+use crate::world::setup::{create_batches, create_instances};
 use meta::{Callback, Fault, Meta};
 
 pub(crate) mod days;
@@ -63,24 +63,17 @@ impl Campaign {
         world.meta = Some(Arc::clone(&meta));
         world.start(NodeId(1));
         world.start(NodeId(2));
-        world
-            .nodes
-            .values()
-            .for_each(|process| process.clock.wall_off(ahead));
+        world.set_clocks_ahead(ahead);
         world.settle_in();
         let plan = SimulatedBatch::plan(&mut world.random);
         let started = world.ask(NodeId(1), ASK_TIMEOUT * 4, |engine| async move {
             let paces = vec![PaceSpec::per_second(rate)];
             let (account, instances) = create_instances(&engine, paces).await;
-            let mut new = SimulatedBatch::new_batch(&plan, &instances);
-            new.rules = rules;
-            let batch = engine
-                .batches()
-                .create(account, new)
+            let batch =
+                create_batches(&engine, account, vec![(plan, instances.clone())]).await[0].id;
+            set_rules(&engine, (account, batch), rules)
                 .await
-                .expect("a batch is created")
-                .record
-                .id;
+                .expect("a draft gets rules");
             upload_and_start(&engine, account, batch).await;
             (instances, (account, batch))
         });
@@ -232,6 +225,17 @@ impl Campaign {
             });
         }
     }
+}
+
+async fn set_rules(
+    engine: &Engine,
+    (account, id): (AccountId, BatchId),
+    rules: BatchRules,
+) -> Result<BatchUpdate, BatchError> {
+    let record = engine.batches().record(account, id).await?;
+    let mut settings = record.settings();
+    settings.rules = rules;
+    engine.batches().change(&record, settings).await
 }
 
 async fn upload_and_start(engine: &Engine, account: AccountId, id: BatchId) {

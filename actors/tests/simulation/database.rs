@@ -49,6 +49,8 @@ pub(crate) struct Database {
     reached: Arc<Reached>,
     /// `false` in the variant without seals.
     seals: bool,
+    /// Seconds by which its clock is ahead.
+    pub(crate) clock_ahead: Mutex<u64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -65,6 +67,7 @@ impl Database {
             state,
             reached,
             seals,
+            clock_ahead: Mutex::default(),
         })
     }
 

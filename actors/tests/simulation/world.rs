@@ -190,6 +190,14 @@ impl World {
         }
     }
 
+    /// Sets the wall clocks of the database and of all running nodes ahead.
+    pub(crate) fn set_clocks_ahead(&self, seconds: i64) {
+        *self.database.clock_ahead.lock() = seconds.unsigned_abs();
+        self.nodes
+            .values()
+            .for_each(|process| process.clock.wall_off(seconds));
+    }
+
     /// Runs every node for a [`TICK`].
     pub(crate) fn tick(&mut self) {
         self.pass(TICK);

@@ -167,6 +167,9 @@ pub(crate) struct BatchDetail {
     /// end is not known.
     #[schema(value_type = Option<String>, format = DateTime)]
     eta: Option<ApiTime>,
+    /// When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.
+    #[schema(value_type = Option<String>, format = DateTime)]
+    expires_at: Option<ApiTime>,
     /// Why the batch is paused.
     pause: Option<BatchPause>,
     /// What the unsettled rows of each instance wait for.
@@ -232,6 +235,11 @@ impl BatchDetail {
             per_instance: view.by_instance.iter().map(of_instance).collect(),
             rate_now: view.rate,
             eta: optional_time(view.eta),
+            expires_at: optional_time(
+                view.record
+                    .rows_expire_at(api.now())
+                    .filter(|_| !view.record.life.state.is_ended()),
+            ),
             pause: BatchPause::of(&view.record, advice),
             waiting: view.waiting.iter().map(wait).collect(),
             failures: view.failures.iter().map(failed).collect(),

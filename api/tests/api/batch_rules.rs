@@ -238,4 +238,23 @@ async fn group_is_copied_once_and_needs_both_permissions() {
         server.get_as(&theirs, "/contact-groups").await.data(),
         json!([])
     );
+    let named = format!("/contact-groups/{group}");
+    assert_eq!(
+        server
+            .call_with("DELETE", &named, &theirs, Value::Null)
+            .await
+            .status,
+        404
+    );
+    assert_eq!(
+        server
+            .call_with("PUT", &named, &theirs, json!({ "name": "Mine" }))
+            .await
+            .status,
+        200
+    );
+    assert_eq!(
+        server.get("/contact-groups").await.data()[0]["name"],
+        "Regulars"
+    );
 }

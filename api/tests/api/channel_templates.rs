@@ -160,3 +160,31 @@ async fn new_content_is_refused_until_all_nodes_are_upgraded() {
         assert!(refused.contains("version 0.3 on all nodes"), "{refused}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn empty_cell_leaves_no_gap_in_a_link() {
+    let server = TestServer::new().await;
+    let batch = carousel(&[
+        "https://shop.example/{{a|new}}.png",
+        "https://shop.example/{{b}}.png",
+    ]);
+    let path = format!(
+        "/batches/{}/recipients",
+        server.post("/batches", batch).await.data()["id"]
+    );
+
+    let uploaded = upload(
+        &server,
+        &path,
+        "text/csv",
+        "phone,a,b\n+966501234567,,red\n+966501234568,red,\n",
+    )
+    .await
+    .data();
+
+    assert_eq!(uploaded["taken"], 1);
+    assert!(
+        uploaded["first_refusals"][0]["errors"]["variables.b"].is_array(),
+        "{uploaded}"
+    );
+}

@@ -163,6 +163,12 @@ async fn send_examples(path: &str, base: &str) -> usize {
     let server = TestServer::new().await;
     server.start_posting();
     let document = get(&server, path).await.json();
+    server
+        .post(
+            "/contacts",
+            serde_json::json!({ "phone_number": "+966509999999", "name": "Sara", "group_id": 5 }),
+        )
+        .await;
     let (mut sent, mut ids) = (0, BTreeMap::<&str, String>::new());
     for (path, item) in members(&document["paths"]) {
         let collection = path.split('/').nth(1).unwrap();

@@ -45,7 +45,11 @@ async fn ids_of_other_accounts_are_unknown_on_every_route() {
             continue;
         };
         // An address is no id: every account may ask about it. `people.rs` checks what it sees.
-        if !below.contains('{') || below.starts_with("/people/") {
+        // Each account chooses the ids of its groups: see `batch_rules.rs`.
+        if !below.contains('{')
+            || below.starts_with("/people/")
+            || below.starts_with("/contact-groups/")
+        {
             continue;
         }
         let id = match below.split('/').nth(1).unwrap() {
@@ -76,6 +80,25 @@ async fn ids_of_other_accounts_are_unknown_on_every_route() {
         }
     }
     assert!(asked >= 20, "{asked}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn limited_key_cannot_delete_shared_templates() {
+    let server = TestServer::new().await;
+    let new = json!({ "name": "narrow", "allowed_instances": ["my-instance"], "permissions": ["manage_templates"] });
+    let made = server.dashboard("POST", "/api-keys", new).await.data();
+    let body = json!({ "instance": "my-instance", "name": "new_dresses" });
+
+    let answer = server
+        .call_with(
+            "POST",
+            "/channel-templates/delete",
+            made["key"].as_str().unwrap(),
+            body,
+        )
+        .await;
+
+    assert_eq!(answer.code(), "missing_permission");
 }
 
 #[tokio::test(flavor = "multi_thread")]

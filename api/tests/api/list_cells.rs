@@ -165,9 +165,9 @@ async fn report_has_reference_row_and_line_by_status() {
     let unknown = server.get(&format!("{path}/report.csv?status=lost")).await;
 
     let lines: Vec<_> = pending.text.lines().collect();
-    assert!(lines[0].ends_with(",channel_code,row,line"), "{lines:?}");
+    assert!(lines[0].contains(",channel_code,row,line,"), "{lines:?}");
     assert!(
-        lines[1].contains(",pending,A-7,") && lines[1].ends_with(",1,4"),
+        lines[1].contains(",pending,A-7,") && lines[1].contains(",1,4,"),
         "{lines:?}"
     );
     assert_eq!(failed.text.lines().count(), 1);

@@ -8,10 +8,23 @@ use rustc_hash::FxHashMap;
 
 use super::WindowEntry;
 use crate::address::Address;
+use crate::id::BatchId;
 use crate::message::{Lane, Queue};
 
 /// Index of a message in the slab.
 pub(super) type SlotIndex = u32;
+
+/// A recipient, with the batch of a [paced](WindowEntry::is_paced) row.
+pub(super) type RecipientKey = (Address, Option<BatchId>);
+
+impl<T> WindowEntry<T> {
+    pub(super) fn recipient_key(&self) -> RecipientKey {
+        (
+            self.recipient.clone(),
+            self.queue.batch().filter(|_| self.is_paced),
+        )
+    }
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SlotState {
@@ -50,7 +63,7 @@ pub(super) struct RecipientQueues<T> {
     slots: Vec<Option<Slot<T>>>,
     free: Vec<SlotIndex>,
     /// By lane, in the order of [`Lane::ALL`].
-    queues: [FxHashMap<Address, RecipientQueue>; 3],
+    queues: [FxHashMap<RecipientKey, RecipientQueue>; 3],
 }
 
 impl<T> Default for RecipientQueues<T> {
@@ -192,7 +205,7 @@ impl<T> RecipientQueues<T> {
 
     /// Records that no message of a recipient's queue is in flight any more. Returns its first
     /// message.
-    pub(super) fn release(&mut self, lane: Lane, recipient: &Address) -> Option<SlotIndex> {
+    pub(super) fn release(&mut self, lane: Lane, recipient: &RecipientKey) -> Option<SlotIndex> {
         let queues = &mut self.queues[lane as usize];
         let queue = queues.get_mut(recipient)?;
         queue.busy = false;
@@ -203,8 +216,8 @@ impl<T> RecipientQueues<T> {
         first
     }
 
-    fn queue_of(&self, at: SlotIndex) -> (Lane, Address) {
+    fn queue_of(&self, at: SlotIndex) -> (Lane, RecipientKey) {
         let entry = &self.slot(at).entry;
-        (entry.queue.lane(), entry.recipient.clone())
+        (entry.queue.lane(), entry.recipient_key())
     }
 }

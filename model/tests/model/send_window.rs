@@ -103,6 +103,7 @@ impl Comparison {
     fn push(&mut self, queue_no: u64, who: u64, delay: u64, ttl: u64) {
         self.pushed += 1;
         let ready = WindowEntry {
+            is_paced: false,
             id: id(self.pushed),
             queue: queue(queue_no),
             recipient: recipient(who),
@@ -287,6 +288,7 @@ fn at_once(n: u64, queue: Queue, who: u64) -> WindowEntry<()> {
     let (not_before, expires_at) = (Timestamp::from_seconds(0), Timestamp::from_seconds(86_400));
     let (id, recipient) = (id(n), recipient(who));
     WindowEntry {
+        is_paced: false,
         id,
         queue,
         recipient,

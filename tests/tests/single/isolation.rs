@@ -160,8 +160,11 @@ async fn id_of_another_account_is_treated_as_unknown() -> Result<()> {
     assert!(routes.len() > 30, "only {} routes take an id", routes.len());
 
     // An address is no id: every account may ask about it. `api/tests/api/people.rs` checks that it
-    // sees only its own data.
-    for (method, path) in routes.iter().filter(|(_, path)| !path.contains("/people/")) {
+    // sees only its own data. Each account chooses the ids of its groups.
+    for (method, path) in routes
+        .iter()
+        .filter(|(_, path)| !path.contains("/people/") && !path.contains("/contact-groups/"))
+    {
         let kind = theirs
             .keys()
             .find(|kind| path.contains(&format!("/{kind}/")));

@@ -30,8 +30,9 @@ const INTENDED_CHANGES: [&str; 2] = [
 ];
 
 /// New words of enumerations. Released clients accept unknown words, but programs may not expect
-/// them. The first two come only on request. The others correct a reason that was wrong.
-const NEW_WORDS: [&str; 12] = [
+/// them. The first three come only on request. The others correct a reason that was wrong.
+const NEW_WORDS: [&str; 13] = [
+    "sending_hours",
     "endpoint.gap",
     "instance.warned",
     "dropped",

@@ -50,7 +50,11 @@ impl<'w> Filler<'w> {
         let texts = bound.as_ref().map_err(|error| unbound(wording, error))?;
         let cell = |at: usize| {
             let value = row.get(at).or_else(|| batch.get(at - row.len()));
-            value.map(|(_, value)| value.as_str())
+            // Components are mostly links and ids, which a gap would break.
+            let allows_gaps = !matches!(wording, Wording::Components { .. });
+            value
+                .map(|(_, value)| value.as_str())
+                .filter(|value| allows_gaps || !value.trim().is_empty())
         };
         fill(wording, texts.iter().map(|text| text.render(cell)))
     }

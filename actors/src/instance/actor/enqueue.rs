@@ -104,6 +104,7 @@ impl InstanceState {
             queue,
             recipient: message.message().recipient.clone(),
             not_before,
+            is_paced: self.part_rates.applies_to(queue),
             expires_at: self.inbox.expires_at(message),
             attempts: state.attempts,
             bytes: message.size_bytes(),

@@ -177,14 +177,16 @@ impl MessageWindow {
         }
     }
 
-    /// Updates the expiry of the waiting messages of a queue.
-    pub(super) fn refresh_expiry(
+    /// Updates the waiting rows of a part after its state has changed.
+    pub(super) fn refresh(
         &mut self,
         queue: Queue,
+        is_paced: bool,
         expires_at: impl Fn(&MessageRef) -> Timestamp,
         now: Timestamp,
     ) {
         for mut entry in self.window.remove_where(|of| queue.includes(of), LAST) {
+            entry.is_paced = is_paced;
             entry.expires_at = expires_at(&entry.item.message);
             self.window.push(entry, now);
         }

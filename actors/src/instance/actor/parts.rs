@@ -58,6 +58,10 @@ impl InstanceState {
                 self.inbox
                     .on_part_read(batch, &zones, self.cancelled.purged());
                 self.update_part(batch, Some(part), None);
+                // A zone that was forgotten may have been open then.
+                for queue in zones.iter().map(|it| Queue::Zone(batch, it.zone)) {
+                    self.window.set_paused(queue, self.inbox.is_held(queue));
+                }
             }
             None => self.inbox.remove_part(batch),
         }
@@ -106,7 +110,8 @@ impl InstanceState {
         self.requeue_prepared(queue);
         if change == PartChange::Expiry {
             let expires_at = |message: &MessageRef| self.inbox.expires_at(message);
-            self.window.refresh_expiry(queue, expires_at, now);
+            self.window
+                .refresh(queue, self.part_rates.applies_to(queue), expires_at, now);
             self.schedule.request_read();
         }
         if let Some(reply) = reply {

@@ -287,3 +287,13 @@ async fn rate_slows_only_its_batch_and_can_be_changed() {
     seconds(10).await;
     assert_eq!(world.sent_to(CAIRO).len(), 1_000);
 }
+
+#[tokio::test(start_paused = true)]
+async fn slow_batch_holds_up_no_other_to_the_same_people() {
+    let world = like_meta().await;
+    world.run_with(per_minute(1.0), &[RIYADH], 100).await;
+    seconds(2).await;
+    let later = world.run_with(per_minute(1_200.0), &[RIYADH], 100).await;
+    seconds(7).await;
+    assert_eq!(world.rows_with(later, Status::Sent).await, 100);
+}

@@ -14,7 +14,7 @@ use zajil_model::lease::NodeId;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
 
-use super::Campaign;
+use super::{Campaign, set_rules};
 use crate::clock::wall;
 
 pub(super) const AREAS: [(&str, &str); 4] = [
@@ -65,10 +65,7 @@ pub(crate) fn run(seed: u64) -> Result<u64, String> {
                 _ => {}
             }
         }
-        world
-            .nodes
-            .values()
-            .for_each(|process| process.clock.wall_off(ahead));
+        world.set_clocks_ahead(ahead);
         let from = world.random.random_range(0..24);
         let new = (from, (from + world.random.random_range(3..9)) % 24);
         if world.random.random_bool(0.1) {
@@ -100,13 +97,8 @@ pub(crate) fn run(seed: u64) -> Result<u64, String> {
 impl Campaign {
     /// Returns whether every instance has confirmed the rules.
     fn change(&mut self, rules: BatchRules) -> bool {
-        let (account, id) = self.batch;
-        let changed = self.ask(move |engine| async move {
-            let record = engine.batches().record(account, id).await?;
-            let mut settings = record.settings();
-            settings.rules = rules;
-            engine.batches().change(&record, settings).await
-        });
+        let batch = self.batch;
+        let changed = self.ask(move |engine| async move { set_rules(&engine, batch, rules).await });
         matches!(changed, Some(Ok(update)) if update.barrier.missing.is_empty())
     }
 

@@ -323,8 +323,8 @@ impl Store for NodeStore {
 
     async fn clock(&self) -> Result<Option<Timestamp>, StoreError> {
         let wire = self.0.wire.clone();
-        let time = self.ask("read the clock", Lateness::Never, move |_| {
-            crate::clock::wall(wire.now())
+        let time = self.ask("read the clock", Lateness::Never, move |database| {
+            crate::clock::wall(wire.now() + Duration::from_secs(*database.clock_ahead.lock()))
         });
         time.await.map(Some)
     }

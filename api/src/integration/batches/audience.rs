@@ -27,7 +27,9 @@ request_body! {
     }
 }
 
-/// Adds the contacts of a group as rows, with the columns `name` and `label`.
+/// Adds the contacts of a group as rows.
+///
+/// The rows have the columns `name` and `label`.
 ///
 /// It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch.
 /// If the request is interrupted, repeat it: people who have a row count as duplicates.

@@ -49,7 +49,7 @@ request_body! {
     }
 }
 
-/// Changes a draft, or the rules of a batch that is running or paused.
+/// Changes a draft, or the rules of a batch under way.
 ///
 /// After a 200 response, every instance follows the new rules.
 #[utoipa::path(

@@ -9,7 +9,7 @@ use zajil_model::channel_template::{ChannelTemplate, MAX_NAME, TemplateCommand};
 use zajil_model::instance::Instance;
 
 use super::ListedChannelTemplate;
-use crate::auth::{Authorized, Caller, TemplatesGrant};
+use crate::auth::{Authorized, Caller, SharedTemplatesGrant};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
@@ -45,7 +45,7 @@ request_body! {
 )]
 pub(crate) async fn unpause_channel_template(
     State(api): State<ApiState>,
-    caller: Authorized<TemplatesGrant>,
+    caller: Authorized<SharedTemplatesGrant>,
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
@@ -64,7 +64,7 @@ pub(crate) async fn unpause_channel_template(
 )]
 pub(crate) async fn delete_channel_template(
     State(api): State<ApiState>,
-    caller: Authorized<TemplatesGrant>,
+    caller: Authorized<SharedTemplatesGrant>,
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
@@ -97,6 +97,7 @@ pub(super) async fn current(
 /// Returns the template after the change, unless it is deleted.
 pub(super) async fn apply(
     api: &ApiState,
+    caller: &Caller,
     instance: &Arc<Instance>,
     command: TemplateCommand,
     files: Vec<ExampleFile>,
@@ -104,11 +105,19 @@ pub(super) async fn apply(
     if let Some(obstacle) = command.obstacle() {
         return Err(ApiError::WrongState(obstacle.into()));
     }
+    let action = match command {
+        TemplateCommand::Create(_) => "template.created",
+        TemplateCommand::Edit(..) => "template.edited",
+        TemplateCommand::Unpause(_) => "template.unpaused",
+        TemplateCommand::Delete(_) => "template.deleted",
+    };
+    let [name, language] = <[&str; 2]>::from(command.name_and_language()).map(str::to_owned);
     let changed = api
         .engine
         .channel_templates()
         .change(instance, command, files)
         .await?;
+    caller.audit(api, action, name, Some(language)).await;
     Ok(changed.map(|template| ListedChannelTemplate::new(instance, &template)))
 }
 
@@ -122,7 +131,7 @@ async fn change(
     let warnings = report.into_warnings()?;
     let instance = find_in_field(api, caller, &body.instance.0).await?;
     let template = current(api, &instance, &body.name.0, body.language.as_deref()).await?;
-    match apply(api, &instance, command(template), Vec::new()).await? {
+    match apply(api, caller, &instance, command(template), Vec::new()).await? {
         Some(template) => envelope::data(template).warnings(warnings).answer(),
         None => envelope::message_only("Template deleted successfully")
             .warnings(warnings)

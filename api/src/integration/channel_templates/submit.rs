@@ -12,7 +12,7 @@ use zajil_model::instance::Instance;
 
 use super::ListedChannelTemplate;
 use super::change::{apply, current};
-use crate::auth::{Authorized, Caller, TemplatesGrant};
+use crate::auth::{Authorized, Caller, SharedTemplatesGrant};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
@@ -109,7 +109,7 @@ impl FromValue for TemplateCategory {
 )]
 pub(crate) async fn create_channel_template(
     State(api): State<ApiState>,
-    caller: Authorized<TemplatesGrant>,
+    caller: Authorized<SharedTemplatesGrant>,
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
@@ -130,7 +130,14 @@ pub(crate) async fn create_channel_template(
             let error = "is taken in this language: edit that template, or choose another name.";
             return Err(ApiError::field("name", error));
         }
-        let created = apply(&api, &instance, TemplateCommand::Create(draft), files).await?;
+        let created = apply(
+            &api,
+            &caller,
+            &instance,
+            TemplateCommand::Create(draft),
+            files,
+        )
+        .await?;
         envelope::data(created)
             .status(StatusCode::CREATED)
             .warnings(warnings)
@@ -149,7 +156,7 @@ pub(crate) async fn create_channel_template(
 )]
 pub(crate) async fn edit_channel_template(
     State(api): State<ApiState>,
-    caller: Authorized<TemplatesGrant>,
+    caller: Authorized<SharedTemplatesGrant>,
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
@@ -161,7 +168,14 @@ pub(crate) async fn edit_channel_template(
         let category = body.category.unwrap_or(old.category);
         let mut draft = TemplateDraft::new(&old.name, &old.language, category, &body.components.0);
         let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
-        let edited = apply(&api, &instance, TemplateCommand::Edit(old, draft), files).await?;
+        let edited = apply(
+            &api,
+            &caller,
+            &instance,
+            TemplateCommand::Edit(old, draft),
+            files,
+        )
+        .await?;
         envelope::data(edited).warnings(warnings).answer()
     });
     request.run_once(&api, &caller, work).await

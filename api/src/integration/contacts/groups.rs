@@ -36,7 +36,7 @@ request_body! {
     }
 }
 
-/// Lists the groups that have a name, in the order of their names.
+/// Lists the named groups, in the order of their names.
 #[utoipa::path(
     get,
     path = "",
@@ -96,7 +96,7 @@ pub(crate) async fn create_contact_group(
         .await
 }
 
-/// Renames a group, or names a `group_id` of your choice.
+/// Renames a group, or names an id of your choice.
 #[utoipa::path(
     put,
     path = "/{id}",

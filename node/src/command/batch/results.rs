@@ -70,8 +70,15 @@ fn cost(cost: &Value) -> Option<String> {
         text += &format!("Estimated cost: {estimate} {currency}\n");
     }
     if let Some(count @ 1..) = cost["unpriced"].as_u64() {
+        let first = items(&cost["items"]).find(|it| it["price"].is_null())?;
+        let category = format_value(first, "/category");
+        let currency = if cost["currency"].is_null() {
+            " --currency USD"
+        } else {
+            ""
+        };
         text += &format!(
-            "Without a price: {count}. To add one: zajil account set --currency USD --price marketing=PRICE\n"
+            "Without a price: {count}. To add one: zajil account set{currency} --price {category}=PRICE\n"
         );
     }
     Some(text)

@@ -67,6 +67,13 @@ fn text(batch: &Value, now: Timestamp) -> String {
             rows["instance"] = only.clone();
         }
     }
+    if let Some(expiry) = output::relative_time(&batch["expires_at"], now)
+        && batch["eta"].as_str() > batch["expires_at"].as_str()
+    {
+        paragraphs.push(format!(
+            "The time is too short: unsent rows expire at {expiry}.\n"
+        ));
+    }
     paragraphs.extend(pause(&shown["pause"]));
     paragraphs.extend(obstacles(batch).map(|wait| waiting(wait, now)));
     if let Some(rows @ 1..) = batch["held_back"].as_u64() {

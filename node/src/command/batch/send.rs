@@ -150,7 +150,7 @@ pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Res
     }
     ensure!(
         is_wanted,
-        "nothing was sent: batch {id} stays a draft, which you can test, start or cancel"
+        "nothing was sent: `zajil batch start {id}` sends the draft, `zajil batch cancel {id}` ends it"
     );
     let batch = read(client, id).await?;
     if args.no_follow || batch["state"] == "draft" {

@@ -154,6 +154,32 @@ async fn add_details(line: &mut InstanceLine, client: &Client) {
     line.in_flight = instance["in_flight"].as_u64();
     line.rate_now = instance["rate_now"].as_f64();
     line.problems.extend(problems(instance));
+    if line.waiting > 0
+        && let Ok(answer) = client.call_dashboard(Method::GET, "/batches", None).await
+    {
+        let is_own = |batch: &&Value| {
+            array(&batch["instances"])
+                .iter()
+                .any(|it| it["id"] == line.id)
+        };
+        line.problems.extend(
+            array(&answer["data"]["data"])
+                .iter()
+                .filter(is_own)
+                .filter_map(delay),
+        );
+    }
+}
+
+/// Returns why the rows of a batch may wait although their instance could send.
+fn delay(batch: &Value) -> Option<String> {
+    let why = match batch["state"].as_str()? {
+        "paused" => "is paused",
+        "running" if batch["sending_hours"].is_object() => "has sending hours",
+        "running" if batch["rate"].is_object() => "has a rate",
+        _ => return None,
+    };
+    Some(format!("batch {} {why}", batch["id"]))
 }
 
 fn warning(kind: &Value) -> String {

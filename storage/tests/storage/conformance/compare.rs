@@ -7,6 +7,7 @@ use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::Queue;
 use zajil_model::time::{Day, Timestamp};
+use zajil_model::zone::Zone;
 use zajil_storage::{
     ExpiryRange, ListFilter, ListRequest, MessageRecord, StoreError, Totals, TotalsFilter,
 };
@@ -18,8 +19,16 @@ use crate::conformance::world::{START, World, account, instance, part, phone};
 pub(crate) const INSTANCES: u64 = 3;
 
 /// Queues in random histories.
-pub(crate) fn queues() -> [Queue; 4] {
-    [Queue::High, Queue::Normal, part(0), part(1)]
+pub(crate) fn queues() -> [Queue; 6] {
+    let zone = |of, number| Queue::Zone(part(of).batch().unwrap(), Zone(number));
+    [
+        Queue::High,
+        Queue::Normal,
+        part(0),
+        part(1),
+        zone(0, 300),
+        zone(1, 0),
+    ]
 }
 
 pub(crate) async fn assert_matches_model(world: &World, naive: &Naive) {
@@ -92,7 +101,13 @@ async fn totals(world: &World, naive: &Naive) {
         let without_examples = |totals: Totals| {
             let failures = totals.failures.iter().map(|it| (it.failure, it.count));
             let failures: Vec<_> = failures.collect();
-            (totals.all, totals.by_instance, totals.held_back, failures)
+            (
+                totals.all,
+                totals.by_instance,
+                totals.held_back,
+                failures,
+                totals.results,
+            )
         };
         let expected = without_examples(naive.totals(&filter));
         assert_eq!(without_examples(found), expected, "totals of {filter:?}");
@@ -202,7 +217,9 @@ async fn recipients(world: &World, naive: &Naive, of: u64) {
     let expected: Vec<_> = naive
         .messages
         .iter()
-        .filter(|(_, known)| (known.chunk.instance, known.chunk.queue) == (instance(of), part(0)))
+        .filter(|(_, known)| {
+            (known.chunk.instance, known.chunk.queue.batch()) == (instance(of), Some(batch))
+        })
         .map(|(id, known)| (*id, known.chunk.messages[known.index].recipient.clone()))
         .collect();
     let mut found = Vec::new();

@@ -6,6 +6,7 @@ use proptest::prelude::*;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::{MessageEvent, Outcome};
 use zajil_model::refusal::{Failure, Reason};
+use zajil_model::results::{ButtonKey, Charge, MessageResult};
 use zajil_model::time::Timestamp;
 use zajil_storage::cql::SHARD_MEMORY_BUDGETS;
 use zajil_storage::{Budgets, Entry};
@@ -38,13 +39,13 @@ pub(crate) enum Step {
 }
 
 pub(crate) fn step() -> impl Strategy<Value = Step> {
-    let queue = 0..4_usize;
+    let queue = 0..queues().len();
     let due = prop::collection::vec(0..400_u16, 0..4);
     prop_oneof![
         5 => (0..INSTANCES, queue.clone(), 1..60_u64, due, any::<bool>()).prop_map(
             |(of, queue, count, due, bulk)| Step::Accept { of, queue, count, due, bulk }
         ),
-        6 => prop::collection::vec((any::<prop::sample::Index>(), 0..13_u8), 1..60)
+        6 => prop::collection::vec((any::<prop::sample::Index>(), 0..17_u8), 1..60)
             .prop_map(|picks| Step::Events { picks }),
         1 => (0..INSTANCES, prop::option::of(queue), any::<prop::sample::Index>())
             .prop_map(|(of, queue, last)| Step::CancelAll { of, queue, last }),
@@ -75,6 +76,10 @@ fn event(kind: u8, at: Timestamp) -> MessageEvent {
         9 => MessageEvent::Expired,
         10 => MessageEvent::Cancelled,
         11 => MessageEvent::Suppressed,
+        12 => MessageEvent::Result(MessageResult::Replied),
+        13 => MessageEvent::Result(MessageResult::OptedOut),
+        14 => MessageEvent::Result(MessageResult::Tapped(ButtonKey::of("Yes"))),
+        15 => MessageEvent::Result(MessageResult::Billed(Charge::from_bytes(*b"\x01SA"))),
         _ => MessageEvent::Unknown,
     }
 }

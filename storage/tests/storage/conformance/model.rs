@@ -61,7 +61,7 @@ impl Naive {
             .messages
             .range(..=last)
             .filter(|(_, known)| known.chunk.instance == instance)
-            .filter(|(_, known)| queue.is_none_or(|queue| known.chunk.queue == queue))
+            .filter(|(_, known)| queue.is_none_or(|queue| queue.includes(known.chunk.queue)))
             .filter(|(_, known)| matches!(known.state.status, Status::Scheduled | Status::Pending))
             .map(|(id, _)| *id)
             .collect();
@@ -97,7 +97,7 @@ impl Naive {
                 let counted = chunk.instance == *instance
                     && filter
                         .batch
-                        .is_none_or(|batch| chunk.queue == Queue::Part(batch))
+                        .is_none_or(|batch| chunk.queue.batch() == Some(batch))
                     && filter.from.is_none_or(|from| day >= from)
                     && filter.to.is_none_or(|to| day < to);
                 if counted {
@@ -105,6 +105,11 @@ impl Naive {
                     totals.all[known.state.status as usize] += 1;
                 }
                 if counted && filter.batch.is_some() {
+                    known
+                        .state
+                        .results
+                        .all()
+                        .for_each(|result| totals.results.add(result, 1));
                     totals.held_back += u64::from(known.state.held_back);
                     if let Some(failure) = known.state.final_failure() {
                         totals.failures.add(FailureCount {

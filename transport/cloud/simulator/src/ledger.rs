@@ -35,6 +35,8 @@ pub struct LedgerLine {
     pub code: u32,
     /// Whether the recipient gets the message of this request. An accepted message may still fail.
     pub shown: bool,
+    /// Price category, if the recipient gets the message.
+    pub billed: Option<String>,
 }
 
 /// Reads a ledger from the oldest line. Skips an incomplete last line.

@@ -117,5 +117,9 @@ fn ledger_line(
         accepted: accepted.is_ok(),
         code: accepted.err().map_or(0, |error| error.code),
         shown: accepted.is_ok_and(|one| one.faults.reaches()),
+        billed: accepted
+            .ok()
+            .filter(|one| one.faults.reaches())
+            .map(|one| one.message.category.to_owned()),
     }
 }

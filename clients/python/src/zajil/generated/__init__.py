@@ -28,9 +28,11 @@ __all__ = [
     "ApiKeyError",
     "ApiAttributeError",
     "ApiException",
+    "Audience",
     "AutoPause",
     "Ban",
     "Batch",
+    "BatchChange",
     "BatchDetail",
     "BatchDetailResponse",
     "BatchPage",
@@ -38,12 +40,14 @@ __all__ = [
     "BatchPause",
     "BatchState",
     "BatchTemplate",
+    "BatchTest",
     "BatchWait",
     "BulkMessage",
     "BulkResult",
     "BulkSent",
     "BulkSentResponse",
     "ButtonBody",
+    "ButtonTaps",
     "Change",
     "ChangeReason",
     "ChangeScope",
@@ -53,6 +57,8 @@ __all__ = [
     "ChangesResponse",
     "ChannelTemplate",
     "ChannelTemplateListResponse",
+    "ChannelTemplateResponse",
+    "ChannelWarning",
     "ChatQuota",
     "CheckedNumber",
     "CheckedNumberListResponse",
@@ -61,9 +67,15 @@ __all__ = [
     "Contact",
     "ContactBody",
     "ContactChange",
+    "ContactGroup",
+    "ContactGroupListResponse",
+    "ContactGroupName",
+    "ContactGroupResponse",
     "ContactPage",
     "ContactPageResponse",
     "ContactResponse",
+    "Cost",
+    "CostItem",
     "CurrentKey",
     "CurrentQuota",
     "DeliveryAttempt",
@@ -72,6 +84,7 @@ __all__ = [
     "DisabledReason",
     "Done",
     "Duplicates",
+    "EditChannelTemplate",
     "ErrorCode",
     "EventType",
     "FailedRows",
@@ -126,7 +139,9 @@ __all__ = [
     "MessageStatuses",
     "MessageStatusesResponse",
     "MessageType",
+    "NamedChannelTemplate",
     "NewBatch",
+    "NewChannelTemplate",
     "NewContact",
     "NewRetry",
     "NewSuppression",
@@ -152,6 +167,7 @@ __all__ = [
     "Preview",
     "PreviewCounts",
     "PreviewResponse",
+    "PriceCategory",
     "Priority",
     "Purpose",
     "QueueDepth",
@@ -174,6 +190,8 @@ __all__ = [
     "SendPoll",
     "SendReaction",
     "SendTemplate",
+    "SendingHours",
+    "SendingWindow",
     "SentMessage",
     "SentMessageResponse",
     "SentPoll",
@@ -198,6 +216,9 @@ __all__ = [
     "TemplatePageResponse",
     "TemplateResponse",
     "TemplateStatus",
+    "TestMessage",
+    "TestMessageListResponse",
+    "TimeZoneRows",
     "TransportSettings",
     "TypingNotice",
     "TypingState",
@@ -209,6 +230,7 @@ __all__ = [
     "VotesResponse",
     "Wait",
     "WaitReason",
+    "WarningKind",
     "Webhook",
     "WebhookChange",
     "WebhookDelivery",
@@ -220,6 +242,7 @@ __all__ = [
     "WebhookResend",
     "WebhookResponse",
     "WebhookTest",
+    "Weekday",
 ]
 
 # import apis into sdk package
@@ -246,9 +269,11 @@ from zajil.generated.exceptions import ApiAttributeError as ApiAttributeError
 from zajil.generated.exceptions import ApiException as ApiException
 
 # import models into sdk package
+from zajil.generated.models.audience import Audience as Audience
 from zajil.generated.models.auto_pause import AutoPause as AutoPause
 from zajil.generated.models.ban import Ban as Ban
 from zajil.generated.models.batch import Batch as Batch
+from zajil.generated.models.batch_change import BatchChange as BatchChange
 from zajil.generated.models.batch_detail import BatchDetail as BatchDetail
 from zajil.generated.models.batch_detail_response import BatchDetailResponse as BatchDetailResponse
 from zajil.generated.models.batch_page import BatchPage as BatchPage
@@ -256,12 +281,14 @@ from zajil.generated.models.batch_page_response import BatchPageResponse as Batc
 from zajil.generated.models.batch_pause import BatchPause as BatchPause
 from zajil.generated.models.batch_state import BatchState as BatchState
 from zajil.generated.models.batch_template import BatchTemplate as BatchTemplate
+from zajil.generated.models.batch_test import BatchTest as BatchTest
 from zajil.generated.models.batch_wait import BatchWait as BatchWait
 from zajil.generated.models.bulk_message import BulkMessage as BulkMessage
 from zajil.generated.models.bulk_result import BulkResult as BulkResult
 from zajil.generated.models.bulk_sent import BulkSent as BulkSent
 from zajil.generated.models.bulk_sent_response import BulkSentResponse as BulkSentResponse
 from zajil.generated.models.button_body import ButtonBody as ButtonBody
+from zajil.generated.models.button_taps import ButtonTaps as ButtonTaps
 from zajil.generated.models.change import Change as Change
 from zajil.generated.models.change_reason import ChangeReason as ChangeReason
 from zajil.generated.models.change_scope import ChangeScope as ChangeScope
@@ -271,6 +298,8 @@ from zajil.generated.models.changes import Changes as Changes
 from zajil.generated.models.changes_response import ChangesResponse as ChangesResponse
 from zajil.generated.models.channel_template import ChannelTemplate as ChannelTemplate
 from zajil.generated.models.channel_template_list_response import ChannelTemplateListResponse as ChannelTemplateListResponse
+from zajil.generated.models.channel_template_response import ChannelTemplateResponse as ChannelTemplateResponse
+from zajil.generated.models.channel_warning import ChannelWarning as ChannelWarning
 from zajil.generated.models.chat_quota import ChatQuota as ChatQuota
 from zajil.generated.models.checked_number import CheckedNumber as CheckedNumber
 from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse as CheckedNumberListResponse
@@ -279,9 +308,15 @@ from zajil.generated.models.connection_status import ConnectionStatus as Connect
 from zajil.generated.models.contact import Contact as Contact
 from zajil.generated.models.contact_body import ContactBody as ContactBody
 from zajil.generated.models.contact_change import ContactChange as ContactChange
+from zajil.generated.models.contact_group import ContactGroup as ContactGroup
+from zajil.generated.models.contact_group_list_response import ContactGroupListResponse as ContactGroupListResponse
+from zajil.generated.models.contact_group_name import ContactGroupName as ContactGroupName
+from zajil.generated.models.contact_group_response import ContactGroupResponse as ContactGroupResponse
 from zajil.generated.models.contact_page import ContactPage as ContactPage
 from zajil.generated.models.contact_page_response import ContactPageResponse as ContactPageResponse
 from zajil.generated.models.contact_response import ContactResponse as ContactResponse
+from zajil.generated.models.cost import Cost as Cost
+from zajil.generated.models.cost_item import CostItem as CostItem
 from zajil.generated.models.current_key import CurrentKey as CurrentKey
 from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
 from zajil.generated.models.delivery_attempt import DeliveryAttempt as DeliveryAttempt
@@ -290,6 +325,7 @@ from zajil.generated.models.direction import Direction as Direction
 from zajil.generated.models.disabled_reason import DisabledReason as DisabledReason
 from zajil.generated.models.done import Done as Done
 from zajil.generated.models.duplicates import Duplicates as Duplicates
+from zajil.generated.models.edit_channel_template import EditChannelTemplate as EditChannelTemplate
 from zajil.generated.models.error_code import ErrorCode as ErrorCode
 from zajil.generated.models.event_type import EventType as EventType
 from zajil.generated.models.failed_rows import FailedRows as FailedRows
@@ -344,7 +380,9 @@ from zajil.generated.models.message_status_response import MessageStatusResponse
 from zajil.generated.models.message_statuses import MessageStatuses as MessageStatuses
 from zajil.generated.models.message_statuses_response import MessageStatusesResponse as MessageStatusesResponse
 from zajil.generated.models.message_type import MessageType as MessageType
+from zajil.generated.models.named_channel_template import NamedChannelTemplate as NamedChannelTemplate
 from zajil.generated.models.new_batch import NewBatch as NewBatch
+from zajil.generated.models.new_channel_template import NewChannelTemplate as NewChannelTemplate
 from zajil.generated.models.new_contact import NewContact as NewContact
 from zajil.generated.models.new_retry import NewRetry as NewRetry
 from zajil.generated.models.new_suppression import NewSuppression as NewSuppression
@@ -370,6 +408,7 @@ from zajil.generated.models.pong import Pong as Pong
 from zajil.generated.models.preview import Preview as Preview
 from zajil.generated.models.preview_counts import PreviewCounts as PreviewCounts
 from zajil.generated.models.preview_response import PreviewResponse as PreviewResponse
+from zajil.generated.models.price_category import PriceCategory as PriceCategory
 from zajil.generated.models.priority import Priority as Priority
 from zajil.generated.models.purpose import Purpose as Purpose
 from zajil.generated.models.queue_depth import QueueDepth as QueueDepth
@@ -392,6 +431,8 @@ from zajil.generated.models.send_message import SendMessage as SendMessage
 from zajil.generated.models.send_poll import SendPoll as SendPoll
 from zajil.generated.models.send_reaction import SendReaction as SendReaction
 from zajil.generated.models.send_template import SendTemplate as SendTemplate
+from zajil.generated.models.sending_hours import SendingHours as SendingHours
+from zajil.generated.models.sending_window import SendingWindow as SendingWindow
 from zajil.generated.models.sent_message import SentMessage as SentMessage
 from zajil.generated.models.sent_message_response import SentMessageResponse as SentMessageResponse
 from zajil.generated.models.sent_poll import SentPoll as SentPoll
@@ -416,6 +457,9 @@ from zajil.generated.models.template_page import TemplatePage as TemplatePage
 from zajil.generated.models.template_page_response import TemplatePageResponse as TemplatePageResponse
 from zajil.generated.models.template_response import TemplateResponse as TemplateResponse
 from zajil.generated.models.template_status import TemplateStatus as TemplateStatus
+from zajil.generated.models.test_message import TestMessage as TestMessage
+from zajil.generated.models.test_message_list_response import TestMessageListResponse as TestMessageListResponse
+from zajil.generated.models.time_zone_rows import TimeZoneRows as TimeZoneRows
 from zajil.generated.models.transport_settings import TransportSettings as TransportSettings
 from zajil.generated.models.typing_notice import TypingNotice as TypingNotice
 from zajil.generated.models.typing_state import TypingState as TypingState
@@ -427,6 +471,7 @@ from zajil.generated.models.votes import Votes as Votes
 from zajil.generated.models.votes_response import VotesResponse as VotesResponse
 from zajil.generated.models.wait import Wait as Wait
 from zajil.generated.models.wait_reason import WaitReason as WaitReason
+from zajil.generated.models.warning_kind import WarningKind as WarningKind
 from zajil.generated.models.webhook import Webhook as Webhook
 from zajil.generated.models.webhook_change import WebhookChange as WebhookChange
 from zajil.generated.models.webhook_delivery import WebhookDelivery as WebhookDelivery
@@ -438,4 +483,5 @@ from zajil.generated.models.webhook_page_response import WebhookPageResponse as 
 from zajil.generated.models.webhook_resend import WebhookResend as WebhookResend
 from zajil.generated.models.webhook_response import WebhookResponse as WebhookResponse
 from zajil.generated.models.webhook_test import WebhookTest as WebhookTest
+from zajil.generated.models.weekday import Weekday as Weekday
 

@@ -4,8 +4,11 @@
 
 import * as runtime from '../runtime.js';
 import type {
+    Audience,
+    BatchChange,
     BatchDetailResponse,
     BatchPageResponse,
+    BatchTest,
     Failure,
     HiddenRows,
     MessageListResponse,
@@ -14,8 +17,24 @@ import type {
     PreviewResponse,
     RetryPreviewResponse,
     Status,
+    TestMessageListResponse,
     UploadResultResponse,
 } from '../models/index.js';
+
+export interface AddBatchAudienceRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: Audience;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
 
 export interface CancelBatchRequest {
     /**
@@ -195,6 +214,32 @@ export interface StartBatchRequest {
     idempotencyKey?: string;
 }
 
+export interface TestBatchRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: BatchTest;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface UpdateBatchRequest {
+    /**
+     * The id of the batch
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: BatchChange;
+}
+
 export interface UploadRecipientsRequest {
     /**
      * The id of the batch
@@ -230,6 +275,71 @@ export interface UploadRecipientsRequest {
  * 
  */
 export class BatchesApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for addBatchAudience without sending the request
+     */
+    async addBatchAudienceRequestOpts(requestParameters: AddBatchAudienceRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling addBatchAudience().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling addBatchAudience().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}/audience`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * The rows have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * Adds the contacts of a group as rows.
+     */
+    async addBatchAudienceRaw(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<UploadResultResponse>> {
+        const requestOptions = await this.addBatchAudienceRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * The rows have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * Adds the contacts of a group as rows.
+     */
+    async addBatchAudience(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<UploadResultResponse> {
+        const response = await this.addBatchAudienceRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for cancelBatch without sending the request
@@ -1060,6 +1170,132 @@ export class BatchesApi extends runtime.BaseAPI {
      */
     async startBatch(requestParameters: StartBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
         const response = await this.startBatchRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for testBatch without sending the request
+     */
+    async testBatchRequestOpts(requestParameters: TestBatchRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling testBatch().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling testBatch().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}/test`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the batch, and are not in its figures.
+     * Sends the message of one row to up to five people.
+     */
+    async testBatchRaw(requestParameters: TestBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<TestMessageListResponse>> {
+        const requestOptions = await this.testBatchRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the rules of the batch, and are not in its figures.
+     * Sends the message of one row to up to five people.
+     */
+    async testBatch(requestParameters: TestBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<TestMessageListResponse> {
+        const response = await this.testBatchRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for updateBatch without sending the request
+     */
+    async updateBatchRequestOpts(requestParameters: UpdateBatchRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling updateBatch().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling updateBatch().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/{id}`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'PATCH',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * After a 200 response, every instance follows the new rules.
+     * Changes a draft, or the rules of a batch under way.
+     */
+    async updateBatchRaw(requestParameters: UpdateBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<BatchDetailResponse>> {
+        const requestOptions = await this.updateBatchRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * After a 200 response, every instance follows the new rules.
+     * Changes a draft, or the rules of a batch under way.
+     */
+    async updateBatch(requestParameters: UpdateBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<BatchDetailResponse> {
+        const response = await this.updateBatchRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

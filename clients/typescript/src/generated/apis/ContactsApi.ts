@@ -5,6 +5,9 @@
 import * as runtime from '../runtime.js';
 import type {
     ContactChange,
+    ContactGroupListResponse,
+    ContactGroupName,
+    ContactGroupResponse,
     ContactPageResponse,
     ContactResponse,
     Done,
@@ -25,9 +28,27 @@ export interface CreateContactRequest {
     idempotencyKey?: string;
 }
 
+export interface CreateContactGroupRequest {
+    /**
+     * 
+     */
+    body: ContactGroupName;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
 export interface DeleteContactRequest {
     /**
      * The id of the contact
+     */
+    id: number;
+}
+
+export interface DeleteContactGroupRequest {
+    /**
+     * The id of the group
      */
     id: number;
 }
@@ -87,6 +108,17 @@ export interface ListContactsRequest {
      * Only contacts with this group_id
      */
     group_id?: number;
+}
+
+export interface NameContactGroupRequest {
+    /**
+     * The id of the group
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: ContactGroupName;
 }
 
 export interface ReplaceContactRequest {
@@ -174,6 +206,63 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for createContactGroup without sending the request
+     */
+    async createContactGroupRequestOpts(requestParameters: CreateContactGroupRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling createContactGroup().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Give its id to contacts as their `group_id`.
+     * Creates a group.
+     */
+    async createContactGroupRaw(requestParameters: CreateContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactGroupResponse>> {
+        const requestOptions = await this.createContactGroupRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Give its id to contacts as their `group_id`.
+     * Creates a group.
+     */
+    async createContactGroup(requestParameters: CreateContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactGroupResponse> {
+        const response = await this.createContactGroupRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for deleteContact without sending the request
      */
     async deleteContactRequestOpts(requestParameters: DeleteContactRequest): Promise<runtime.RequestOpts> {
@@ -219,6 +308,57 @@ export class ContactsApi extends runtime.BaseAPI {
      */
     async deleteContact(requestParameters: DeleteContactRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
         const response = await this.deleteContactRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for deleteContactGroup without sending the request
+     */
+    async deleteContactGroupRequestOpts(requestParameters: DeleteContactGroupRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling deleteContactGroup().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups/{id}`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'DELETE',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Its contacts stay, and keep their `group_id`.
+     * Deletes the name of a group.
+     */
+    async deleteContactGroupRaw(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
+        const requestOptions = await this.deleteContactGroupRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Its contacts stay, and keep their `group_id`.
+     * Deletes the name of a group.
+     */
+    async deleteContactGroup(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
+        const response = await this.deleteContactGroupRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -345,6 +485,47 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for listContactGroups without sending the request
+     */
+    async listContactGroupsRequestOpts(): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Lists the named groups, in the order of their names.
+     */
+    async listContactGroupsRaw(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactGroupListResponse>> {
+        const requestOptions = await this.listContactGroupsRequestOpts();
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Lists the named groups, in the order of their names.
+     */
+    async listContactGroups(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactGroupListResponse> {
+        const response = await this.listContactGroupsRaw(initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for listContacts without sending the request
      */
     async listContactsRequestOpts(requestParameters: ListContactsRequest): Promise<runtime.RequestOpts> {
@@ -402,6 +583,65 @@ export class ContactsApi extends runtime.BaseAPI {
      */
     async listContacts(requestParameters: ListContactsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactPageResponse> {
         const response = await this.listContactsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for nameContactGroup without sending the request
+     */
+    async nameContactGroupRequestOpts(requestParameters: NameContactGroupRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling nameContactGroup().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling nameContactGroup().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups/{id}`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'PUT',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Renames a group, or names an id of your choice.
+     */
+    async nameContactGroupRaw(requestParameters: NameContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactGroupResponse>> {
+        const requestOptions = await this.nameContactGroupRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Renames a group, or names an id of your choice.
+     */
+    async nameContactGroup(requestParameters: NameContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactGroupResponse> {
+        const response = await this.nameContactGroupRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

@@ -115,7 +115,7 @@ export interface ListChangesRequest {
      */
     limit?: number;
     /**
-     * Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out
+     * Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out
      */
     types?: string;
 }
@@ -409,7 +409,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
      * Deletes a sent message for everyone.
      */
     async deleteMessageRaw(requestParameters: DeleteMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
@@ -420,7 +420,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
      * Deletes a sent message for everyone.
      */
     async deleteMessage(requestParameters: DeleteMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {
@@ -474,7 +474,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
      * Replaces a text that was sent in the last 15 minutes.
      */
     async editMessageRaw(requestParameters: EditMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
@@ -485,7 +485,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+     * The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
      * Replaces a text that was sent in the last 15 minutes.
      */
     async editMessage(requestParameters: EditMessageRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {
@@ -1098,7 +1098,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably.
      * Sends a text message with buttons.
      */
     async sendButtonsRaw(requestParameters: SendButtonsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
@@ -1109,7 +1109,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably.
      * Sends a text message with buttons.
      */
     async sendButtons(requestParameters: SendButtonsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {
@@ -1155,7 +1155,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably.
      * Sends contacts that the recipient can save.
      */
     async sendContactRaw(requestParameters: SendContactRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
@@ -1166,7 +1166,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably.
      * Sends contacts that the recipient can save.
      */
     async sendContact(requestParameters: SendContactRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {
@@ -1269,7 +1269,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably.
      * Sends a location.
      */
     async sendLocationRaw(requestParameters: SendLocationRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
@@ -1280,7 +1280,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably.
      * Sends a location.
      */
     async sendLocation(requestParameters: SendLocationRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {
@@ -1554,7 +1554,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably. The instance needs the channel `cloud` or `simulator`.
      * Sends a template that WhatsApp approved.
      */
     async sendTemplateRaw(requestParameters: SendTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<SentMessageResponse>> {
@@ -1565,7 +1565,7 @@ export class MessagesApi extends runtime.BaseAPI {
     }
 
     /**
-     * A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * A 201 response means the message is stored durably. The instance needs the channel `cloud` or `simulator`.
      * Sends a template that WhatsApp approved.
      */
     async sendTemplate(requestParameters: SendTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<SentMessageResponse> {

@@ -5,18 +5,56 @@
 import * as runtime from '../runtime.js';
 import type {
     ChannelTemplateListResponse,
+    ChannelTemplateResponse,
+    Done,
+    EditChannelTemplate,
     Failure,
+    NamedChannelTemplate,
+    NewChannelTemplate,
     NewTemplate,
     SyncTemplates,
     TemplatePageResponse,
     TemplateResponse,
 } from '../models/index.js';
 
+export interface CreateChannelTemplateRequest {
+    /**
+     * 
+     */
+    body: NewChannelTemplate;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
 export interface CreateTemplateRequest {
     /**
      * 
      */
     body: NewTemplate;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface DeleteChannelTemplateRequest {
+    /**
+     * 
+     */
+    body: NamedChannelTemplate;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
+export interface EditChannelTemplateRequest {
+    /**
+     * 
+     */
+    body: EditChannelTemplate;
     /**
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
@@ -59,10 +97,78 @@ export interface SyncChannelTemplatesRequest {
     body: SyncTemplates;
 }
 
+export interface UnpauseChannelTemplateRequest {
+    /**
+     * 
+     */
+    body: NamedChannelTemplate;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
+
 /**
  * 
  */
 export class TemplatesApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for createChannelTemplate without sending the request
+     */
+    async createChannelTemplateRequestOpts(requestParameters: CreateChannelTemplateRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling createChannelTemplate().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/channel-templates`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Zajil checks Meta\'s rules first. The template can be sent when its `status` is `approved`.
+     * Creates a template at the channel of an instance.
+     */
+    async createChannelTemplateRaw(requestParameters: CreateChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ChannelTemplateResponse>> {
+        const requestOptions = await this.createChannelTemplateRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Zajil checks Meta\'s rules first. The template can be sent when its `status` is `approved`.
+     * Creates a template at the channel of an instance.
+     */
+    async createChannelTemplate(requestParameters: CreateChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ChannelTemplateResponse> {
+        const response = await this.createChannelTemplateRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for createTemplate without sending the request
@@ -116,6 +222,120 @@ export class TemplatesApi extends runtime.BaseAPI {
      */
     async createTemplate(requestParameters: CreateTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<TemplateResponse> {
         const response = await this.createTemplateRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for deleteChannelTemplate without sending the request
+     */
+    async deleteChannelTemplateRequestOpts(requestParameters: DeleteChannelTemplateRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling deleteChannelTemplate().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/channel-templates/delete`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * No number of the business account can send it any more. Meta blocks the name of an approved template for 30 days.
+     * Deletes one language of a template at its channel.
+     */
+    async deleteChannelTemplateRaw(requestParameters: DeleteChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
+        const requestOptions = await this.deleteChannelTemplateRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * No number of the business account can send it any more. Meta blocks the name of an approved template for 30 days.
+     * Deletes one language of a template at its channel.
+     */
+    async deleteChannelTemplate(requestParameters: DeleteChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
+        const response = await this.deleteChannelTemplateRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for editChannelTemplate without sending the request
+     */
+    async editChannelTemplateRequestOpts(requestParameters: EditChannelTemplateRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling editChannelTemplate().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/channel-templates/edit`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Meta reviews it again. It allows one edit of an approved template a day, and ten in 30 days.
+     * Replaces the content of a template at its channel.
+     */
+    async editChannelTemplateRaw(requestParameters: EditChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ChannelTemplateResponse>> {
+        const requestOptions = await this.editChannelTemplateRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Meta reviews it again. It allows one edit of an approved template a day, and ten in 30 days.
+     * Replaces the content of a template at its channel.
+     */
+    async editChannelTemplate(requestParameters: EditChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ChannelTemplateResponse> {
+        const response = await this.editChannelTemplateRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -302,7 +522,7 @@ export class TemplatesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * The instance needs the channel `cloud`, or `simulator`, which has sample templates.
      * Reads the templates of an instance from its channel.
      */
     async syncChannelTemplatesRaw(requestParameters: SyncChannelTemplatesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ChannelTemplateListResponse>> {
@@ -313,11 +533,68 @@ export class TemplatesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+     * The instance needs the channel `cloud`, or `simulator`, which has sample templates.
      * Reads the templates of an instance from its channel.
      */
     async syncChannelTemplates(requestParameters: SyncChannelTemplatesRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ChannelTemplateListResponse> {
         const response = await this.syncChannelTemplatesRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for unpauseChannelTemplate without sending the request
+     */
+    async unpauseChannelTemplateRequestOpts(requestParameters: UnpauseChannelTemplateRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling unpauseChannelTemplate().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/channel-templates/unpause`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Messages that wait for the template are then sent. An approved template stays as it is.
+     * Ends the pause of a template.
+     */
+    async unpauseChannelTemplateRaw(requestParameters: UnpauseChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ChannelTemplateResponse>> {
+        const requestOptions = await this.unpauseChannelTemplateRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Messages that wait for the template are then sent. An approved template stays as it is.
+     * Ends the pause of a template.
+     */
+    async unpauseChannelTemplate(requestParameters: UnpauseChannelTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ChannelTemplateResponse> {
+        const response = await this.unpauseChannelTemplateRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

@@ -1,6 +1,17 @@
 /* tslint:disable */
 /* eslint-disable */
 /**
+ * The contacts that become rows.
+ * @export
+ * @interface Audience
+ */
+export interface Audience {
+    /**
+     * Id of their group.
+     */
+    group_id: number;
+}
+/**
  * Rules that pause a batch until you resume it. One rule needs no setting: every batch pauses when
  * nearly all of its recent rows fail for one reason that is not about the person.
  * @export
@@ -80,6 +91,10 @@ export interface Batch {
      */
     duplicates: Duplicates;
     /**
+     * Time at which unsent rows expire.
+     */
+    end_at?: string | null;
+    /**
      * Time at which the batch was finished or cancelled.
      */
     ended_at?: string | null;
@@ -105,6 +120,10 @@ export interface Batch {
      */
     on_ambiguous: OnAmbiguous;
     /**
+     * Highest rate of all its instances together.
+     */
+    rate?: Rate | null;
+    /**
      * Column of the lists that contains the phone numbers, if the batch names one.
      */
     recipient_column?: string | null;
@@ -116,6 +135,10 @@ export interface Batch {
      * Whether the batch accepts no more rows.
      */
     sealed: boolean;
+    /**
+     * Local times at which rows are sent.
+     */
+    sending_hours?: SendingHours | null;
     /**
      * Time at which the batch starts automatically.
      */
@@ -135,6 +158,41 @@ export interface Batch {
 }
 
 
+/**
+ * Fields of a batch to change. `null` removes a time or a rule.
+ * @export
+ * @interface BatchChange
+ */
+export interface BatchChange {
+    /**
+     * Replaces all your own rules for pausing the batch.
+     */
+    auto_pause?: AutoPause | null;
+    /**
+     * Target completion time.
+     */
+    deadline?: string | null;
+    /**
+     * Time at which unsent rows expire, even during a pause.
+     */
+    end_at?: string | null;
+    /**
+     * Name for your reference.
+     */
+    name?: string | null;
+    /**
+     * Highest rate of all its instances together.
+     */
+    rate?: Rate | null;
+    /**
+     * Local times at which rows are sent. Their zones cannot change once there are rows.
+     */
+    sending_hours?: SendingHours | null;
+    /**
+     * Time at which a draft starts automatically, at most 30 days after its creation.
+     */
+    start_at?: string | null;
+}
 /**
  * A batch with its progress.
  * @export
@@ -162,6 +220,10 @@ export interface BatchDetail {
      */
     duplicates: Duplicates;
     /**
+     * Time at which unsent rows expire.
+     */
+    end_at?: string | null;
+    /**
      * Time at which the batch was finished or cancelled.
      */
     ended_at?: string | null;
@@ -187,6 +249,10 @@ export interface BatchDetail {
      */
     on_ambiguous: OnAmbiguous;
     /**
+     * Highest rate of all its instances together.
+     */
+    rate?: Rate | null;
+    /**
      * Column of the lists that contains the phone numbers, if the batch names one.
      */
     recipient_column?: string | null;
@@ -198,6 +264,10 @@ export interface BatchDetail {
      * Whether the batch accepts no more rows.
      */
     sealed: boolean;
+    /**
+     * Local times at which rows are sent.
+     */
+    sending_hours?: SendingHours | null;
     /**
      * Time at which the batch starts automatically.
      */
@@ -215,9 +285,17 @@ export interface BatchDetail {
      */
     ttl: number;
     /**
+     * Rows by the first button that their recipient tapped.
+     */
+    button_taps?: Array<ButtonTaps>;
+    /**
      * Number of messages with each status.
      */
     by_status: { [key: string]: number; };
+    /**
+     * What Meta charges for the rows that are delivered so far.
+     */
+    cost?: Cost | null;
     /**
      * Rows that were skipped because their recipient has an earlier row.
      */
@@ -227,6 +305,10 @@ export interface BatchDetail {
      * end is not known.
      */
     eta?: string | null;
+    /**
+     * When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.
+     */
+    expires_at?: string | null;
     /**
      * Failed rows by reason and error code, the most frequent first.
      */
@@ -239,6 +321,10 @@ export interface BatchDetail {
      * With status 202: the instances that have not confirmed the change yet.
      */
     missing?: Array<string>;
+    /**
+     * Rows whose recipient then opted out.
+     */
+    opt_outs?: number;
     /**
      * Why the batch is paused.
      */
@@ -256,6 +342,10 @@ export interface BatchDetail {
      */
     refused: number;
     /**
+     * Rows whose recipient wrote back or tapped a button.
+     */
+    replies?: number;
+    /**
      * Ids of the batches that send its rows again, oldest first.
      */
     retries?: Array<number>;
@@ -271,6 +361,10 @@ export interface BatchDetail {
      * Rows that became messages.
      */
     taken: number;
+    /**
+     * Unsettled rows by time zone, if the batch has sending hours.
+     */
+    time_zones?: Array<TimeZoneRows>;
     /**
      * What the unsettled rows of each instance wait for.
      */
@@ -457,6 +551,11 @@ export type BatchState = typeof BatchState[keyof typeof BatchState];
  */
 export interface BatchTemplate {
     /**
+     * Parameters in Meta's own format, in place of `parameters`: for carousels, limited-time
+     * offers and products. `{{column}}` in a string inserts the value of a column.
+     */
+    components?: Array<object> | null;
+    /**
      * Language of the template. May be left out if the template has only one.
      */
     language?: string | null;
@@ -474,6 +573,21 @@ export interface BatchTemplate {
      * allows none in templates, so by default such a row is refused.
      */
     replace_line_breaks?: boolean | null;
+}
+/**
+ * Who gets which row.
+ * @export
+ * @interface BatchTest
+ */
+export interface BatchTest {
+    /**
+     * 1 to 5 phone numbers.
+     */
+    recipients: Array<string>;
+    /**
+     * Number of the row, from 0 to 9,999. Default: the first that became a message.
+     */
+    row?: number | null;
 }
 /**
  * What the unsettled rows of one instance wait for.
@@ -685,6 +799,21 @@ export interface ButtonBody {
     url?: string | null;
 }
 /**
+ * How often a button was tapped.
+ * @export
+ * @interface ButtonTaps
+ */
+export interface ButtonTaps {
+    /**
+     * Its label, or `other` if the template of the batch has no such button.
+     */
+    button: string;
+    /**
+     * Number of rows.
+     */
+    count: number;
+}
+/**
  * A new status of a message, an inbound message, or another event.
  * @export
  * @interface Change
@@ -699,7 +828,7 @@ export interface Change {
      */
     batch_id?: number | null;
     /**
-     * Id of the instance that was connected, disconnected or restricted.
+     * Id of the instance that was connected, disconnected, restricted or warned.
      */
     instance_id?: number | null;
     /**
@@ -725,10 +854,14 @@ export interface Change {
      */
     status?: ChangeStatus | null;
     /**
-     * `message.status`, `message.received`, `instance.status`, `batch.status` or
+     * `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status` or
      * `recipient.opted_out`.
      */
     type: ChangeType;
+    /**
+     * The warning of the channel.
+     */
+    warning?: ChannelWarning | null;
 }
 
 
@@ -818,6 +951,7 @@ export const ChangeType = {
     MessageStatus: 'message.status',
     MessageReceived: 'message.received',
     InstanceStatus: 'instance.status',
+    InstanceWarned: 'instance.warned',
     BatchStatus: 'batch.status',
     RecipientOptedOut: 'recipient.opted_out',
 } as const;
@@ -892,6 +1026,18 @@ export interface ChannelTemplate {
      */
     parameters: Array<string>;
     /**
+     * How recipients take the template: `high`, `medium` or `low`. `null` until enough have got it.
+     */
+    quality?: string | null;
+    /**
+     * Why the channel rejected the template, such as `incorrect_category`.
+     */
+    rejection_reason?: string | null;
+    /**
+     * What you can do if the template cannot be sent, or its quality is low.
+     */
+    remedy?: string | null;
+    /**
      * `approved`, `pending`, `rejected`, `paused` or `disabled`.
      */
     status: TemplateStatus;
@@ -921,6 +1067,54 @@ export interface ChannelTemplateListResponse {
      */
     warnings?: Array<string> | null;
 }
+/**
+ * A successful response.
+ * @export
+ * @interface ChannelTemplateResponse
+ */
+export interface ChannelTemplateResponse {
+    /**
+     * 
+     */
+    data: ChannelTemplate;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * A warning that the channel may restrict or ban the sender.
+ * @export
+ * @interface ChannelWarning
+ */
+export interface ChannelWarning {
+    /**
+     * Time at which the channel gave the warning.
+     */
+    at: string;
+    /**
+     * Stable code of the warning.
+     */
+    kind: WarningKind;
+    /**
+     * What has happened, as a sentence for people.
+     */
+    message: string;
+    /**
+     * What you can do.
+     */
+    remedy: string;
+}
+
+
 /**
  * WhatsApp's quota of new chats.
  * @export
@@ -1096,6 +1290,78 @@ export interface ContactChange {
     phone_number?: string | null;
 }
 /**
+ * A group of contacts that has a name.
+ * @export
+ * @interface ContactGroup
+ */
+export interface ContactGroup {
+    /**
+     * The `group_id` of its contacts.
+     */
+    id: number;
+    /**
+     * Unique in the account.
+     */
+    name: string;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface ContactGroupListResponse
+ */
+export interface ContactGroupListResponse {
+    /**
+     * 
+     */
+    data: Array<ContactGroup>;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * The name of a group.
+ * @export
+ * @interface ContactGroupName
+ */
+export interface ContactGroupName {
+    /**
+     * Unique in the account, and not a number.
+     */
+    name: string;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface ContactGroupResponse
+ */
+export interface ContactGroupResponse {
+    /**
+     * 
+     */
+    data: ContactGroup;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
  * A page of a list, in the format of Laravel's paginator.
  * @export
  * @interface ContactPage
@@ -1208,6 +1474,62 @@ export interface ContactResponse {
      */
     warnings?: Array<string> | null;
 }
+/**
+ * Billable messages, with an estimate by the prices of the account. Meta's invoice decides.
+ * @export
+ * @interface Cost
+ */
+export interface Cost {
+    /**
+     * Number of messages that cost something.
+     */
+    billable: number;
+    /**
+     * Currency of the prices.
+     */
+    currency?: string | null;
+    /**
+     * A decimal number. `null` if the account has no prices.
+     */
+    estimate?: string | null;
+    /**
+     * By category and country, the most frequent first.
+     */
+    items: Array<CostItem>;
+    /**
+     * Those for which the account has no price. The estimate leaves them out.
+     */
+    unpriced: number;
+}
+/**
+ * The billable messages of one category and country.
+ * @export
+ * @interface CostItem
+ */
+export interface CostItem {
+    /**
+     * Category as Meta reports it.
+     */
+    category: PriceCategory;
+    /**
+     * Number of messages.
+     */
+    count: number;
+    /**
+     * Country (ISO 3166) of the recipients, if it is known.
+     */
+    country?: string | null;
+    /**
+     * Price of all.
+     */
+    estimate?: string | null;
+    /**
+     * Price of one, as a decimal number.
+     */
+    price?: string | null;
+}
+
+
 /**
  * The API key of the request.
  * @export
@@ -1343,6 +1665,39 @@ export const Duplicates = {
 } as const;
 export type Duplicates = typeof Duplicates[keyof typeof Duplicates];
 
+/**
+ * The new content of a template.
+ * @export
+ * @interface EditChannelTemplate
+ */
+export interface EditChannelTemplate {
+    /**
+     * Another category, for a template that is rejected or paused.
+     */
+    category?: TemplateCategory | null;
+    /**
+     * All parts, as for a new template. They replace the present ones.
+     */
+    components: Array<object>;
+    /**
+     * An example of each variable, as for a new template.
+     */
+    examples?: { [key: string]: string; } | null;
+    /**
+     * Id or name of an instance of the business account.
+     */
+    instance: string;
+    /**
+     * Language of the template. May be left out if the template has only one.
+     */
+    language?: string | null;
+    /**
+     * Name of the template.
+     */
+    name: string;
+}
+
+
 
 /**
  * 
@@ -1394,6 +1749,7 @@ export const EventType = {
     InstanceConnected: 'instance.connected',
     InstanceDisconnected: 'instance.disconnected',
     InstanceRestricted: 'instance.restricted',
+    InstanceWarned: 'instance.warned',
     BatchStarted: 'batch.started',
     BatchProgress: 'batch.progress',
     BatchFinished: 'batch.finished',
@@ -1524,6 +1880,10 @@ export interface FirstContacts {
      * WhatsApp's own quota for a linked phone. `null` means unknown, not unlimited.
      */
     quota?: ChatQuota | null;
+    /**
+     * What you can do while first contacts wait.
+     */
+    remedy?: string | null;
     /**
      * Time at which the first of them stops counting.
      */
@@ -1734,6 +2094,10 @@ export interface ImportedResponse {
  * @interface Inbound
  */
 export interface Inbound {
+    /**
+     * Id of the batch for which this message counts as a reply.
+     */
+    batch_id?: number | null;
     /**
      * The message as the channel reported it. `null` if it is larger than 32 KiB.
      */
@@ -2015,6 +2379,10 @@ export interface Instance {
      * Phone number in E.164 format, once it is known.
      */
     phone_number?: string | null;
+    /**
+     * Each `kind` among the `channel_warnings` of the instance. Earlier versions do not return it.
+     */
+    warning_kinds?: Array<string>;
 }
 
 
@@ -2028,6 +2396,10 @@ export interface InstanceDetail {
      * The ban of a linked phone.
      */
     ban?: Ban | null;
+    /**
+     * Warnings of the last 7 days, newest first. `null` if they cannot be read now.
+     */
+    channel_warnings?: Array<ChannelWarning> | null;
     /**
      * `open`, `connecting` or `close`.
      */
@@ -2955,11 +3327,34 @@ export const MessageType = {
 export type MessageType = typeof MessageType[keyof typeof MessageType];
 
 /**
+ * One language of a template.
+ * @export
+ * @interface NamedChannelTemplate
+ */
+export interface NamedChannelTemplate {
+    /**
+     * Id or name of an instance of the business account.
+     */
+    instance: string;
+    /**
+     * Language of the template. May be left out if the template has only one.
+     */
+    language?: string | null;
+    /**
+     * Name of the template.
+     */
+    name: string;
+}
+/**
  * A batch: messages for all rows of the lists that are uploaded to it.
  * @export
  * @interface NewBatch
  */
 export interface NewBatch {
+    /**
+     * Whether rules that are left out come from the account. Default: true.
+     */
+    account_rules?: boolean | null;
     /**
      * Your own rules for pausing the batch.
      */
@@ -2985,6 +3380,10 @@ export interface NewBatch {
      * What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.
      */
     duplicates?: Duplicates | null;
+    /**
+     * Time at which unsent rows expire, even during a pause.
+     */
+    end_at?: string | null;
     /**
      * Id or name of the instance that sends the messages. For several, use `instances`.
      */
@@ -3013,10 +3412,18 @@ export interface NewBatch {
      */
     purpose?: Purpose | null;
     /**
+     * Highest rate of all its instances together.
+     */
+    rate?: Rate | null;
+    /**
      * Column of the uploaded lists that contains the phone numbers. Default: `recipient`,
      * `phone`, or the only column with a usual name.
      */
     recipient_column?: string | null;
+    /**
+     * Local times at which rows are sent.
+     */
+    sending_hours?: SendingHours | null;
     /**
      * Time at which the batch starts automatically (RFC 3339), at most 30 days ahead.
      */
@@ -3034,6 +3441,41 @@ export interface NewBatch {
      * 604,800 (default).
      */
     ttl?: number | null;
+}
+
+
+/**
+ * A template for WhatsApp to review.
+ * @export
+ * @interface NewChannelTemplate
+ */
+export interface NewChannelTemplate {
+    /**
+     * `marketing`, `utility` or `authentication`. The review may assign another.
+     */
+    category: TemplateCategory;
+    /**
+     * Parts of the template in Meta's own format. A header with a picture, video or document
+     * takes the id of a stored file as `media_id`, which is its example for the review.
+     */
+    components: Array<object>;
+    /**
+     * An example of each variable, by the names that `parameters` of a message has. Not needed
+     * for parts that have an `example` in Meta's format.
+     */
+    examples?: { [key: string]: string; } | null;
+    /**
+     * Id or name of an instance of the business account.
+     */
+    instance: string;
+    /**
+     * Meta's code of the language, such as `ar` or `en_US`.
+     */
+    language: string;
+    /**
+     * Name of the template: lower-case letters, digits and `_`.
+     */
+    name: string;
 }
 
 
@@ -3514,6 +3956,10 @@ export interface Preview {
      */
     columns: Array<string>;
     /**
+     * What Meta would charge if it delivered every template.
+     */
+    cost?: Cost | null;
+    /**
      * Number of rows by result.
      */
     counts: PreviewCounts;
@@ -3553,6 +3999,10 @@ export interface Preview {
      * The first messages that would be sent, at most 10.
      */
     samples: Array<Sample>;
+    /**
+     * Messages by time zone, if the batch has sending hours.
+     */
+    time_zones?: Array<TimeZoneRows>;
     /**
      * Name of the worksheet that was read.
      */
@@ -3606,6 +4056,23 @@ export interface PreviewResponse {
      */
     warnings?: Array<string> | null;
 }
+
+/**
+ * 
+ * @export
+ */
+export const PriceCategory = {
+    Other: 'other',
+    Marketing: 'marketing',
+    MarketingLite: 'marketing_lite',
+    Utility: 'utility',
+    Authentication: 'authentication',
+    AuthenticationInternational: 'authentication-international',
+    Service: 'service',
+    ReferralConversion: 'referral_conversion',
+} as const;
+export type PriceCategory = typeof PriceCategory[keyof typeof PriceCategory];
+
 
 /**
  * 
@@ -3844,6 +4311,10 @@ export interface SendBulk {
      * Id or name of the instance that sends the messages.
      */
     instance: string;
+    /**
+     * Whether the first link of each text gets a preview. Not for linked phones.
+     */
+    link_preview?: boolean | null;
     /**
      * A file for all messages. The text becomes its caption, and may be left out.
      */
@@ -4262,6 +4733,10 @@ export interface SendMessage {
      */
     instance: string;
     /**
+     * Whether the first link of the text gets a preview. Not for linked phones.
+     */
+    link_preview?: boolean | null;
+    /**
      * `text`. Other types have routes of their own, such as `/messages/send-media`.
      */
     message_type?: string | null;
@@ -4473,6 +4948,50 @@ export interface SendTemplate {
 }
 
 
+/**
+ * Local times at which rows are sent. A field that is left out keeps the value that the batch
+ * or its account has.
+ * @export
+ * @interface SendingHours
+ */
+export interface SendingHours {
+    /**
+     * Up to 366 local dates on which nothing is sent, such as 2027-03-10.
+     */
+    except_dates?: Array<string> | null;
+    /**
+     * With `recipient`: the zone of rows that have none, such as user ids. Default: UTC.
+     */
+    fallback_time_zone?: string | null;
+    /**
+     * An IANA zone for all rows, or `recipient` (default): the column `time_zone` of a row, or
+     * else the zone of its phone number.
+     */
+    time_zone?: string | null;
+    /**
+     * 1 to 21 times of the week.
+     */
+    windows?: Array<SendingWindow> | null;
+}
+/**
+ * An open time on some days. If `to` is before `from`, it ends on the next day.
+ * @export
+ * @interface SendingWindow
+ */
+export interface SendingWindow {
+    /**
+     * Days on which it begins.
+     */
+    days: Array<Weekday>;
+    /**
+     * First minute that is open.
+     */
+    from: string;
+    /**
+     * First minute that is closed again, up to 24:00.
+     */
+    to: string;
+}
 /**
  * A message that was accepted.
  * @export
@@ -5097,6 +5616,63 @@ export const TemplateStatus = {
 export type TemplateStatus = typeof TemplateStatus[keyof typeof TemplateStatus];
 
 /**
+ * A message of a test.
+ * @export
+ * @interface TestMessage
+ */
+export interface TestMessage {
+    /**
+     * Id of the message.
+     */
+    message_id: number;
+    /**
+     * Phone number in E.164 format, or user id.
+     */
+    recipient: string;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface TestMessageListResponse
+ */
+export interface TestMessageListResponse {
+    /**
+     * 
+     */
+    data: Array<TestMessage>;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * The rows of one time zone.
+ * @export
+ * @interface TimeZoneRows
+ */
+export interface TimeZoneRows {
+    /**
+     * `null` if the zone is open now, or at `start_at`.
+     */
+    opens_at?: string | null;
+    /**
+     * Number of rows.
+     */
+    rows: number;
+    /**
+     * An IANA name, or several with commas between them, which must all be open.
+     */
+    time_zone: string;
+}
+/**
  * The settings of a channel. Each belongs to one of `simulator`, `cloud` and `web`.
  * @export
  * @interface TransportSettings
@@ -5122,6 +5698,10 @@ export interface TransportSettings {
      * People without a chat to whom a linked phone writes in a minute. Default: 5.
      */
     first_contacts_per_minute?: string | null;
+    /**
+     * `true` if marketing templates go through Meta's Marketing Messages API.
+     */
+    marketing_messages?: string | null;
     /**
      * Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
      */
@@ -5360,8 +5940,23 @@ export const WaitReason = {
     Schedule: 'schedule',
     Paused: 'paused',
     Restricted: 'restricted',
+    SendingHours: 'sending_hours',
 } as const;
 export type WaitReason = typeof WaitReason[keyof typeof WaitReason];
+
+
+/**
+ * 
+ * @export
+ */
+export const WarningKind = {
+    BanScheduled: 'ban_scheduled',
+    PolicyViolation: 'policy_violation',
+    NumberQuality: 'number_quality',
+    TemplateQuality: 'template_quality',
+    AccountAlert: 'account_alert',
+} as const;
+export type WarningKind = typeof WarningKind[keyof typeof WarningKind];
 
 /**
  * A URL that gets the events of the account.
@@ -5792,4 +6387,20 @@ export interface WebhookTest {
     event?: EventType | null;
 }
 
+
+
+/**
+ * 
+ * @export
+ */
+export const Weekday = {
+    Sun: 'sun',
+    Mon: 'mon',
+    Tue: 'tue',
+    Wed: 'wed',
+    Thu: 'thu',
+    Fri: 'fri',
+    Sat: 'sat',
+} as const;
+export type Weekday = typeof Weekday[keyof typeof Weekday];
 

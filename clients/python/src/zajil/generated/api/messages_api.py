@@ -372,7 +372,7 @@ class MessagesApi:
     ) -> SentMessageResponse:
         """Deletes a sent message for everyone.
 
-        This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+        This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
 
         :param id: The id of the message (required)
         :type id: int
@@ -451,7 +451,7 @@ class MessagesApi:
     ) -> ApiResponse[SentMessageResponse]:
         """Deletes a sent message for everyone.
 
-        This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+        This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
 
         :param id: The id of the message (required)
         :type id: int
@@ -530,7 +530,7 @@ class MessagesApi:
     ) -> RESTResponseType:
         """Deletes a sent message for everyone.
 
-        This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+        This also works after an opt-out. WhatsApp ignores a deletion after about two days. The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
 
         :param id: The id of the message (required)
         :type id: int
@@ -673,7 +673,7 @@ class MessagesApi:
     ) -> SentMessageResponse:
         """Replaces a text that was sent in the last 15 minutes.
 
-        The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+        The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
 
         :param id: The id of the message (required)
         :type id: int
@@ -759,7 +759,7 @@ class MessagesApi:
     ) -> ApiResponse[SentMessageResponse]:
         """Replaces a text that was sent in the last 15 minutes.
 
-        The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+        The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
 
         :param id: The id of the message (required)
         :type id: int
@@ -845,7 +845,7 @@ class MessagesApi:
     ) -> RESTResponseType:
         """Replaces a text that was sent in the last 15 minutes.
 
-        The instance needs the channel `web`: others refuse this with `unsupported_by_channel`.
+        The instance needs the channel `web` or `simulator`: others refuse this with `unsupported_by_channel`.
 
         :param id: The id of the message (required)
         :type id: int
@@ -2409,7 +2409,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2431,7 +2431,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2492,7 +2492,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2514,7 +2514,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2575,7 +2575,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2597,7 +2597,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, batch.status, recipient.opted_out
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -4226,7 +4226,7 @@ class MessagesApi:
     ) -> SentMessageResponse:
         """Sends a text message with buttons.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendButtons
@@ -4308,7 +4308,7 @@ class MessagesApi:
     ) -> ApiResponse[SentMessageResponse]:
         """Sends a text message with buttons.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendButtons
@@ -4390,7 +4390,7 @@ class MessagesApi:
     ) -> RESTResponseType:
         """Sends a text message with buttons.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendButtons
@@ -4548,7 +4548,7 @@ class MessagesApi:
     ) -> SentMessageResponse:
         """Sends contacts that the recipient can save.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendContact
@@ -4630,7 +4630,7 @@ class MessagesApi:
     ) -> ApiResponse[SentMessageResponse]:
         """Sends contacts that the recipient can save.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendContact
@@ -4712,7 +4712,7 @@ class MessagesApi:
     ) -> RESTResponseType:
         """Sends contacts that the recipient can save.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendContact
@@ -5192,7 +5192,7 @@ class MessagesApi:
     ) -> SentMessageResponse:
         """Sends a location.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendLocation
@@ -5274,7 +5274,7 @@ class MessagesApi:
     ) -> ApiResponse[SentMessageResponse]:
         """Sends a location.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendLocation
@@ -5356,7 +5356,7 @@ class MessagesApi:
     ) -> RESTResponseType:
         """Sends a location.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably.
 
         :param body: (required)
         :type body: SendLocation
@@ -6802,7 +6802,7 @@ class MessagesApi:
     ) -> SentMessageResponse:
         """Sends a template that WhatsApp approved.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably. The instance needs the channel `cloud` or `simulator`.
 
         :param body: (required)
         :type body: SendTemplate
@@ -6884,7 +6884,7 @@ class MessagesApi:
     ) -> ApiResponse[SentMessageResponse]:
         """Sends a template that WhatsApp approved.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably. The instance needs the channel `cloud` or `simulator`.
 
         :param body: (required)
         :type body: SendTemplate
@@ -6966,7 +6966,7 @@ class MessagesApi:
     ) -> RESTResponseType:
         """Sends a template that WhatsApp approved.
 
-        A 201 response means the message is stored durably. The instance needs the channel `cloud`: the simulator refuses this with `unsupported_by_channel`.
+        A 201 response means the message is stored durably. The instance needs the channel `cloud` or `simulator`.
 
         :param body: (required)
         :type body: SendTemplate

@@ -17,6 +17,8 @@ from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.on_ambiguous import OnAmbiguous
+from zajil.generated.models.rate import Rate
+from zajil.generated.models.sending_hours import SendingHours
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -30,21 +32,24 @@ class Batch(BaseModel):
     created_at: datetime = Field(description="Time at which the batch was created.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
     duplicates: Duplicates = Field(description="What happens to rows whose recipient has an earlier row: `skip` or `keep`.")
+    end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire.")
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
+    rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
     retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch whose rows this one sends again.")
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
+    sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "recipient_column", "retry_of", "sealed", "start_at", "started_at", "state", "ttl"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -97,6 +102,12 @@ class Batch(BaseModel):
             for _item_instances in self.instances:
                 _items.append(_item_instances.to_dict() if _item_instances is not None else None)
             _dict['instances'] = _items
+        # override the default output from pydantic by calling `to_dict()` of rate
+        if self.rate:
+            _dict['rate'] = self.rate.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of sending_hours
+        if self.sending_hours:
+            _dict['sending_hours'] = self.sending_hours.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -117,6 +128,11 @@ class Batch(BaseModel):
         if self.deadline is None and "deadline" in self.model_fields_set:
             _dict['deadline'] = None
 
+        # set to None if end_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.end_at is None and "end_at" in self.model_fields_set:
+            _dict['end_at'] = None
+
         # set to None if ended_at (nullable) is None
         # and model_fields_set contains the field
         if self.ended_at is None and "ended_at" in self.model_fields_set:
@@ -127,6 +143,11 @@ class Batch(BaseModel):
         if self.not_before is None and "not_before" in self.model_fields_set:
             _dict['not_before'] = None
 
+        # set to None if rate (nullable) is None
+        # and model_fields_set contains the field
+        if self.rate is None and "rate" in self.model_fields_set:
+            _dict['rate'] = None
+
         # set to None if recipient_column (nullable) is None
         # and model_fields_set contains the field
         if self.recipient_column is None and "recipient_column" in self.model_fields_set:
@@ -136,6 +157,11 @@ class Batch(BaseModel):
         # and model_fields_set contains the field
         if self.retry_of is None and "retry_of" in self.model_fields_set:
             _dict['retry_of'] = None
+
+        # set to None if sending_hours (nullable) is None
+        # and model_fields_set contains the field
+        if self.sending_hours is None and "sending_hours" in self.model_fields_set:
+            _dict['sending_hours'] = None
 
         # set to None if start_at (nullable) is None
         # and model_fields_set contains the field
@@ -164,15 +190,18 @@ class Batch(BaseModel):
             "created_at": obj.get("created_at"),
             "deadline": obj.get("deadline"),
             "duplicates": obj.get("duplicates"),
+            "end_at": obj.get("end_at"),
             "ended_at": obj.get("ended_at"),
             "id": obj.get("id"),
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "name": obj.get("name"),
             "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
+            "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
             "retry_of": obj.get("retry_of"),
             "sealed": obj.get("sealed"),
+            "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at"),
             "started_at": obj.get("started_at"),
             "state": obj.get("state"),

@@ -16,11 +16,16 @@ from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_pause import BatchPause
 from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.batch_wait import BatchWait
+from zajil.generated.models.button_taps import ButtonTaps
+from zajil.generated.models.cost import Cost
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.failed_rows import FailedRows
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.instance_stats import InstanceStats
 from zajil.generated.models.on_ambiguous import OnAmbiguous
+from zajil.generated.models.rate import Rate
+from zajil.generated.models.sending_hours import SendingHours
+from zajil.generated.models.time_zone_rows import TimeZoneRows
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -34,36 +39,45 @@ class BatchDetail(BaseModel):
     created_at: datetime = Field(description="Time at which the batch was created.")
     deadline: Optional[datetime] = Field(default=None, description="Target completion time.")
     duplicates: Duplicates = Field(description="What happens to rows whose recipient has an earlier row: `skip` or `keep`.")
+    end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire.")
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
+    rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the lists that contains the phone numbers, if the batch names one.")
     retry_of: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch whose rows this one sends again.")
     sealed: StrictBool = Field(description="Whether the batch accepts no more rows.")
+    sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically.")
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
+    button_taps: Optional[List[ButtonTaps]] = Field(default=None, description="Rows by the first button that their recipient tapped.")
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
+    cost: Optional[Cost] = Field(default=None, description="What Meta charges for the rows that are delivered so far.")
     duplicate_rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were skipped because their recipient has an earlier row.")
     eta: Optional[datetime] = Field(default=None, description="Estimated completion time. `null` while the batch is paused, or rows wait for something whose end is not known.")
+    expires_at: Optional[datetime] = Field(default=None, description="When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.")
     failures: Optional[List[FailedRows]] = Field(default=None, description="Failed rows by reason and error code, the most frequent first.")
     held_back: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.")
     missing: Optional[List[StrictStr]] = Field(default=None, description="With status 202: the instances that have not confirmed the change yet.")
+    opt_outs: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient then opted out.")
     pause: Optional[BatchPause] = Field(default=None, description="Why the batch is paused.")
     per_instance: List[InstanceStats] = Field(description="The same numbers for each instance that has messages.")
     rate_now: Union[StrictFloat, StrictInt] = Field(description="Messages per second that were sent lately.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
+    replies: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient wrote back or tapped a button.")
     retries: Optional[List[Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Ids of the batches that send its rows again, oldest first.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
     suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
+    time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "recipient_column", "retry_of", "sealed", "start_at", "started_at", "state", "ttl", "by_status", "duplicate_rows", "eta", "failures", "held_back", "missing", "pause", "per_instance", "rate_now", "refused", "retries", "rows_received", "suppressed", "taken", "waiting"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "button_taps", "by_status", "cost", "duplicate_rows", "eta", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -116,6 +130,21 @@ class BatchDetail(BaseModel):
             for _item_instances in self.instances:
                 _items.append(_item_instances.to_dict() if _item_instances is not None else None)
             _dict['instances'] = _items
+        # override the default output from pydantic by calling `to_dict()` of rate
+        if self.rate:
+            _dict['rate'] = self.rate.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of sending_hours
+        if self.sending_hours:
+            _dict['sending_hours'] = self.sending_hours.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in button_taps (list)
+        _items = []
+        if self.button_taps:
+            for _item_button_taps in self.button_taps:
+                _items.append(_item_button_taps.to_dict() if _item_button_taps is not None else None)
+            _dict['button_taps'] = _items
+        # override the default output from pydantic by calling `to_dict()` of cost
+        if self.cost:
+            _dict['cost'] = self.cost.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in failures (list)
         _items = []
         if self.failures:
@@ -131,6 +160,12 @@ class BatchDetail(BaseModel):
             for _item_per_instance in self.per_instance:
                 _items.append(_item_per_instance.to_dict() if _item_per_instance is not None else None)
             _dict['per_instance'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in time_zones (list)
+        _items = []
+        if self.time_zones:
+            for _item_time_zones in self.time_zones:
+                _items.append(_item_time_zones.to_dict() if _item_time_zones is not None else None)
+            _dict['time_zones'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in waiting (list)
         _items = []
         if self.waiting:
@@ -157,6 +192,11 @@ class BatchDetail(BaseModel):
         if self.deadline is None and "deadline" in self.model_fields_set:
             _dict['deadline'] = None
 
+        # set to None if end_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.end_at is None and "end_at" in self.model_fields_set:
+            _dict['end_at'] = None
+
         # set to None if ended_at (nullable) is None
         # and model_fields_set contains the field
         if self.ended_at is None and "ended_at" in self.model_fields_set:
@@ -166,6 +206,11 @@ class BatchDetail(BaseModel):
         # and model_fields_set contains the field
         if self.not_before is None and "not_before" in self.model_fields_set:
             _dict['not_before'] = None
+
+        # set to None if rate (nullable) is None
+        # and model_fields_set contains the field
+        if self.rate is None and "rate" in self.model_fields_set:
+            _dict['rate'] = None
 
         # set to None if recipient_column (nullable) is None
         # and model_fields_set contains the field
@@ -177,6 +222,11 @@ class BatchDetail(BaseModel):
         if self.retry_of is None and "retry_of" in self.model_fields_set:
             _dict['retry_of'] = None
 
+        # set to None if sending_hours (nullable) is None
+        # and model_fields_set contains the field
+        if self.sending_hours is None and "sending_hours" in self.model_fields_set:
+            _dict['sending_hours'] = None
+
         # set to None if start_at (nullable) is None
         # and model_fields_set contains the field
         if self.start_at is None and "start_at" in self.model_fields_set:
@@ -187,10 +237,20 @@ class BatchDetail(BaseModel):
         if self.started_at is None and "started_at" in self.model_fields_set:
             _dict['started_at'] = None
 
+        # set to None if cost (nullable) is None
+        # and model_fields_set contains the field
+        if self.cost is None and "cost" in self.model_fields_set:
+            _dict['cost'] = None
+
         # set to None if eta (nullable) is None
         # and model_fields_set contains the field
         if self.eta is None and "eta" in self.model_fields_set:
             _dict['eta'] = None
+
+        # set to None if expires_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.expires_at is None and "expires_at" in self.model_fields_set:
+            _dict['expires_at'] = None
 
         # set to None if pause (nullable) is None
         # and model_fields_set contains the field
@@ -214,33 +274,42 @@ class BatchDetail(BaseModel):
             "created_at": obj.get("created_at"),
             "deadline": obj.get("deadline"),
             "duplicates": obj.get("duplicates"),
+            "end_at": obj.get("end_at"),
             "ended_at": obj.get("ended_at"),
             "id": obj.get("id"),
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "name": obj.get("name"),
             "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
+            "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
             "retry_of": obj.get("retry_of"),
             "sealed": obj.get("sealed"),
+            "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at"),
             "started_at": obj.get("started_at"),
             "state": obj.get("state"),
             "ttl": obj.get("ttl"),
+            "button_taps": [ButtonTaps.from_dict(_item) for _item in obj["button_taps"]] if obj.get("button_taps") is not None else None,
             "by_status": obj.get("by_status"),
+            "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "duplicate_rows": obj.get("duplicate_rows"),
             "eta": obj.get("eta"),
+            "expires_at": obj.get("expires_at"),
             "failures": [FailedRows.from_dict(_item) for _item in obj["failures"]] if obj.get("failures") is not None else None,
             "held_back": obj.get("held_back"),
             "missing": obj.get("missing"),
+            "opt_outs": obj.get("opt_outs"),
             "pause": BatchPause.from_dict(obj["pause"]) if obj.get("pause") is not None else None,
             "per_instance": [InstanceStats.from_dict(_item) for _item in obj["per_instance"]] if obj.get("per_instance") is not None else None,
             "rate_now": obj.get("rate_now"),
             "refused": obj.get("refused"),
+            "replies": obj.get("replies"),
             "retries": obj.get("retries"),
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),
             "taken": obj.get("taken"),
+            "time_zones": [TimeZoneRows.from_dict(_item) for _item in obj["time_zones"]] if obj.get("time_zones") is not None else None,
             "waiting": [BatchWait.from_dict(_item) for _item in obj["waiting"]] if obj.get("waiting") is not None else None
         })
         # store additional fields in additional_properties

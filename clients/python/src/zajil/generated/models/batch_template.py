@@ -18,12 +18,13 @@ class BatchTemplate(BaseModel):
     """
     A template that WhatsApp approved, for all messages of the request.
     """ # noqa: E501
+    components: Optional[List[Dict[str, Any]]] = Field(default=None, description="Parameters in Meta's own format, in place of `parameters`: for carousels, limited-time offers and products. `{{column}}` in a string inserts the value of a column.")
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.", json_schema_extra={"examples": ["en_US"]})
     name: StrictStr = Field(description="Name of the template.", json_schema_extra={"examples": ["order_update"]})
     parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values by the names of the template variables. `{{column}}` inserts the value of a column. A variable without a value here takes the column of its own name.")
     replace_line_breaks: Optional[StrictBool] = Field(default=None, description="Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp allows none in templates, so by default such a row is refused.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["language", "name", "parameters", "replace_line_breaks"]
+    __properties: ClassVar[List[str]] = ["components", "language", "name", "parameters", "replace_line_breaks"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -72,6 +73,11 @@ class BatchTemplate(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if components (nullable) is None
+        # and model_fields_set contains the field
+        if self.components is None and "components" in self.model_fields_set:
+            _dict['components'] = None
+
         # set to None if language (nullable) is None
         # and model_fields_set contains the field
         if self.language is None and "language" in self.model_fields_set:
@@ -99,6 +105,7 @@ class BatchTemplate(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "components": obj.get("components"),
             "language": obj.get("language"),
             "name": obj.get("name"),
             "parameters": obj.get("parameters"),

@@ -16,6 +16,7 @@ from zajil.generated.models.change_reason import ChangeReason
 from zajil.generated.models.change_scope import ChangeScope
 from zajil.generated.models.change_status import ChangeStatus
 from zajil.generated.models.change_type import ChangeType
+from zajil.generated.models.channel_warning import ChannelWarning
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -26,15 +27,16 @@ class Change(BaseModel):
     """ # noqa: E501
     at: datetime = Field(description="Time of the change.")
     batch_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch.")
-    instance_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the instance that was connected, disconnected or restricted.")
+    instance_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the instance that was connected, disconnected, restricted or warned.")
     message_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the message. `GET /messages/inbound/{id}` shows an inbound one.")
     reason: Optional[ChangeReason] = Field(default=None, description="Why the instance is disconnected or restricted.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id of the recipient who opted out.")
     scope: Optional[ChangeScope] = Field(default=None, description="What the recipient opted out of: `all` messages or `marketing` only. For a restricted instance, the messages that it cannot send, as in `holds` of the instance.")
     status: Optional[ChangeStatus] = Field(default=None, description="New status of the message or batch. An instance is `connected`, `disconnected` or `restricted`. A batch may appear again with the same status, when it has made progress.")
-    type: ChangeType = Field(description="`message.status`, `message.received`, `instance.status`, `batch.status` or `recipient.opted_out`.")
+    type: ChangeType = Field(description="`message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status` or `recipient.opted_out`.")
+    warning: Optional[ChannelWarning] = Field(default=None, description="The warning of the channel.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["at", "batch_id", "instance_id", "message_id", "reason", "recipient", "scope", "status", "type"]
+    __properties: ClassVar[List[str]] = ["at", "batch_id", "instance_id", "message_id", "reason", "recipient", "scope", "status", "type", "warning"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -78,6 +80,9 @@ class Change(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of warning
+        if self.warning:
+            _dict['warning'] = self.warning.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -118,6 +123,11 @@ class Change(BaseModel):
         if self.status is None and "status" in self.model_fields_set:
             _dict['status'] = None
 
+        # set to None if warning (nullable) is None
+        # and model_fields_set contains the field
+        if self.warning is None and "warning" in self.model_fields_set:
+            _dict['warning'] = None
+
         return _dict
 
     @classmethod
@@ -138,7 +148,8 @@ class Change(BaseModel):
             "recipient": obj.get("recipient"),
             "scope": obj.get("scope"),
             "status": obj.get("status"),
-            "type": obj.get("type")
+            "type": obj.get("type"),
+            "warning": ChannelWarning.from_dict(obj["warning"]) if obj.get("warning") is not None else None
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

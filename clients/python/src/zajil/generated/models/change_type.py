@@ -13,6 +13,7 @@ class ChangeType(str, Enum):
     MESSAGE_DOT_STATUS = 'message.status'
     MESSAGE_DOT_RECEIVED = 'message.received'
     INSTANCE_DOT_STATUS = 'instance.status'
+    INSTANCE_DOT_WARNED = 'instance.warned'
     BATCH_DOT_STATUS = 'batch.status'
     RECIPIENT_DOT_OPTED_OUT = 'recipient.opted_out'
 

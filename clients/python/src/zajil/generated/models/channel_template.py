@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.template_category import TemplateCategory
 from zajil.generated.models.template_status import TemplateStatus
@@ -27,9 +27,12 @@ class ChannelTemplate(BaseModel):
     language: StrictStr = Field(description="Language of the template, such as `en_US`.")
     name: StrictStr = Field(description="Name of the template.")
     parameters: List[StrictStr] = Field(description="Names that `parameters` of a message must have.")
+    quality: Optional[StrictStr] = Field(default=None, description="How recipients take the template: `high`, `medium` or `low`. `null` until enough have got it.")
+    rejection_reason: Optional[StrictStr] = Field(default=None, description="Why the channel rejected the template, such as `incorrect_category`.")
+    remedy: Optional[StrictStr] = Field(default=None, description="What you can do if the template cannot be sent, or its quality is low.")
     status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused` or `disabled`.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "parameters", "status"]
+    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "parameters", "quality", "rejection_reason", "remedy", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -81,6 +84,21 @@ class ChannelTemplate(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if quality (nullable) is None
+        # and model_fields_set contains the field
+        if self.quality is None and "quality" in self.model_fields_set:
+            _dict['quality'] = None
+
+        # set to None if rejection_reason (nullable) is None
+        # and model_fields_set contains the field
+        if self.rejection_reason is None and "rejection_reason" in self.model_fields_set:
+            _dict['rejection_reason'] = None
+
+        # set to None if remedy (nullable) is None
+        # and model_fields_set contains the field
+        if self.remedy is None and "remedy" in self.model_fields_set:
+            _dict['remedy'] = None
+
         return _dict
 
     @classmethod
@@ -99,6 +117,9 @@ class ChannelTemplate(BaseModel):
             "language": obj.get("language"),
             "name": obj.get("name"),
             "parameters": obj.get("parameters"),
+            "quality": obj.get("quality"),
+            "rejection_reason": obj.get("rejection_reason"),
+            "remedy": obj.get("remedy"),
             "status": obj.get("status")
         })
         # store additional fields in additional_properties

@@ -22,6 +22,7 @@ class EventType(str, Enum):
     INSTANCE_DOT_CONNECTED = 'instance.connected'
     INSTANCE_DOT_DISCONNECTED = 'instance.disconnected'
     INSTANCE_DOT_RESTRICTED = 'instance.restricted'
+    INSTANCE_DOT_WARNED = 'instance.warned'
     BATCH_DOT_STARTED = 'batch.started'
     BATCH_DOT_PROGRESS = 'batch.progress'
     BATCH_DOT_FINISHED = 'batch.finished'

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.chat_quota import ChatQuota
@@ -23,10 +23,11 @@ class FirstContacts(BaseModel):
     """ # noqa: E501
     limit: Annotated[int, Field(strict=True, ge=0)] = Field(description="The budget of a linked phone, or the share of a number in Meta's daily limit.")
     quota: Optional[ChatQuota] = Field(default=None, description="WhatsApp's own quota for a linked phone. `null` means unknown, not unlimited.")
+    remedy: Optional[StrictStr] = Field(default=None, description="What you can do while first contacts wait.")
     resets_at: Optional[datetime] = Field(default=None, description="Time at which the first of them stops counting.")
     used: Annotated[int, Field(strict=True, ge=0)] = Field(description="People who count now.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["limit", "quota", "resets_at", "used"]
+    __properties: ClassVar[List[str]] = ["limit", "quota", "remedy", "resets_at", "used"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -83,6 +84,11 @@ class FirstContacts(BaseModel):
         if self.quota is None and "quota" in self.model_fields_set:
             _dict['quota'] = None
 
+        # set to None if remedy (nullable) is None
+        # and model_fields_set contains the field
+        if self.remedy is None and "remedy" in self.model_fields_set:
+            _dict['remedy'] = None
+
         # set to None if resets_at (nullable) is None
         # and model_fields_set contains the field
         if self.resets_at is None and "resets_at" in self.model_fields_set:
@@ -102,6 +108,7 @@ class FirstContacts(BaseModel):
         _obj = cls.model_validate({
             "limit": obj.get("limit"),
             "quota": ChatQuota.from_dict(obj["quota"]) if obj.get("quota") is not None else None,
+            "remedy": obj.get("remedy"),
             "resets_at": obj.get("resets_at"),
             "used": obj.get("used")
         })

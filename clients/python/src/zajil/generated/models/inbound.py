@@ -25,6 +25,7 @@ class Inbound(BaseModel):
     """
     A message that a person wrote to an instance.
     """ # noqa: E501
+    batch_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch for which this message counts as a reply.")
     channel_object: Optional[Dict[str, Any]] = Field(default=None, description="The message as the channel reported it. `null` if it is larger than 32 KiB.")
     content: Optional[StrictStr] = Field(default=None, description="Text, caption, emoji or label.")
     group_id: Optional[StrictStr] = Field(default=None, description="The group in which the person wrote.")
@@ -44,7 +45,7 @@ class Inbound(BaseModel):
     target: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the inbound message that an `edit` or a `delete` changes.")
     written_at: Optional[datetime] = Field(default=None, description="Time at which the person sent the message, in whole seconds. After an outage, messages arrive late and in another order.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_object", "content", "group_id", "id", "instance", "media", "message_key", "message_type", "options", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "target", "written_at"]
+    __properties: ClassVar[List[str]] = ["batch_id", "channel_object", "content", "group_id", "id", "instance", "media", "message_key", "message_type", "options", "order", "received_at", "referral", "referred_product", "reply_to", "selected", "sender", "target", "written_at"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -107,6 +108,11 @@ class Inbound(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if batch_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.batch_id is None and "batch_id" in self.model_fields_set:
+            _dict['batch_id'] = None
 
         # set to None if channel_object (nullable) is None
         # and model_fields_set contains the field
@@ -175,6 +181,7 @@ class Inbound(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "batch_id": obj.get("batch_id"),
             "channel_object": obj.get("channel_object"),
             "content": obj.get("content"),
             "group_id": obj.get("group_id"),

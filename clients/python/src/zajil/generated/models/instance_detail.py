@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictFloat, Stri
 from typing import Any, ClassVar, Dict, List, Optional, Union
 from typing_extensions import Annotated
 from zajil.generated.models.ban import Ban
+from zajil.generated.models.channel_warning import ChannelWarning
 from zajil.generated.models.close_reason import CloseReason
 from zajil.generated.models.connection_status import ConnectionStatus
 from zajil.generated.models.first_contacts import FirstContacts
@@ -30,6 +31,7 @@ class InstanceDetail(BaseModel):
     An instance with its settings and current state.
     """ # noqa: E501
     ban: Optional[Ban] = Field(default=None, description="The ban of a linked phone.")
+    channel_warnings: Optional[List[ChannelWarning]] = Field(default=None, description="Warnings of the last 7 days, newest first. `null` if they cannot be read now.")
     connection_status: ConnectionStatus = Field(description="`open`, `connecting` or `close`.")
     created_at: datetime = Field(description="Time at which the instance was created.")
     depth: QueueDepth = Field(description="Number of messages without a final status, by priority.")
@@ -55,7 +57,7 @@ class InstanceDetail(BaseModel):
     waiting: Optional[Wait] = Field(default=None, description="What keeps the instance from sending any message.")
     webhook_url: Optional[StrictStr] = Field(default=None, description="URL to which the channel must send its events.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["ban", "connection_status", "created_at", "depth", "first_contacts", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "session_detail", "transport", "transport_settings", "waiting", "webhook_url"]
+    __properties: ClassVar[List[str]] = ["ban", "channel_warnings", "connection_status", "created_at", "depth", "first_contacts", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "session_detail", "transport", "transport_settings", "waiting", "webhook_url"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -102,6 +104,12 @@ class InstanceDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of ban
         if self.ban:
             _dict['ban'] = self.ban.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in channel_warnings (list)
+        _items = []
+        if self.channel_warnings:
+            for _item_channel_warnings in self.channel_warnings:
+                _items.append(_item_channel_warnings.to_dict() if _item_channel_warnings is not None else None)
+            _dict['channel_warnings'] = _items
         # override the default output from pydantic by calling `to_dict()` of depth
         if self.depth:
             _dict['depth'] = self.depth.to_dict()
@@ -132,6 +140,11 @@ class InstanceDetail(BaseModel):
         # and model_fields_set contains the field
         if self.ban is None and "ban" in self.model_fields_set:
             _dict['ban'] = None
+
+        # set to None if channel_warnings (nullable) is None
+        # and model_fields_set contains the field
+        if self.channel_warnings is None and "channel_warnings" in self.model_fields_set:
+            _dict['channel_warnings'] = None
 
         # set to None if first_contacts (nullable) is None
         # and model_fields_set contains the field
@@ -191,6 +204,7 @@ class InstanceDetail(BaseModel):
 
         _obj = cls.model_validate({
             "ban": Ban.from_dict(obj["ban"]) if obj.get("ban") is not None else None,
+            "channel_warnings": [ChannelWarning.from_dict(_item) for _item in obj["channel_warnings"]] if obj.get("channel_warnings") is not None else None,
             "connection_status": obj.get("connection_status"),
             "created_at": obj.get("created_at"),
             "depth": QueueDepth.from_dict(obj["depth"]) if obj.get("depth") is not None else None,

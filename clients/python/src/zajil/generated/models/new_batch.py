@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.auto_pause import AutoPause
@@ -18,6 +18,8 @@ from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.media_choice import MediaChoice
 from zajil.generated.models.on_ambiguous import OnAmbiguous
 from zajil.generated.models.purpose import Purpose
+from zajil.generated.models.rate import Rate
+from zajil.generated.models.sending_hours import SendingHours
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -26,25 +28,29 @@ class NewBatch(BaseModel):
     """
     A batch: messages for all rows of the lists that are uploaded to it.
     """ # noqa: E501
+    account_rules: Optional[StrictBool] = Field(default=None, description="Whether rules that are left out come from the account. Default: true.")
     auto_pause: Optional[AutoPause] = Field(default=None, description="Your own rules for pausing the batch.")
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, in place of `content`. Every instance must have it.")
     content: Optional[StrictStr] = Field(default=None, description="Default text for rows that have no `content` of their own.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of recipients without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     deadline: Optional[datetime] = Field(default=None, description="Target completion time. If the estimate is later, the response contains a warning; sending continues.")
     duplicates: Optional[Duplicates] = Field(default=None, description="What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.")
+    end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, even during a pause.")
     instance: Optional[StrictStr] = Field(default=None, description="Id or name of the instance that sends the messages. For several, use `instances`.")
     instances: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Ids or names of 1 to 100 instances that share the recipients.")
     media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out. With `channel_template`, the file fills its header.")
     name: StrictStr = Field(description="Name for your reference.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate. Default: the account's setting.")
     purpose: Optional[Purpose] = Field(default=None, description="What the messages are for: `marketing` (default) or `service`. For a `channel_template`, its category decides.")
+    rate: Optional[Rate] = Field(default=None, description="Highest rate of all its instances together.")
     recipient_column: Optional[StrictStr] = Field(default=None, description="Column of the uploaded lists that contains the phone numbers. Default: `recipient`, `phone`, or the only column with a usual name.", json_schema_extra={"examples": ["Mobile"]})
+    sending_hours: Optional[SendingHours] = Field(default=None, description="Local times at which rows are sent.")
     start_at: Optional[datetime] = Field(default=None, description="Time at which the batch starts automatically (RFC 3339), at most 30 days ahead.")
     template_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a template, in place of `content`.")
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "instance", "instances", "media", "name", "on_ambiguous", "purpose", "recipient_column", "start_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["account_rules", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "instance", "instances", "media", "name", "on_ambiguous", "purpose", "rate", "recipient_column", "sending_hours", "start_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -97,10 +103,21 @@ class NewBatch(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of media
         if self.media:
             _dict['media'] = self.media.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of rate
+        if self.rate:
+            _dict['rate'] = self.rate.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of sending_hours
+        if self.sending_hours:
+            _dict['sending_hours'] = self.sending_hours.to_dict()
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if account_rules (nullable) is None
+        # and model_fields_set contains the field
+        if self.account_rules is None and "account_rules" in self.model_fields_set:
+            _dict['account_rules'] = None
 
         # set to None if auto_pause (nullable) is None
         # and model_fields_set contains the field
@@ -132,6 +149,11 @@ class NewBatch(BaseModel):
         if self.duplicates is None and "duplicates" in self.model_fields_set:
             _dict['duplicates'] = None
 
+        # set to None if end_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.end_at is None and "end_at" in self.model_fields_set:
+            _dict['end_at'] = None
+
         # set to None if instance (nullable) is None
         # and model_fields_set contains the field
         if self.instance is None and "instance" in self.model_fields_set:
@@ -157,10 +179,20 @@ class NewBatch(BaseModel):
         if self.purpose is None and "purpose" in self.model_fields_set:
             _dict['purpose'] = None
 
+        # set to None if rate (nullable) is None
+        # and model_fields_set contains the field
+        if self.rate is None and "rate" in self.model_fields_set:
+            _dict['rate'] = None
+
         # set to None if recipient_column (nullable) is None
         # and model_fields_set contains the field
         if self.recipient_column is None and "recipient_column" in self.model_fields_set:
             _dict['recipient_column'] = None
+
+        # set to None if sending_hours (nullable) is None
+        # and model_fields_set contains the field
+        if self.sending_hours is None and "sending_hours" in self.model_fields_set:
+            _dict['sending_hours'] = None
 
         # set to None if start_at (nullable) is None
         # and model_fields_set contains the field
@@ -194,19 +226,23 @@ class NewBatch(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "account_rules": obj.get("account_rules"),
             "auto_pause": AutoPause.from_dict(obj["auto_pause"]) if obj.get("auto_pause") is not None else None,
             "channel_template": BatchTemplate.from_dict(obj["channel_template"]) if obj.get("channel_template") is not None else None,
             "content": obj.get("content"),
             "country": obj.get("country"),
             "deadline": obj.get("deadline"),
             "duplicates": obj.get("duplicates"),
+            "end_at": obj.get("end_at"),
             "instance": obj.get("instance"),
             "instances": obj.get("instances"),
             "media": MediaChoice.from_dict(obj["media"]) if obj.get("media") is not None else None,
             "name": obj.get("name"),
             "on_ambiguous": obj.get("on_ambiguous"),
             "purpose": obj.get("purpose"),
+            "rate": Rate.from_dict(obj["rate"]) if obj.get("rate") is not None else None,
             "recipient_column": obj.get("recipient_column"),
+            "sending_hours": SendingHours.from_dict(obj["sending_hours"]) if obj.get("sending_hours") is not None else None,
             "start_at": obj.get("start_at"),
             "template_id": obj.get("template_id"),
             "template_variables": obj.get("template_variables"),

@@ -11,10 +11,12 @@ import json
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.cost import Cost
 from zajil.generated.models.list_format import ListFormat
 from zajil.generated.models.preview_counts import PreviewCounts
 from zajil.generated.models.refused_row import RefusedRow
 from zajil.generated.models.sample import Sample
+from zajil.generated.models.time_zone_rows import TimeZoneRows
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -24,6 +26,7 @@ class Preview(BaseModel):
     What a batch would send to a list.
     """ # noqa: E501
     columns: List[StrictStr] = Field(description="Names of the columns, in their order.")
+    cost: Optional[Cost] = Field(default=None, description="What Meta would charge if it delivered every template.")
     counts: PreviewCounts = Field(description="Number of rows by result.")
     delimiter: Optional[StrictStr] = Field(default=None, description="Character between the cells of a CSV file.")
     encoding: Optional[StrictStr] = Field(default=None, description="Encoding of a text file, such as `UTF-8`.")
@@ -34,9 +37,10 @@ class Preview(BaseModel):
     refused: List[RefusedRow] = Field(description="The first rows that would be refused, at most 100.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of rows in the list.")
     samples: List[Sample] = Field(description="The first messages that would be sent, at most 10.")
+    time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Messages by time zone, if the batch has sending hours.")
     worksheet: Optional[StrictStr] = Field(default=None, description="Name of the worksheet that was read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["columns", "counts", "delimiter", "encoding", "format", "hidden", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "worksheet"]
+    __properties: ClassVar[List[str]] = ["columns", "cost", "counts", "delimiter", "encoding", "format", "hidden", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "time_zones", "worksheet"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -80,6 +84,9 @@ class Preview(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of cost
+        if self.cost:
+            _dict['cost'] = self.cost.to_dict()
         # override the default output from pydantic by calling `to_dict()` of counts
         if self.counts:
             _dict['counts'] = self.counts.to_dict()
@@ -95,10 +102,21 @@ class Preview(BaseModel):
             for _item_samples in self.samples:
                 _items.append(_item_samples.to_dict() if _item_samples is not None else None)
             _dict['samples'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in time_zones (list)
+        _items = []
+        if self.time_zones:
+            for _item_time_zones in self.time_zones:
+                _items.append(_item_time_zones.to_dict() if _item_time_zones is not None else None)
+            _dict['time_zones'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if cost (nullable) is None
+        # and model_fields_set contains the field
+        if self.cost is None and "cost" in self.model_fields_set:
+            _dict['cost'] = None
 
         # set to None if delimiter (nullable) is None
         # and model_fields_set contains the field
@@ -128,6 +146,7 @@ class Preview(BaseModel):
 
         _obj = cls.model_validate({
             "columns": obj.get("columns"),
+            "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "counts": PreviewCounts.from_dict(obj["counts"]) if obj.get("counts") is not None else None,
             "delimiter": obj.get("delimiter"),
             "encoding": obj.get("encoding"),
@@ -138,6 +157,7 @@ class Preview(BaseModel):
             "refused": [RefusedRow.from_dict(_item) for _item in obj["refused"]] if obj.get("refused") is not None else None,
             "rows": obj.get("rows"),
             "samples": [Sample.from_dict(_item) for _item in obj["samples"]] if obj.get("samples") is not None else None,
+            "time_zones": [TimeZoneRows.from_dict(_item) for _item in obj["time_zones"]] if obj.get("time_zones") is not None else None,
             "worksheet": obj.get("worksheet")
         })
         # store additional fields in additional_properties

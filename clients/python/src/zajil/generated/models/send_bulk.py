@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from datetime import datetime
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.batch_template import BatchTemplate
@@ -31,6 +31,7 @@ class SendBulk(BaseModel):
     content: Optional[Annotated[str, Field(strict=True, max_length=4096)]] = Field(default=None, description="Default text for messages that have no `content` of their own.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of recipients without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     instance: StrictStr = Field(description="Id or name of the instance that sends the messages.", json_schema_extra={"examples": ["my-instance"]})
+    link_preview: Optional[StrictBool] = Field(default=None, description="Whether the first link of each text gets a preview. Not for linked phones.")
     media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out.")
     messages: Annotated[List[BulkMessage], Field(min_length=1, max_length=100)] = Field(description="The messages, each for one recipient.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate. A message can override it.")
@@ -42,7 +43,7 @@ class SendBulk(BaseModel):
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A message can override them.")
     ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. A message can override it.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_template", "content", "country", "instance", "media", "messages", "on_ambiguous", "on_invalid", "priority", "purpose", "send_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["channel_template", "content", "country", "instance", "link_preview", "media", "messages", "on_ambiguous", "on_invalid", "priority", "purpose", "send_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -118,6 +119,11 @@ class SendBulk(BaseModel):
         if self.country is None and "country" in self.model_fields_set:
             _dict['country'] = None
 
+        # set to None if link_preview (nullable) is None
+        # and model_fields_set contains the field
+        if self.link_preview is None and "link_preview" in self.model_fields_set:
+            _dict['link_preview'] = None
+
         # set to None if media (nullable) is None
         # and model_fields_set contains the field
         if self.media is None and "media" in self.model_fields_set:
@@ -179,6 +185,7 @@ class SendBulk(BaseModel):
             "content": obj.get("content"),
             "country": obj.get("country"),
             "instance": obj.get("instance"),
+            "link_preview": obj.get("link_preview"),
             "media": MediaChoice.from_dict(obj["media"]) if obj.get("media") is not None else None,
             "messages": [BulkMessage.from_dict(_item) for _item in obj["messages"]] if obj.get("messages") is not None else None,
             "on_ambiguous": obj.get("on_ambiguous"),

@@ -17,6 +17,7 @@ class WaitReason(str, Enum):
     SCHEDULE = 'schedule'
     PAUSED = 'paused'
     RESTRICTED = 'restricted'
+    SENDING_HOURS = 'sending_hours'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -162,3 +162,28 @@ async fn one_number_that_fails_for_mixed_reasons_pauses_the_batch() {
 
     assert_eq!(world.batch(id).await.record.life.state, BatchState::Paused);
 }
+
+#[tokio::test(start_paused = true)]
+async fn quick_resume_is_not_undone_by_earlier_rows() {
+    let world = like_meta().await;
+    let id = world.start_batch(world.offer_batch(), 1_000).await;
+    let first_good = std::cell::Cell::new(usize::MAX);
+    let resume = async {
+        while world.batch(id).await.record.life.state != BatchState::Paused {
+            tokio::time::sleep(super::STEP).await;
+        }
+        first_good.set(world.whatsapp.frames().len());
+        world.command(id, BatchCommand::Resume).await;
+    };
+
+    tokio::join!(
+        resume,
+        world.fail_late(20, |n| (n < first_good.get())
+            .then_some((Reason::Dropped, 7)))
+    );
+
+    assert_eq!(
+        world.batch(id).await.record.life.state,
+        BatchState::Finished
+    );
+}

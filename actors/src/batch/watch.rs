@@ -12,6 +12,10 @@ use super::outlook::Outlooks;
 use super::record::BatchRecord;
 use crate::channel::Channels;
 
+/// Counts after an automatic pause that are not judged, even if the batch is resumed at once. They
+/// bring the failures of the rows that were sent before it, which come a second or two late.
+const COUNTS_AFTER_PAUSE: u8 = 3;
+
 #[derive(Debug, Default)]
 pub(super) struct BatchWatch {
     outcomes: OutcomeWatch,
@@ -19,6 +23,8 @@ pub(super) struct BatchWatch {
     parts: FxHashMap<InstanceId, OutcomeWatch>,
     /// What each instance said last.
     instances: FxHashMap<InstanceId, Seen>,
+    /// What is left of [`COUNTS_AFTER_PAUSE`].
+    counts_to_skip: u8,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -51,11 +57,15 @@ impl BatchWatch {
         outlooks: &Outlooks,
     ) -> Option<PauseCause> {
         let whole = sample(&totals.all, totals.held_back, totals.failures.clone());
-        let restriction = self.note(outlooks);
-        if record.life.state != BatchState::Running {
+        let is_running = record.life.state == BatchState::Running;
+        let restriction = self
+            .note(outlooks)
+            .filter(|_| is_running && record.rules.auto_pause.on_restriction);
+        if !is_running || self.counts_to_skip > 0 {
+            self.counts_to_skip = self.counts_to_skip.saturating_sub(1);
             self.outcomes.restart(whole);
             self.parts.clear();
-            return None;
+            return restriction;
         }
         let advice = |failure| record.advice(channels, failure);
         let mut cause = self.outcomes.judge(whole, &record.rules.auto_pause, advice);
@@ -76,9 +86,9 @@ impl BatchWatch {
             let watch = self.parts.entry(*instance).or_default();
             cause = cause.or(watch.judge(part, &AutoPause::default(), advice));
         }
-        restriction
-            .filter(|_| record.rules.auto_pause.on_restriction)
-            .or(cause)
+        let cause = restriction.or(cause)?;
+        self.counts_to_skip = COUNTS_AFTER_PAUSE;
+        Some(cause)
     }
 
     /// Counts new opt-outs, and returns a restriction that is new.

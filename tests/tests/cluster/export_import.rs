@@ -171,12 +171,10 @@ async fn data_moves_to_a_database_and_back_with_its_ids() -> Result<()> {
     let release = [&release[..], &[text(node.folder())]].concat();
     program::run(&release, single_node.scenario.folder.path()).await?;
     let message = TextMessage::to(&phone_number(50), "new");
-    customer
-        .send_idempotently(single_node.scenario.instances[1], &message)
-        .await;
-    customer.await_settled(seconds(60)).await;
-    for id in &single_node.waiting {
-        customer.await_read(*id, seconds(20)).await;
+    let sent = customer.send_idempotently(single_node.scenario.instances[1], &message);
+    let new = ids(&sent.await.expect_status(201));
+    for id in single_node.waiting.iter().chain(&new) {
+        customer.await_read(*id, seconds(60)).await;
     }
     let evidence = Evidence {
         request_log: customer.request_log(),
@@ -187,7 +185,13 @@ async fn data_moves_to_a_database_and_back_with_its_ids() -> Result<()> {
     report.assert_clean();
 
     let all = listed(&customer).await;
-    let changes = customer.changes().await;
+    // The feed of a cluster shows a change a moment after the message does.
+    let changes = zajil_tests::until("the feed is complete", seconds(30), async || {
+        let changes = customer.changes().await;
+        let read = changes.iter().filter(|(_, status)| *status == Status::Read);
+        (read.count() == all.len()).then_some(changes)
+    })
+    .await;
     node.stop(seconds(30)).await?;
     single_node.run(&shared, &export).await?;
     let home = single_node.file("home");

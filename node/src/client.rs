@@ -8,7 +8,6 @@ use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderName, Method, Request, Response};
 use http_body_util::{BodyExt, Either, Full};
 use hyper::body::Incoming;
-use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
 use serde_json::Value;
 
@@ -19,6 +18,7 @@ mod file_body;
 mod options;
 mod pages;
 mod response;
+mod tls;
 
 pub use file_body::{FileBody, FileError};
 pub use options::{KeyOption, NoNode, NodeOptions};
@@ -44,7 +44,7 @@ type RequestBody = Either<Full<Bytes>, FileBody>;
 
 #[derive(Clone, Debug)]
 pub struct Client {
-    http: hyper_util::client::legacy::Client<HttpConnector, RequestBody>,
+    http: hyper_util::client::legacy::Client<tls::Connector, RequestBody>,
     api: String,
     operations: String,
     /// Time limit for most requests.
@@ -69,8 +69,14 @@ impl Client {
     /// There is no such node.
     pub fn open_public(config: &Config, target: &NodeOptions) -> Result<Self> {
         let (api, operations) = options::addresses(config, target)?;
+        let ca_file = target
+            .ca_file
+            .as_deref()
+            .or(config.client.ca_file.as_deref());
+        let connector = tls::connector([&api, &operations], ca_file)?;
         Ok(Self {
-            http: hyper_util::client::legacy::Client::builder(TokioExecutor::new()).build_http(),
+            http: hyper_util::client::legacy::Client::builder(TokioExecutor::new())
+                .build(connector),
             api,
             operations,
             request_timeout: config.api.request_timeout + RESPONSE_DELAY,
@@ -351,7 +357,10 @@ impl Client {
         let answered = tokio::time::timeout(time_limit, self.http.request(request)).await;
         match answered {
             Ok(Ok(response)) => Ok(response),
-            Ok(Err(source)) if source.is_connect() => Err(RequestError::Unreachable { at, source }),
+            Ok(Err(source)) if source.is_connect() => Err(match tls::explain(&source) {
+                Some(reason) => RequestError::Tls { at, reason },
+                None => RequestError::Unreachable { at, source },
+            }),
             Ok(Err(error)) => Err(unfinished(error, at)),
             Err(_) => Err(RequestError::ResponseLost { at }),
         }

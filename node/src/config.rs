@@ -48,6 +48,7 @@ pub struct LogConfig {
 pub struct ClientConfig {
     pub url: Option<String>,
     pub operations_url: Option<String>,
+    pub ca_file: Option<PathBuf>,
     /// API key, for commands that accept one.
     pub key: Option<String>,
 }
@@ -148,6 +149,7 @@ impl Config {
             client: ClientConfig {
                 url: layers.optional("client.url"),
                 operations_url: layers.optional("client.operations_url"),
+                ca_file: layers.optional("client.ca_file").map(PathBuf::from),
                 key: layers.optional("client.key"),
             },
             log: LogConfig {

@@ -26,6 +26,9 @@ pub struct NodeOptions {
     /// URL of the node's operations API [default: the node of the data folder].
     #[arg(long, global = true, value_name = "URL", env = "ZAJIL_OPERATIONS_URL")]
     pub operations_url: Option<String>,
+    /// PEM file of a private authority to trust for https, beside those of the system.
+    #[arg(long, global = true, value_name = "FILE", env = "ZAJIL_CA_FILE")]
+    pub ca_file: Option<PathBuf>,
     /// Operator token [default: the token in the data folder].
     #[arg(
         long,
@@ -101,8 +104,9 @@ pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String
         (None, Some(operations)) => (operations.clone(), operations),
     };
     for url in [&api, &operations] {
-        if !url.starts_with("http://") {
-            let error = format!("{url} is not supported: the URL must begin with http://");
+        if !url.starts_with("http://") && !url.starts_with("https://") {
+            let error =
+                format!("{url} is not supported: the URL must begin with https:// or http://");
             return Err(UsageError(error).into());
         }
     }
@@ -157,7 +161,12 @@ fn is_own_node(config: &Config, url: &str) -> bool {
         own.any(|own| own == at || (own.port() == at.port() && is_here()))
     };
     let (host, port) = (uri.host().unwrap_or_default(), uri.port_u16());
-    let found = format!("{host}:{}", port.unwrap_or(80)).to_socket_addrs();
+    let usual_port = if uri.scheme_str() == Some("https") {
+        443
+    } else {
+        80
+    };
+    let found = format!("{host}:{}", port.unwrap_or(usual_port)).to_socket_addrs();
     found.is_ok_and(|mut addresses| addresses.all(is_own))
 }
 

@@ -46,6 +46,13 @@ pub enum RequestError {
     ResponseLost { at: String },
     #[error("{url} is not a Zajil node")]
     NotZajil { url: String },
+    #[error("no secure connection to {at}: {reason}")]
+    Tls { at: String, reason: String },
+    #[error(
+        "a proxy refused the request to {url} as too large; raise its limit, which nginx calls \
+         client_max_body_size"
+    )]
+    TooLargeForProxy { url: String },
     /// The file to upload could not be read to its end.
     #[error(transparent)]
     File(FileError),
@@ -58,7 +65,10 @@ impl RequestError {
             Self::Unreachable { .. } => "unavailable",
             Self::Refused { code, .. } => code,
             Self::ResponseLost { .. } => OUTCOME_UNKNOWN,
-            Self::NotZajil { .. } | Self::File(_) => "failed",
+            Self::NotZajil { .. }
+            | Self::Tls { .. }
+            | Self::TooLargeForProxy { .. }
+            | Self::File(_) => "failed",
         }
     }
 
@@ -81,7 +91,11 @@ impl RequestError {
         match self {
             Self::Unreachable { .. } => Failure::Unavailable,
             Self::Refused { status, .. } => failure_of(*status),
-            Self::ResponseLost { .. } | Self::NotZajil { .. } | Self::File(_) => Failure::Other,
+            Self::ResponseLost { .. }
+            | Self::NotZajil { .. }
+            | Self::Tls { .. }
+            | Self::TooLargeForProxy { .. }
+            | Self::File(_) => Failure::Other,
         }
     }
 }
@@ -120,10 +134,8 @@ impl Answer {
             .collect()
             .await
             .map_err(|_| RequestError::ResponseLost { at: url.to_owned() })?;
-        let body =
-            serde_json::from_slice(&body.to_bytes()).map_err(|_| RequestError::NotZajil {
-                url: url.to_owned(),
-            })?;
+        let body = serde_json::from_slice(&body.to_bytes())
+            .map_err(|_| foreign(status, url.to_owned()))?;
         Ok(Self {
             status,
             retry_after,
@@ -158,6 +170,18 @@ impl Answer {
             errors: (!errors.is_null()).then(|| Box::new(errors.clone())),
             retry_after,
         })
+    }
+}
+
+/// Returns the error for a response that is not JSON, such as the error page of a proxy.
+const fn foreign(status: StatusCode, url: String) -> RequestError {
+    match status {
+        StatusCode::PAYLOAD_TOO_LARGE => RequestError::TooLargeForProxy { url },
+        // The proxy does not tell whether the node has received the request.
+        StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT => {
+            RequestError::ResponseLost { at: url }
+        }
+        _ => RequestError::NotZajil { url },
     }
 }
 

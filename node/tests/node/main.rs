@@ -8,6 +8,7 @@ mod media;
 mod node;
 mod offline;
 mod process;
+mod remote;
 mod scripts;
 mod two_nodes;
 mod webhooks;

@@ -71,6 +71,20 @@ pub(crate) fn stderr(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
+pub(crate) fn create_key(folder: &Path) -> String {
+    let key = result(folder, &["key", "create", "--name", "web"]);
+    key["key"].as_str().expect("it is shown once").to_owned()
+}
+
+/// Returns the URL of a listener of the running node: `api` or `operations`.
+pub(crate) fn url(folder: &Path, listener: &str) -> String {
+    let node = std::fs::read(folder.join("zajil-data/node.json")).expect("the node runs");
+    format!(
+        "http://{}",
+        json(node)[listener].as_str().expect("an address")
+    )
+}
+
 /// Node process, which is killed when the test ends.
 pub(crate) struct Running(pub(crate) Child);
 

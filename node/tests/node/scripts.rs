@@ -1,10 +1,11 @@
 //! Commands for scripts, with a node: standard input, exit codes, filters, API keys, health checks.
 
 use std::io::{BufRead, BufReader};
-use std::path::Path;
 use std::process::Command;
 
-use super::process::{Running, json, result, run, run_with, spawn, stderr, stdout, zajil};
+use super::process::{
+    Running, create_key, json, result, run, run_with, spawn, stderr, stdout, url, zajil,
+};
 
 const TO: [&str; 3] = ["--instance", "my-instance", "+966501234567"];
 
@@ -94,20 +95,6 @@ fn messages_are_filtered() {
     assert_eq!(references(&["--to", "2026-01-01"]), "");
     assert_eq!(references(&["--batch", "1"]), "");
     assert_eq!(references(&["--limit", "1"]), "c");
-}
-
-fn create_key(folder: &Path) -> String {
-    let key = result(folder, &["key", "create", "--name", "web"]);
-    key["key"].as_str().expect("it is shown once").to_owned()
-}
-
-/// Returns the URL of a listener of the running node: `api` or `operations`.
-fn url(folder: &Path, listener: &str) -> String {
-    let node = std::fs::read(folder.join("zajil-data/node.json")).expect("the node runs");
-    format!(
-        "http://{}",
-        json(node)[listener].as_str().expect("an address")
-    )
 }
 
 #[test]

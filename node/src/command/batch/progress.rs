@@ -67,7 +67,10 @@ const fn is_transient(error: &RequestError) -> bool {
     match error {
         RequestError::Unreachable { .. } | RequestError::ResponseLost { .. } => true,
         RequestError::Refused { retry_after, .. } => retry_after.is_some(),
-        RequestError::NotZajil { .. } | RequestError::File(_) => false,
+        RequestError::NotZajil { .. }
+        | RequestError::Tls { .. }
+        | RequestError::TooLargeForProxy { .. }
+        | RequestError::File(_) => false,
     }
 }
 

@@ -59,7 +59,10 @@ fn retry_delay(error: RequestError, wait: Duration) -> Result<Duration, RequestE
                 Err(error)
             }
         }
-        RequestError::NotZajil { .. } | RequestError::File(_) => Err(error),
+        RequestError::NotZajil { .. }
+        | RequestError::Tls { .. }
+        | RequestError::TooLargeForProxy { .. }
+        | RequestError::File(_) => Err(error),
     }
 }
 

@@ -353,6 +353,13 @@ pub const SETTINGS: &[Setting] = &[
         "URL of the operations API of the node in `client.url`, such as http://10.0.0.7:8081. \
          `--operations-url` overrides this setting.",
     ),
+    setting(
+        "client.ca_file",
+        ValueKind::Text,
+        "",
+        "PEM file of a private authority that commands trust for https, beside those of the \
+         system. `--ca-file` overrides this setting.",
+    ),
     secret(
         "client.key",
         "API key for commands that accept `--key`. By default, they use `operations.token`.",

@@ -38,7 +38,7 @@ class Proxy(BaseHTTPRequestHandler):
         if failure == "lost":
             self.close_connection = True
             return None
-        kept = ("Content-Type", "Idempotency-Replayed", "Retry-After")
+        kept = ("Content-Type", "Idempotency-Replayed", "Retry-After", "X-Request-Id")
         headers = {name: response.headers[name] for name in kept}
         return self.answer(response.status, headers, content)
 

@@ -5,6 +5,7 @@ writes it to standard output.
 - Recipient lists and the content of media get the type of a file, because they may be binary.
 - If a request accepts either a plain file or a form with the file, the form is removed.
 - Fields that were added to a form come last, because Python programs may pass arguments by position.
+- Each paged list gets `x-iterator`: the name of its iterator, and the field and type of its entries.
 - The version becomes that of the API, so that a release of Zajil alone does not change the clients.
 """
 
@@ -13,11 +14,34 @@ import sys
 from typing import Any
 
 document: dict[str, Any] = json.load(sys.stdin)
+
+
+def properties(schema: dict[str, Any]) -> Any:
+    if "$ref" in schema:
+        schema = document["components"]["schemas"][schema["$ref"].split("/")[-1]]
+    return schema.get("properties", {})
+
+
+def mark_paged_list(operation: dict[str, Any]) -> None:
+    if all(it.get("name") != "cursor" for it in operation.get("parameters", [])):
+        return
+    response = operation["responses"]["200"]["content"]["application/json"]
+    page = properties(properties(response["schema"])["data"])
+    if "next_cursor" not in page:
+        return
+    name, field = operation["operationId"].removeprefix("list_"), "data"
+    if name == "get_person":
+        name, field = "person_messages", "messages"
+    entry = page[field]["items"]["$ref"].split("/")[-1]
+    operation["x-iterator"] = {"name": f"iter_{name}", "field": field, "entry": entry}
+
+
 document["info"]["version"] = "1"
 file = {"type": "string", "format": "binary"}
 form = "multipart/form-data"
 for path in document["paths"].values():
     for operation in path.values():
+        mark_paged_list(operation)
         for response in operation["responses"].values():
             if "*/*" in response.get("content", {}):
                 response["content"]["*/*"]["schema"] = file

@@ -9,6 +9,7 @@ Request = namedtuple("Request", "path headers body")
 
 LOST = "lost"  # closes the connection without a response
 CUT = "cut"  # closes the connection in the middle of the response
+BROKEN_DOWNLOAD = "broken download"  # like CUT, in a response without a length
 
 SENT = {
     "success": True,
@@ -21,6 +22,34 @@ SENT = {
         "queued_at": "2026-01-15T08:00:00.000000Z",
     },
 }
+UPLOADED = {
+    "success": True,
+    "data": {
+        "rows_received": 2,
+        "taken": 2,
+        "duplicates": 0,
+        "suppressed": 0,
+        "refused": 0,
+        "first_refusals": [],
+    },
+}
+CONTACT = {
+    "id": 7,
+    "phone_number": "+966501234567",
+    "created_at": "2026-01-15T08:00:00.000000Z",
+}
+
+
+def contacts(ids, next_cursor=None):
+    """Returns an answer with one page of contacts."""
+    page = {
+        "data": [{**CONTACT, "id": it} for it in ids],
+        "next_cursor": next_cursor,
+        "links": [],
+        **dict.fromkeys(["current_page", "last_page", "per_page", "total"], 1),
+        **dict.fromkeys(["first_page_url", "last_page_url", "path"], ""),
+    }
+    return 200, {"success": True, "data": page}
 
 
 def failure(code, **fields):
@@ -30,7 +59,7 @@ def failure(code, **fields):
 class FakeZajil:
     """Returns one of the `answers` to each request, in their order, and records the requests.
 
-    An answer is `LOST`, `CUT`, or a tuple of status, body and headers.
+    An answer is `LOST`, `CUT`, `BROKEN_DOWNLOAD`, or a tuple of status, body and headers.
     """
 
     def __init__(self, *answers):
@@ -46,7 +75,11 @@ class FakeZajil:
                 body = self.rfile.read(length)
                 fake.requests.append(Request(self.path, self.headers, body))
                 answer = fake.answers.pop(0)
-                if answer == LOST:
+                if answer == BROKEN_DOWNLOAD:
+                    self.send_response(200)
+                    self.send_header("Transfer-Encoding", "chunked")
+                    self.end_headers()
+                if answer in (LOST, BROKEN_DOWNLOAD):
                     self.close_connection = True
                     return
                 status, body, *headers = (201, SENT) if answer == CUT else answer
@@ -62,7 +95,7 @@ class FakeZajil:
                     self.close_connection = True
                 self.wfile.write(content)
 
-            do_GET = do_POST = do_DELETE = answer
+            do_GET = do_POST = do_PATCH = do_DELETE = answer
 
             def log_message(self, *_):
                 pass
@@ -71,7 +104,7 @@ class FakeZajil:
         self.url = f"http://127.0.0.1:{self.server.server_port}"
 
     def __enter__(self):
-        Thread(target=self.server.serve_forever, daemon=True).start()
+        Thread(target=self.server.serve_forever, args=[0.01], daemon=True).start()
         return self
 
     def __exit__(self, *_):

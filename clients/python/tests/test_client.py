@@ -1,34 +1,14 @@
 """Tests of the client against a fake server: retries, errors, uploads and the change feed."""
 
 import re
-import time
 
 import pytest
 import urllib3
-from fake_zajil import CUT, LOST, SENT, FakeZajil, failure
+from fake_zajil import CUT, LOST, SENT, UPLOADED, FakeZajil, failure
 
 from zajil import ApiException, Client, Failure, SendMessage
 
 HELLO = SendMessage(instance="my-instance", recipient="+966501234567", content="Hello")
-UPLOADED = {
-    "success": True,
-    "data": {
-        "rows_received": 2,
-        "taken": 2,
-        "duplicates": 0,
-        "suppressed": 0,
-        "refused": 0,
-        "first_refusals": [],
-    },
-}
-
-
-@pytest.fixture
-def waits(monkeypatch):
-    """Replaces `time.sleep`. Returns the list of the delays in seconds."""
-    waits = []
-    monkeypatch.setattr(time, "sleep", waits.append)
-    return waits
 
 
 def send(zajil, **options):

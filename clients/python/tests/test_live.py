@@ -1,6 +1,8 @@
 """Tests of the client against the node at ZAJIL_URL, with the key ZAJIL_API_KEY. clients/check sets
 both variables."""
 
+import io
+import json
 import os
 import re
 import subprocess
@@ -16,6 +18,7 @@ from zajil import (
     NewWebhook,
     SendMessage,
     WebhookTest,
+    ZajilError,
     verify_webhook,
 )
 
@@ -87,3 +90,22 @@ def test_webhook_gets_a_signed_event_once():
     [request] = receiver.requests
     event = verify_webhook(request.body, request.headers, webhook.secret)
     assert event["type"] == "endpoint.test"
+
+
+def test_imported_rows_return_over_several_pages():
+    client = Client(URL, KEY)
+    numbers = [f"+96650111100{it}" for it in range(3)]
+    rows = json.dumps([{"recipient": it} for it in numbers]).encode()
+
+    client.import_contacts(io.BytesIO(rows), group_id=11)
+    client.import_suppressions(rows, scope="marketing", reason="python")
+
+    contacts = client.contacts.iter_contacts(group_id=11, per_page=2)
+    assert sorted(it.phone_number for it in contacts) == numbers
+    opt_outs = client.suppressions.iter_suppressions(per_page=2)
+    assert [it.scope for it in opt_outs if it.reason == "python"] == ["marketing"] * 3
+
+
+def test_error_names_its_request():
+    with pytest.raises(ZajilError, match=r"status 401, invalid_key, request \w+"):
+        Client(URL, "sk_live_wrong").general.get_me()

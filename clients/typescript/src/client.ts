@@ -1,53 +1,22 @@
 // Client of Zajil's Integration API that repeats requests safely.
 
-import { openAsBlob } from "node:fs";
-import { access } from "node:fs/promises";
-import { basename, extname } from "node:path";
+import { ApiError } from "./errors.js";
 import {
-	BatchesApi,
 	type Changes,
 	Configuration,
-	ContactsApi,
-	type Failure,
-	GeneralApi,
-	InstancesApi,
+	type ImportContactsRequest,
+	type Imported,
+	type ImportSuppressionsRequest,
 	type Media,
-	MediaApi,
-	MessagesApi,
-	PeopleApi,
 	type ResponseContext,
-	SuppressionsApi,
-	TemplatesApi,
 	type UploadResult,
-	WebhooksApi,
 } from "./generated/index.js";
+import * as resources from "./generated/resources.js";
 import { type RetryOptions, repeatingFetch, sleep } from "./retry.js";
-
-/** Content types of recipient lists by file extension. Other extensions count as CSV. */
-const LIST_TYPES: Record<string, string> = {
-	".json": "application/x-ndjson",
-	".jsonl": "application/x-ndjson",
-	".ndjson": "application/x-ndjson",
-	".ods": "application/vnd.oasis.opendocument.spreadsheet",
-	".xls": "application/vnd.ms-excel",
-	".xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-};
+import { type FileSource, nameOf, open, openList } from "./uploads.js";
 
 /** Maximum number of changes that one request reads. */
 const MAX_CHANGES = 1000;
-
-/** An error response of Zajil, or of a proxy in front of it. */
-export class ApiError extends Error {
-	override name = "ApiError";
-
-	constructor(
-		readonly status: number,
-		/** Missing if the response came from a proxy. */
-		readonly failure?: Failure,
-	) {
-		super(failure?.message ?? `Status ${status}`);
-	}
-}
 
 export interface UploadOptions {
 	/** For a second list of the same batch: the `rows_received` of the first one. */
@@ -70,20 +39,20 @@ export interface FollowOptions {
 /**
  * Client of the Integration API.
  *
- * Each POST gets an `Idempotency-Key`, so Zajil carries out a repeated request only once. An error
- * response is thrown as an `ApiError`. If Zajil cannot be reached, a `FetchError` is thrown.
+ * Each POST gets an `Idempotency-Key`, so Zajil carries out a repeated request only once. A request
+ * that fails throws a `ZajilError`.
  */
 export class Client {
-	readonly batches: BatchesApi;
-	readonly contacts: ContactsApi;
-	readonly general: GeneralApi;
-	readonly instances: InstancesApi;
-	readonly media: MediaApi;
-	readonly messages: MessagesApi;
-	readonly people: PeopleApi;
-	readonly suppressions: SuppressionsApi;
-	readonly templates: TemplatesApi;
-	readonly webhooks: WebhooksApi;
+	readonly batches: resources.BatchesResource;
+	readonly contacts: resources.ContactsResource;
+	readonly general: resources.GeneralResource;
+	readonly instances: resources.InstancesResource;
+	readonly media: resources.MediaResource;
+	readonly messages: resources.MessagesResource;
+	readonly people: resources.PeopleResource;
+	readonly suppressions: resources.SuppressionsResource;
+	readonly templates: resources.TemplatesResource;
+	readonly webhooks: resources.WebhooksResource;
 
 	/**
 	 * @param url address of the node, such as `https://zajil.example.com`
@@ -96,16 +65,16 @@ export class Client {
 			fetchApi: repeatingFetch(options),
 			middleware: [{ post: throwErrors }],
 		});
-		this.batches = new BatchesApi(configuration);
-		this.contacts = new ContactsApi(configuration);
-		this.general = new GeneralApi(configuration);
-		this.instances = new InstancesApi(configuration);
-		this.media = new MediaApi(configuration);
-		this.messages = new MessagesApi(configuration);
-		this.people = new PeopleApi(configuration);
-		this.suppressions = new SuppressionsApi(configuration);
-		this.templates = new TemplatesApi(configuration);
-		this.webhooks = new WebhooksApi(configuration);
+		this.batches = new resources.BatchesResource(configuration);
+		this.contacts = new resources.ContactsResource(configuration);
+		this.general = new resources.GeneralResource(configuration);
+		this.instances = new resources.InstancesResource(configuration);
+		this.media = new resources.MediaResource(configuration);
+		this.messages = new resources.MessagesResource(configuration);
+		this.people = new resources.PeopleResource(configuration);
+		this.suppressions = new resources.SuppressionsResource(configuration);
+		this.templates = new resources.TemplatesResource(configuration);
+		this.webhooks = new resources.WebhooksResource(configuration);
 	}
 
 	/**
@@ -113,7 +82,7 @@ export class Client {
 	 *
 	 * @param filename name that recipients of a document see
 	 */
-	async uploadMedia(file: string, filename = basename(file)): Promise<Media> {
+	async uploadMedia(file: FileSource, filename = nameOf(file)): Promise<Media> {
 		const body = await open(file);
 		return (await this.media.uploadMedia({ body, filename })).data;
 	}
@@ -121,15 +90,14 @@ export class Client {
 	/**
 	 * Uploads a list of recipients to a batch: CSV, JSON or a workbook, at most 64 MiB.
 	 *
-	 * If this fails, call it again with the same arguments: Zajil skips rows that it already has.
+	 * If this fails, call it again with the whole list: Zajil skips rows that it already has.
 	 */
 	async uploadList(
 		batchId: number,
-		file: string,
+		file: FileSource,
 		{ fromRow = 0, worksheet, hiddenRows }: UploadOptions = {},
 	): Promise<UploadResult> {
-		const type = LIST_TYPES[extname(file).toLowerCase()] ?? "text/csv";
-		const body = await open(file);
+		const [body, setType] = await openList(file);
 		const request = {
 			id: batchId,
 			body,
@@ -140,13 +108,7 @@ export class Client {
 		const waits = [1, 2, 4, 8, 15, 30, 30, 30];
 		for (;;) {
 			try {
-				const response = await this.batches.uploadRecipients(
-					request,
-					async ({ init }) => ({
-						headers: { ...init.headers, "Content-Type": type },
-					}),
-				);
-				return response.data;
+				return (await this.batches.uploadRecipients(request, setType)).data;
 			} catch (error) {
 				const wait = waits.shift();
 				if (!wait || !isStillReading(error, fromRow)) {
@@ -155,6 +117,26 @@ export class Client {
 				await sleep(wait);
 			}
 		}
+	}
+
+	/** Creates contacts from a list: CSV, JSON or a workbook, at most 64 MiB. */
+	async importContacts(
+		file: FileSource,
+		options: Omit<ImportContactsRequest, "body"> = {},
+	): Promise<Imported> {
+		const [body, setType] = await openList(file);
+		const request = { ...options, body };
+		return (await this.contacts.importContacts(request, setType)).data;
+	}
+
+	/** Creates opt-outs from a list: CSV, JSON or a workbook, at most 64 MiB. */
+	async importSuppressions(
+		file: FileSource,
+		options: Omit<ImportSuppressionsRequest, "body"> = {},
+	): Promise<Imported> {
+		const [body, setType] = await openList(file);
+		const request = { ...options, body };
+		return (await this.suppressions.importSuppressions(request, setType)).data;
 	}
 
 	/**
@@ -185,16 +167,11 @@ export class Client {
 	}
 }
 
-/** Returns the content of a file, which is read while it is sent. */
-async function open(file: string): Promise<Blob> {
-	await access(file); // its error contains the name of a missing file
-	return openAsBlob(file);
-}
-
 async function throwErrors({ response }: ResponseContext): Promise<void> {
 	if (!response.ok) {
 		const failure = await response.json().catch(() => undefined);
-		throw new ApiError(response.status, failure);
+		const requestId = response.headers.get("X-Request-Id") ?? undefined;
+		throw new ApiError(response.status, failure, requestId);
 	}
 }
 

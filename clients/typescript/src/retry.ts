@@ -55,7 +55,7 @@ async function fetchOnce(
 ): Promise<Response> {
 	const seconds = init.body instanceof Blob ? 10 * timeout : timeout;
 	const limit = new AbortController();
-	const abort = () => limit.abort();
+	const abort = () => limit.abort(new DOMException("timed out", "AbortError"));
 	let timer = setTimeout(abort, 1000 * seconds);
 	const signals = [limit.signal, init.signal].filter((signal) => !!signal);
 	try {

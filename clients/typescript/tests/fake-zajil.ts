@@ -7,6 +7,7 @@ import type { AddressInfo } from "node:net";
 export type Answer =
 	| "lost"
 	| "cut"
+	| "silent"
 	| [status: number, body: object, headers?: Record<string, string>];
 
 export const SENT = {
@@ -41,6 +42,7 @@ export class FakeZajil implements AsyncDisposable {
 			const { url = "", headers } = request;
 			this.requests.push({ url, headers, body: Buffer.concat(parts) });
 			const answer = answers.shift() ?? "lost";
+			if (answer === "silent") return;
 			if (answer === "lost") {
 				request.socket.destroy();
 				return;

@@ -96,3 +96,19 @@ test("webhook gets a signed event once", { skip }, async () => {
 	const event = verifyWebhook(body, headers, webhook.secret ?? "");
 	assert.equal(event.type, "endpoint.test");
 });
+
+test("imported rows return over several pages", { skip }, async () => {
+	const client = new Client(ZAJIL_URL, ZAJIL_API_KEY);
+	const rows = [0, 1, 2].map((it) => ({ recipient: `+96650222100${it}` }));
+	const stream = new Blob([JSON.stringify(rows)]).stream();
+
+	await client.importSuppressions(stream, { reason: "typescript" });
+
+	let found = 0;
+	for await (const { reason } of client.suppressions.iterSuppressions({
+		per_page: 2,
+	})) {
+		if (reason === "typescript") found++;
+	}
+	assert.equal(found, 3);
+});

@@ -1,44 +1,23 @@
 """Client of Zajil's Integration API that repeats requests safely."""
 
-import os
 import time
-import uuid
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any, Literal
 
-import urllib3
-
 from zajil import generated as api
-from zajil.generated.rest import RESTResponse
-
-# Content types of recipient lists by file extension. Other extensions count as CSV.
-LIST_TYPES = {
-    ".json": "application/x-ndjson",
-    ".jsonl": "application/x-ndjson",
-    ".ndjson": "application/x-ndjson",
-    ".ods": "application/vnd.oasis.opendocument.spreadsheet",
-    ".xls": "application/vnd.ms-excel",
-    ".xlsx": "application/vnd.openxmlformats-officedocument.spreadsheetml.sheet",
-}
+from zajil.generated import resources
+from zajil.transport import Transport
+from zajil.uploads import FileSource, Upload
 
 # Maximum number of changes that one request reads.
 MAX_CHANGES = 1_000
 
 
-class Retry(urllib3.Retry):
-    """Repeats requests that got no response, and those that Zajil asks to repeat."""
-
-    # 409 has a `Retry-After` while the first request with the same key is still running.
-    RETRY_AFTER_STATUS_CODES = frozenset({409, 429, 503})
-
-
-class Client(api.ApiClient):
+class Client(Transport):
     """Client of the Integration API.
 
-    Each POST gets an `Idempotency-Key`, so Zajil carries out a repeated request only once. An error
-    of the API raises an `ApiException`, whose `data` is a `Failure`. If Zajil cannot be reached, a
-    `urllib3.exceptions.HTTPError` is raised.
+    Each POST gets an `Idempotency-Key`, so Zajil carries out a repeated request only once. A request
+    that fails raises a `ZajilError`.
 
     :param url: address of the node, such as `https://zajil.example.com`
     :param api_key: begins with `sk_live_`
@@ -56,123 +35,37 @@ class Client(api.ApiClient):
         max_wait: int = 60,
         timeout: float = 30.0,
     ) -> None:
-        self._retries = Retry(
-            total=retries,
-            allowed_methods=None,
-            # Repeat these even if they have no `Retry-After`.
-            status_forcelist=(408, 429, 502, 503, 504),
-            raise_on_status=False,
-            backoff_factor=0.5,
-            backoff_jitter=0.5,
-            backoff_max=max_wait,
-            retry_after_max=max_wait,
-        )
-        self._timeout = timeout
-        configuration = api.Configuration(
-            host=f"{url.rstrip('/')}/integration/v1",
-            api_key={"api_key": api_key},
-            retries=self._retries,
-        )
-        super().__init__(configuration)
-        self.batches = api.BatchesApi(self)
-        self.contacts = api.ContactsApi(self)
-        self.general = api.GeneralApi(self)
-        self.instances = api.InstancesApi(self)
-        self.media = api.MediaApi(self)
-        self.messages = api.MessagesApi(self)
-        self.people = api.PeopleApi(self)
-        self.suppressions = api.SuppressionsApi(self)
-        self.templates = api.TemplatesApi(self)
-        self.webhooks = api.WebhooksApi(self)
-
-    def call_api(
-        self,
-        method: str,
-        url: str,
-        header_params: dict[str, str] | None = None,
-        body: Any = None,
-        post_params: Any = None,
-        _request_timeout: Any = None,
-    ) -> RESTResponse:
-        """Sends a request of the generated code. Repeats it if the response is incomplete."""
-        headers = dict(header_params or {})
-        if method == "POST":
-            headers.setdefault("Idempotency-Key", str(uuid.uuid4()))
-        retries: urllib3.Retry = self._retries
-        while True:
-            if isinstance(body, Path):
-                response = self._send_file(url, headers, body)
-            else:
-                response = super().call_api(
-                    method,
-                    url,
-                    headers,
-                    body,
-                    post_params,
-                    _request_timeout or (self._timeout, self._timeout),
-                )
-            if method == "GET" and "Content-Length" not in response.headers:
-                return response  # a long download, which the caller may read in pieces
-            try:
-                response.read()
-                return response
-            except urllib3.exceptions.HTTPError as error:
-                retries = retries.increment(method, url, error=error)
-                retries.sleep()
-
-    def _send_file(self, url: str, headers: dict[str, str], path: Path) -> RESTResponse:
-        """Sends a file in small pieces. The timeout applies to each piece."""
-        with path.open("rb") as file:
-            size = os.fstat(file.fileno()).st_size
-            response = self.rest_client.pool_manager.request(
-                "POST",
-                url,
-                body=file,
-                headers={**headers, "Content-Length": str(size)},
-                timeout=urllib3.Timeout(connect=self._timeout, read=self._timeout),
-                preload_content=False,
-            )
-        return RESTResponse(response)
-
-    def _upload(
-        self,
-        path: str,
-        query: dict[str, Any],
-        file: str | os.PathLike[str],
-        content_type: str,
-        response_type: str,
-    ) -> Any:
-        """Uploads a file, and returns the `data` of the response."""
-        method, url, headers, *_ = self.param_serialize(
-            "POST",
-            path,
-            query_params=[it for it in query.items() if it[1] is not None],
-            header_params={"Content-Type": content_type},
-            auth_settings=["api_key"],
-        )
-        response = self.call_api(method, url, headers, Path(file))
-        types = {"2XX": response_type, "default": "Failure"}
-        answer: api.ApiResponse[Any] = self.response_deserialize(response, types)
-        return answer.data.data
+        super().__init__(url, api_key, retries, max_wait, timeout)
+        self.batches = resources.BatchesResource(self)
+        self.contacts = resources.ContactsResource(self)
+        self.general = resources.GeneralResource(self)
+        self.instances = resources.InstancesResource(self)
+        self.media = resources.MediaResource(self)
+        self.messages = resources.MessagesResource(self)
+        self.people = resources.PeopleResource(self)
+        self.suppressions = resources.SuppressionsResource(self)
+        self.templates = resources.TemplatesResource(self)
+        self.webhooks = resources.WebhooksResource(self)
 
     def upload_media(
-        self, file: str | os.PathLike[str], *, filename: str | None = None
+        self, file: FileSource, *, filename: str | None = None
     ) -> api.Media:
         """Uploads a picture, video, audio or document. Messages name it by its `id`.
 
-        :param file: at most 100 MB
+        :param file: a path, bytes or a binary stream, at most 100 MB
         :param filename: name that recipients of a document see; by default, the name of the file
         """
-        query = {"filename": filename or Path(file).name}
+        upload = Upload(file)
+        query = {"filename": filename or upload.name}
         media: api.Media = self._upload(
-            "/media", query, file, "application/octet-stream", "MediaResponse"
+            "/media", query, upload, "application/octet-stream", "MediaResponse"
         )
         return media
 
     def upload_list(
         self,
         batch_id: int,
-        file: str | os.PathLike[str],
+        file: FileSource,
         *,
         from_row: int = 0,
         worksheet: str | None = None,
@@ -180,7 +73,7 @@ class Client(api.ApiClient):
     ) -> api.UploadResult:
         """Uploads a list of recipients to a batch.
 
-        If this fails, call it again with the same arguments: Zajil skips rows that it already has.
+        If this fails, call it again with the whole list: Zajil skips rows that it already has.
 
         :param file: CSV, JSON or a workbook, at most 64 MiB
         :param from_row: for a second list of the same batch, the `rows_received` of the first one
@@ -193,12 +86,12 @@ class Client(api.ApiClient):
             "worksheet": worksheet,
             "hidden_rows": hidden_rows,
         }
-        content_type = LIST_TYPES.get(Path(file).suffix.lower(), "text/csv")
+        upload = Upload(file)
         waits = iter((1, 2, 4, 8, 15, 30, 30, 30))
         while True:
             try:
                 uploaded: api.UploadResult = self._upload(
-                    path, query, file, content_type, "UploadResultResponse"
+                    path, query, upload, upload.list_type(), "UploadResultResponse"
                 )
                 return uploaded
             except api.ApiException as error:
@@ -206,6 +99,50 @@ class Client(api.ApiClient):
                 if wait is None or not _is_still_reading(error.data, from_row):
                     raise
                 time.sleep(wait)
+
+    def import_contacts(
+        self,
+        file: FileSource,
+        *,
+        group_id: int | None = None,
+        recipient_column: str | None = None,
+        worksheet: str | None = None,
+        country: str | None = None,
+        hidden_rows: Literal["skip", "include"] | None = None,
+    ) -> api.Imported:
+        """Creates contacts from a list. `contacts.import_contacts` describes the options."""
+        return self._import(
+            "/contacts/import",
+            file,
+            group_id=group_id,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            hidden_rows=hidden_rows,
+        )
+
+    def import_suppressions(
+        self,
+        file: FileSource,
+        *,
+        scope: api.OptOutScope | Literal["all", "marketing"] | None = None,
+        reason: str | None = None,
+        recipient_column: str | None = None,
+        worksheet: str | None = None,
+        country: str | None = None,
+        hidden_rows: Literal["skip", "include"] | None = None,
+    ) -> api.Imported:
+        """Creates opt-outs from a list. `suppressions.import_suppressions` describes the options."""
+        return self._import(
+            "/suppressions/import",
+            file,
+            scope=scope,
+            reason=reason,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            hidden_rows=hidden_rows,
+        )
 
     def follow_changes(
         self,
@@ -229,10 +166,20 @@ class Client(api.ApiClient):
             ).data
             yield page
             after = page.next_cursor or after
-            # After a page that is at least half full, request the next one at once: more changes
-            # have probably arrived meanwhile.
-            if len(page.changes) < MAX_CHANGES // 2:
+            if is_caught_up(page):
                 time.sleep(interval)
+
+    def _import(self, path: str, file: FileSource, **query: Any) -> api.Imported:
+        upload = Upload(file)
+        imported: api.Imported = self._upload(
+            path, query, upload, upload.list_type(), "ImportedResponse"
+        )
+        return imported
+
+
+def is_caught_up(page: api.Changes) -> bool:
+    """After a page that is at least half full, more changes have probably arrived meanwhile."""
+    return len(page.changes) < MAX_CHANGES // 2
 
 
 def _is_still_reading(failure: Any, from_row: int) -> bool:

@@ -3,6 +3,7 @@
 
 from typing import Any, Optional
 from typing_extensions import Self
+from zajil.errors import ZajilError
 
 class OpenApiException(Exception):
     """The base exception class for all OpenAPIExceptions"""
@@ -91,7 +92,9 @@ class ApiKeyError(OpenApiException, KeyError):
         super(ApiKeyError, self).__init__(full_msg)
 
 
-class ApiException(OpenApiException):
+class ApiException(ZajilError, OpenApiException):
+    status: Any
+    headers: Any
 
     def __init__(
         self, 
@@ -151,21 +154,6 @@ class ApiException(OpenApiException):
             raise ServiceException(http_resp=http_resp, body=body, data=data)
         raise ApiException(http_resp=http_resp, body=body, data=data)
 
-    def __str__(self):
-        """Custom error messages for exception"""
-        error_message = "({0})\n"\
-                        "Reason: {1}\n".format(self.status, self.reason)
-        if self.headers:
-            error_message += "HTTP response headers: {0}\n".format(
-                self.headers)
-
-        if self.body:
-            error_message += "HTTP response body: {0}\n".format(self.body)
-
-        if self.data:
-            error_message += "HTTP response data: {0}\n".format(self.data)
-
-        return error_message
 
 
 class BadRequestException(ApiException):

@@ -1,0 +1,51 @@
+"""The fields of a body can be keyword arguments."""
+
+import json
+
+import pytest
+from fake_zajil import CONTACT, SENT, FakeZajil
+
+from zajil import Client, SendButtons, SendMessage
+
+HELLO = {"instance": "shop", "recipient": "+966501234567", "priority": "high"}
+
+
+def test_keywords_become_the_body():
+    with FakeZajil((201, SENT)) as zajil:
+        Client(zajil.url, "sk_live_test").messages.send_message(
+            **HELLO, idempotency_key="order-4711"
+        )
+
+    assert json.loads(zajil.requests[0].body) == HELLO
+    assert zajil.headers("Idempotency-Key") == ["order-4711"]
+
+
+def test_change_sends_only_the_named_fields():
+    with FakeZajil((200, {"success": True, "data": CONTACT})) as zajil:
+        Client(zajil.url, "sk_live_test").contacts.update_contact(7, label=None)
+
+    assert zajil.requests[0].path.endswith("/contacts/7")
+    assert json.loads(zajil.requests[0].body) == {"label": None}
+
+
+def test_body_is_a_field_or_the_whole_request():
+    fields = {**HELLO, "body": "Coming?", "buttons": [{"id": "y", "title": "Yes"}]}
+    with FakeZajil(*[(201, SENT)] * 3) as zajil:
+        send = Client(zajil.url, "sk_live_test").messages.send_buttons
+        send(**fields)
+        send(body=SendButtons(**fields))
+        send(body=fields)
+
+    assert [json.loads(request.body) for request in zajil.requests] == [fields] * 3
+
+
+def test_misspelt_keyword_is_refused():
+    with FakeZajil((201, SENT)) as zajil, pytest.raises(ValueError, match="contnet"):
+        Client(zajil.url, "sk_live_test").messages.send_message(**HELLO, contnet="Hi")
+
+
+def test_field_beside_a_body_is_refused():
+    with FakeZajil((201, SENT)) as zajil, pytest.raises(ValueError, match="ttl"):
+        Client(zajil.url, "sk_live_test").messages.send_message(
+            SendMessage(**HELLO), ttl=60
+        )

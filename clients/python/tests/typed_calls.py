@@ -1,0 +1,29 @@
+"""Calls for mypy, which also fails if a `type: ignore` has nothing to ignore. They never run."""
+
+import io
+
+from typing_extensions import assert_type
+
+from zajil import AsyncClient, Client, Media, Message, SendMessage
+
+
+def blocking(client: Client) -> None:
+    send = client.messages.send_message
+    assert_type(send(instance="shop", priority="high").data.message_id, int)
+    assert_type(send(SendMessage(instance="shop"), "key").data.message_id, int)
+    assert_type(next(client.messages.iter_messages(status="failed")), Message)
+    assert_type(client.upload_media(io.BytesIO()), Media)
+    send(instance="shop", contnet="Hi")  # type: ignore[call-overload]
+    send(instance="shop", priority="hihg")  # type: ignore[call-overload]
+    send(instance="shop", ttl="60")  # type: ignore[call-overload]
+    send(content="Hi")  # type: ignore[call-overload]
+    client.upload_media(io.StringIO())  # type: ignore[arg-type]
+
+
+async def asynchronous(client: AsyncClient) -> None:
+    send = client.messages.send_message
+    assert_type((await send(instance="shop")).data.message_id, int)
+    assert_type(await anext(client.messages.iter_messages()), Message)
+    assert_type(await client.upload_media(b"", filename="a.pdf"), Media)
+    await send(instance="shop", contnet="Hi")  # type: ignore[call-overload]
+    await client.upload_media(b"", name="a.pdf")  # type: ignore[call-arg]

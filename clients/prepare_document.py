@@ -6,6 +6,7 @@ writes it to standard output.
 - If a request accepts either a plain file or a form with the file, the form is removed.
 - Fields that were added to a form come last, because Python programs may pass arguments by position.
 - Each paged list gets `x-iterator`: the name of its iterator, and the field and type of its entries.
+- Webhook events are removed: event_types.py writes their types.
 - The version becomes that of the API, so that a release of Zajil alone does not change the clients.
 """
 
@@ -37,6 +38,9 @@ def mark_paged_list(operation: dict[str, Any]) -> None:
 
 
 document["info"]["version"] = "1"
+for event in document.pop("webhooks").values():
+    body = event["post"]["requestBody"]["content"]["application/json"]
+    document["components"]["schemas"].pop(body["schema"]["$ref"].split("/")[-1], None)
 file = {"type": "string", "format": "binary"}
 form = "multipart/form-data"
 for path in document["paths"].values():

@@ -18,6 +18,10 @@ use crate::directory::DirectoryError;
 use crate::rows::{Scan, TypedTable};
 use crate::runtime::context::NodeContext;
 
+mod filter;
+
+pub use filter::AuditFilter;
+
 /// Lifetime of a line: three years, so that a yearly audit can compare with the two before it.
 const KEPT: Duration = Duration::from_secs(1_096 * 86_400);
 
@@ -26,6 +30,9 @@ const MAX_PAGE: usize = 200;
 
 /// Number of hours that are read at a time. A page of a quiet account spans many.
 const CONCURRENT_HOURS: usize = 8;
+
+/// Limits a search to 5,000 lines for each request: about a second with a database.
+const MAX_FURTHER_READS: usize = 25;
 
 const HOUR_MICROS: u64 = 3_600_000_000;
 
@@ -46,8 +53,11 @@ const EARLIER_LINES: TypedTable<AccountId, Position, AuditLine> =
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuditLine {
     pub at: Timestamp,
-    /// `user:ID`, `key:ID`, `operator` or `system`.
+    /// `user:ID`, `key:ID`, `operator`, `system` or `anonymous`.
     pub actor: String,
+    /// Email address of the user or name of the key, which outlasts their removal.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub actor_name: Option<String>,
     /// Such as `key.created` or `instance.deleted`.
     pub action: String,
     /// Id or name of what was changed.
@@ -92,27 +102,72 @@ impl AuditLog {
         store.write(rows).await.map(drop)
     }
 
-    /// Returns up to 200 lines that are older than the cursor, newest first, and the cursor for the
-    /// next page.
+    /// Like [`Self::append`], so that the time of a response does not tell whether it was called.
+    pub fn append_in_background(&self, account: AccountId, line: AuditLine) {
+        let log = self.clone();
+        drop(self.node.run_to_end(async move {
+            if let Err(error) = log.append(account, &line).await {
+                tracing::error!(%error, action = line.action, "cannot write an audit line");
+            }
+        }));
+    }
+
+    /// Returns up to 200 matching lines that are older than the cursor, newest first, and the cursor
+    /// for the next page. With a filter, a page before the last may be short or empty.
     ///
     /// # Errors
     /// `Field` if the cursor is invalid.
     pub async fn page(
         &self,
         account: AccountId,
+        filter: &AuditFilter,
         before: Option<&str>,
         limit: usize,
     ) -> Result<(Vec<AuditLine>, Option<String>), DirectoryError> {
-        let before = before.map(read_cursor).transpose()?;
-        let limit = limit.clamp(1, MAX_PAGE);
+        let end = filter
+            .to
+            .map(|to| (to.as_micros().max(0).unsigned_abs(), 0));
+        let mut before = before
+            .map(read_cursor)
+            .transpose()?
+            .into_iter()
+            .chain(end)
+            .min();
+        let (limit, mut lines) = (limit.clamp(1, MAX_PAGE), Vec::new());
+        for step in std::iter::once(limit).chain([MAX_PAGE; MAX_FURTHER_READS]) {
+            let read = self.read(account, before, step).await?;
+            let is_last = read.len() < step;
+            for (position, line) in read {
+                if Some(line.at) < filter.from {
+                    return Ok((lines, None));
+                }
+                before = Some(position);
+                lines.extend(filter.matches(&line).then_some(line));
+                if lines.len() == limit {
+                    return Ok((lines, before.map(cursor)));
+                }
+            }
+            if is_last {
+                return Ok((lines, None));
+            }
+        }
+        Ok((lines, before.map(cursor)))
+    }
+
+    async fn read(
+        &self,
+        account: AccountId,
+        before: Option<Position>,
+        limit: usize,
+    ) -> Result<Vec<(Position, AuditLine)>, StoreError> {
         let mut found = self.of_hours(account, before, limit).await?;
-        let earlier = self.newest(EARLIER_LINES.scan(account), before, limit);
-        found.extend(earlier.await?);
+        found.extend(
+            self.newest(EARLIER_LINES.scan(account), before, limit)
+                .await?,
+        );
         found.sort_unstable_by_key(|(position, _)| std::cmp::Reverse(*position));
         found.truncate(limit);
-        let last = found.last().filter(|_| found.len() == limit);
-        let next = last.map(|((at, order), _)| format!("{at}-{order}"));
-        Ok((found.into_iter().map(|(_, line)| line).collect(), next))
+        Ok(found)
     }
 
     pub(crate) async fn delete_expired(
@@ -171,6 +226,10 @@ impl AuditLog {
         }
         Ok(found)
     }
+}
+
+fn cursor((at, order): Position) -> String {
+    format!("{at}-{order}")
 }
 
 fn read_cursor(text: &str) -> Result<Position, DirectoryError> {

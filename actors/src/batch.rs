@@ -15,9 +15,10 @@ use zajil_model::id::{AccountId, BatchId, Epoch, MessageId, Shard};
 use zajil_model::lifecycle::Status;
 use zajil_model::time::Mono;
 use zajil_storage::query::ListPage;
-use zajil_storage::{ListFilter, ListRequest, RowStore, StatusCounts};
+use zajil_storage::{ListFilter, ListRequest, MessageQueries, RowStore, StatusCounts};
 
 use crate::directory::{Page, PageRequest};
+use crate::opt_outs::WithoutErased;
 use crate::runtime::owned_actors::OwnedActors;
 use actor::BatchMsg;
 use kind::{BatchKind, LoadedBatch};
@@ -43,6 +44,7 @@ pub mod port;
 mod preview;
 mod rate;
 pub mod record;
+mod refused;
 pub(crate) mod remote_upload;
 mod reports;
 mod retry;
@@ -214,9 +216,7 @@ impl Batches {
             ..ListFilter::default()
         };
         Ok(self
-            .0
-            .ports
-            .queries
+            .shown()
             .list(ListRequest {
                 filter,
                 before,
@@ -233,22 +233,6 @@ impl Batches {
         stored.ok_or(BatchError::NotFound)
     }
 
-    /// Returns refused rows in order, starting after the row `after`.
-    ///
-    /// # Errors
-    /// `NotFound` if the account has no such batch.
-    pub async fn refused(
-        &self,
-        account: AccountId,
-        id: BatchId,
-        after: Option<u64>,
-        limit: usize,
-    ) -> Result<Vec<RefusedRow>, BatchError> {
-        self.record(account, id).await?;
-        let scan = store::REFUSED.scan(id).after(after);
-        Ok(scan.page(self.store(), limit).await?)
-    }
-
     /// Returns the batches of an account, newest first, and their exact number.
     ///
     /// # Errors
@@ -259,6 +243,10 @@ impl Batches {
         page: PageRequest,
     ) -> Result<Page<BatchRecord>, BatchError> {
         Ok(store::list(self.store(), account, page).await?)
+    }
+
+    fn shown(&self) -> WithoutErased {
+        WithoutErased::new(&self.0.ports.queries, &self.0.ports.opt_outs)
     }
 
     fn store(&self) -> &dyn RowStore {

@@ -36,19 +36,22 @@ pub mod routes;
 mod secret;
 mod sessions;
 mod templates;
+mod users;
 
-pub use accounts::check_user;
+pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;
 pub use contacts::groups::{ContactGroup, GroupMembers};
 pub(crate) use instances::instance_shards;
 pub use instances::{InstanceFeeds, check_instance_name};
 pub use records::{
-    Account, AccountDefaults, ApiKey, Contact, Page, PageRequest, Permission, StoredTemplate, User,
+    Account, AccountDefaults, ApiKey, Contact, Page, PageRequest, Permission, Role, StoredTemplate,
+    User,
 };
 pub use requests::{
     Bootstrap, ContactChange, ContactFilter, KeySecret, Login, NewContact, NewInstance, NewKey,
     SessionUser,
 };
+pub use users::{UserChange, check_user};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
@@ -78,6 +81,8 @@ pub enum AuthError {
     /// The key is valid, but not from this address.
     #[error("the key may not be used from this address")]
     AddressNotAllowed(Arc<ApiKey>),
+    #[error("the account is suspended")]
+    Suspended,
     #[error(transparent)]
     Store(#[from] StoreError),
 }
@@ -91,6 +96,8 @@ pub enum LoginError {
     /// is accepted.
     #[error("too many logins; try again in {0} s")]
     Wait(u64),
+    #[error("the account is suspended")]
+    Suspended,
     #[error(transparent)]
     Store(#[from] StoreError),
 }

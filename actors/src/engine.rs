@@ -101,9 +101,9 @@ impl Engine {
         &*self.0.node.store
     }
 
-    /// Returns the queries about messages, which also read from other nodes.
+    /// Returns the queries about messages, which read from all nodes and leave out erased people.
     pub fn queries(&self) -> &dyn MessageQueries {
-        &*self.0.node.queries
+        &self.0.queries
     }
 
     /// Writes a consistent copy of the store to a new file.

@@ -64,7 +64,11 @@ pub enum IdempotencyStatus {
     /// First request with this key: execute it, and report the result to the ticket.
     Fresh(Ticket),
     /// Response of the first request.
-    Replay { status: u16, body: Vec<u8> },
+    Replay {
+        status: u16,
+        body: Vec<u8>,
+        at: Timestamp,
+    },
     /// The first request is still running.
     InFlight,
     /// The key was used with another body.
@@ -239,6 +243,7 @@ impl Idempotency {
                 ReservationOutcome::Open => IdempotencyStatus::InFlight,
                 ReservationOutcome::Kept => IdempotencyStatus::Replay {
                     status: response.status,
+                    at: response.at,
                     body: response.body.into_bytes(),
                 },
             });

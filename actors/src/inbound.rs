@@ -54,17 +54,42 @@ pub async fn find(
     }
 }
 
-/// Returns the write that replaces a stored message, in the format that it has.
+/// Returns the write that replaces a message, in the format that it has. `None` if it is deleted.
 pub(crate) async fn replace(
     store: &dyn RowStore,
     account: AccountId,
     record: &InboundRecord,
-) -> Result<RowWrite, StoreError> {
-    let row = tables::message_row(account, record.id);
-    Ok(match row.get_bytes(store).await? {
-        Some(_) => row.put(record),
-        None => earlier::message_row(account, record.id).put(record),
-    })
+) -> Result<Option<RowWrite>, StoreError> {
+    for row in [
+        tables::message_row(account, record.id),
+        earlier::message_row(account, record.id),
+    ] {
+        if row.get_bytes(store).await?.is_some() {
+            return Ok(Some(row.put(record)));
+        }
+    }
+    Ok(None)
+}
+
+/// Deletes a message. The counts stay.
+pub(crate) async fn delete(
+    store: &dyn RowStore,
+    account: AccountId,
+    record: &InboundRecord,
+) -> Result<(), StoreError> {
+    let of_instance =
+        tables::BY_INSTANCE.row((record.instance, tables::slot_of(record.id)), record.id);
+    let mut rows = vec![
+        tables::message_row(account, record.id).delete(),
+        of_instance.delete(),
+    ];
+    rows.extend(earlier::deletions(account, record).chain(votes::delete(record)));
+    store.write(rows).await?;
+    // Last, because an interrupted erasure finds the message through this row.
+    store
+        .write(Vec::from_iter(by_person::delete(account, record)))
+        .await
+        .map(drop)
 }
 
 /// Reads messages by their ids. Leaves out those that retention has deleted.

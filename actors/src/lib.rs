@@ -35,6 +35,7 @@ pub mod key_quota;
 pub mod media;
 pub mod metrics;
 pub mod opt_outs;
+pub mod people;
 mod rows;
 pub mod runtime;
 pub mod webhooks;

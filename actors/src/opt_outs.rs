@@ -31,10 +31,12 @@ mod record;
 mod requests;
 mod set;
 mod unconfirmed;
+mod without_erased;
 
 pub use list::{OptOutList, OptOutPage};
 pub use record::Suppression;
 pub use set::SuppressionSet;
+pub(crate) use without_erased::WithoutErased;
 
 /// The running instances of this node.
 #[async_trait]
@@ -183,9 +185,18 @@ impl OptOuts {
         Ok(addresses)
     }
 
+    /// Deletes the links of an address. The requests that they have carried stay.
+    pub(crate) async fn unlink(
+        &self,
+        account: AccountId,
+        address: &Address,
+    ) -> Result<(), StoreError> {
+        links::delete(self.list.store(), account, address).await
+    }
+
     /// Stores requests and what follows from them for linked addresses, and waits until all nodes
     /// have applied them. Continues if the caller disconnects.
-    async fn enter(
+    pub(crate) async fn enter(
         &self,
         account: AccountId,
         mut new: Vec<OptOutRequest>,

@@ -23,6 +23,7 @@ use crate::audit::AuditLog;
 use crate::directory::Directory;
 use crate::feed::Feed;
 use crate::media::MediaLibrary;
+use crate::opt_outs::WithoutErased;
 use crate::runtime::context::NodeContext;
 use crate::runtime::ids::IdGenerator;
 use crate::runtime::owned_actors::OwnedActors;
@@ -147,6 +148,7 @@ impl Webhooks {
         media: MediaLibrary,
         feed: Feed,
         audit_log: AuditLog,
+        queries: WithoutErased,
     ) -> Self {
         let (shard_router, ids) = (
             node.shard_router.clone(),
@@ -155,6 +157,7 @@ impl Webhooks {
         let tasks = node.tasks.clone();
         let context = Arc::new(EndpointContext {
             node,
+            queries,
             channels: directory.channels().clone(),
             directory,
             media,

@@ -12,14 +12,17 @@ use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use tower::Service;
 use zajil_actors::audit::AuditLine;
-use zajil_actors::directory::{ApiKey, AuthError, Permission, SessionUser};
+use zajil_actors::directory::{ApiKey, AuthError, Permission, Role, SessionUser};
 use zajil_actors::key_quota::{Quota, QuotaError};
 use zajil_model::id::{AccountId, InstanceId};
 
+use crate::access_log::naming;
 use crate::account::find_account;
 use crate::error::ApiError;
 use crate::limits;
 use crate::state::ApiState;
+
+pub(crate) mod roles;
 
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const LIMIT: HeaderName = HeaderName::from_static("x-ratelimit-limit");
@@ -48,7 +51,7 @@ pub(crate) enum Identity {
 
 impl Caller {
     /// Whether the caller has one of these permissions. An empty list allows every caller.
-    fn may(&self, any_of: &[Permission]) -> bool {
+    pub(crate) fn may(&self, any_of: &[Permission]) -> bool {
         match &self.identity {
             Identity::Key(key, _) => any_of.is_empty() || any_of.iter().any(|one| key.may(*one)),
             Identity::User(..) | Identity::Operator => true,
@@ -76,7 +79,7 @@ impl Caller {
         }
     }
 
-    fn actor(&self) -> String {
+    pub(crate) fn actor(&self) -> String {
         match &self.identity {
             Identity::Key(key, _) => format!("key:{}", key.id),
             Identity::User(signed_in, _) => format!("user:{}", signed_in.user.id),
@@ -96,6 +99,11 @@ impl Caller {
         let line = AuditLine {
             at: api.now(),
             actor: self.actor(),
+            actor_name: match &self.identity {
+                Identity::Key(key, _) => Some(key.name.clone()),
+                Identity::User(signed_in, _) => Some(signed_in.user.email.clone()),
+                Identity::Operator => None,
+            },
             action: action.to_owned(),
             subject: subject.to_string(),
             address: Some(self.address),
@@ -142,6 +150,15 @@ pub(crate) struct SharedTemplatesGrant;
 /// For webhook endpoints, which can get the events of all instances.
 #[derive(Debug)]
 pub(crate) struct EndpointsGrant;
+
+/// For exports and erasures, which cover all instances.
+#[derive(Debug)]
+pub(crate) struct PersonalDataGrant;
+
+impl RouteGrant for PersonalDataGrant {
+    const ANY_OF: &'static [Permission] = &[Permission::ManageContacts];
+    const ALL_INSTANCES: Option<&'static str> = Some("manage_contacts for all instances");
+}
 
 impl RouteGrant for AnyKeyGrant {
     const ANY_OF: &'static [Permission] = &[];
@@ -224,6 +241,8 @@ pub(crate) struct RouteAccess {
     /// Whether the route accepts messages for sending. Under overload, the engine may refuse
     /// requests to such a route.
     pub(crate) accepts: bool,
+    /// The lowest role with which a user may make the request.
+    pub(crate) role: Role,
 }
 
 /// Authenticates a request and calls its handler, which gets the [`Caller`] as an extension.
@@ -236,7 +255,7 @@ pub(crate) async fn authenticate(
     match access.scheme {
         AuthScheme::Public => call_router(request, router).await,
         AuthScheme::ApiKey => authenticate_key(state, access, request, router).await,
-        AuthScheme::Session => authenticate_session(state, request, router).await,
+        AuthScheme::Session => authenticate_session(state, access.role, request, router).await,
     }
 }
 
@@ -245,12 +264,18 @@ async fn call_router(request: Request, mut router: Router) -> Response {
     response
 }
 
+async fn call_as(caller: Caller, mut request: Request, router: Router) -> Response {
+    let caller = Arc::new(caller);
+    request.extensions_mut().insert(Arc::clone(&caller));
+    naming(call_router(request, router).await, caller)
+}
+
 /// Authenticates a request by its API key, and counts it in the quota of the key. The response
 /// headers show how much of the quota is left.
 async fn authenticate_key(
     state: &ApiState,
     access: RouteAccess,
-    mut request: Request,
+    request: Request,
     router: Router,
 ) -> Response {
     let address = state.address(request.extensions(), request.headers());
@@ -288,17 +313,27 @@ async fn authenticate_key(
         identity: Identity::Key(key, quota),
         address,
     };
-    request.extensions_mut().insert(Arc::new(caller));
-    with_quota_headers(call_router(request, router).await, &quota)
+    with_quota_headers(call_as(caller, request, router).await, &quota)
 }
 
-async fn authenticate_session(state: &ApiState, mut request: Request, router: Router) -> Response {
+async fn authenticate_session(
+    state: &ApiState,
+    role: Role,
+    request: Request,
+    router: Router,
+) -> Response {
     let address = state.address(request.extensions(), request.headers());
     match find_session(state, request.headers(), address).await {
-        Ok(caller) => {
-            request.extensions_mut().insert(Arc::new(caller));
-            call_router(request, router).await
-        }
+        Ok(caller) => match &caller.identity {
+            Identity::User(signed_in, _) if signed_in.user.role < role => {
+                limits::discard(request.into_body()).await;
+                naming(
+                    ApiError::MissingRole(signed_in.user.role, role).into_response(),
+                    Arc::new(caller),
+                )
+            }
+            _ => call_as(caller, request, router).await,
+        },
         Err(error) => reject(state, address, error),
     }
 }
@@ -361,6 +396,9 @@ async fn find_session(
         .await?
         .ok_or(ApiError::InvalidSession)?;
     let account = signed_in.user.account;
+    if state.engine.directory().is_suspended(account).await? {
+        return Err(ApiError::Suspended);
+    }
     Ok(Caller {
         account,
         identity: Identity::User(signed_in, token.to_owned()),
@@ -388,6 +426,7 @@ impl From<AuthError> for ApiError {
     fn from(error: AuthError) -> Self {
         match error {
             AuthError::Invalid => Self::InvalidKey,
+            AuthError::Suspended => Self::Suspended,
             AuthError::AddressNotAllowed(_) => Self::IpNotAllowed,
             AuthError::Store(error) => Self::unavailable(format!("keys cannot be read ({error})")),
         }

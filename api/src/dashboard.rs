@@ -1,4 +1,4 @@
-//! Routes that only the Dashboard API has: login, account, keys, audit log, changes of instances.
+//! Routes that only the Dashboard API has: users, account, keys, audit log, changes of instances.
 //!
 //! Routes that both APIs have are in `integration`. Users authenticate with the token of their
 //! session, and operators with the operator's token.
@@ -9,3 +9,4 @@ pub(crate) mod audit;
 pub(crate) mod instances;
 pub(crate) mod login;
 pub(crate) mod pacing;
+pub(crate) mod users;

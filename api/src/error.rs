@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use zajil_actors::accept::AcceptError;
 use zajil_actors::batch::BatchError;
 use zajil_actors::channel_management::ChannelError;
-use zajil_actors::directory::DirectoryError;
+use zajil_actors::directory::{DirectoryError, Role};
 use zajil_actors::engine::StoreError;
 use zajil_actors::instance::CancelError;
 use zajil_actors::instance::ChangeError;
@@ -68,6 +68,9 @@ pub(crate) enum ApiError {
     /// not reveal who has a login.
     InvalidCredentials,
     MissingPermission(&'static str),
+    /// The role of the user, and the lowest one that the route allows.
+    MissingRole(Role, Role),
+    Suspended,
     IpNotAllowed,
     RecipientSuppressed,
     UnsupportedByChannel(String),
@@ -128,7 +131,7 @@ impl ApiError {
         Self::Invalid(FieldErrors::from([(name.to_owned(), vec![sentence])]))
     }
 
-    const fn status(&self) -> StatusCode {
+    pub(crate) const fn status(&self) -> StatusCode {
         match self {
             Self::Malformed(_) => StatusCode::BAD_REQUEST,
             Self::InvalidKey | Self::InvalidSession | Self::InvalidCredentials => {
@@ -136,6 +139,8 @@ impl ApiError {
             }
             Self::MissingPermission(_)
             | Self::IpNotAllowed
+            | Self::MissingRole(..)
+            | Self::Suspended
             | Self::RecipientSuppressed
             | Self::CallbackRefused => StatusCode::FORBIDDEN,
             Self::NotFound => StatusCode::NOT_FOUND,
@@ -163,7 +168,9 @@ impl ApiError {
             Self::Malformed(_) => "malformed",
             Self::InvalidKey | Self::InvalidSession => "invalid_key",
             Self::InvalidCredentials => "invalid_credentials",
-            Self::MissingPermission(_) => "missing_permission",
+            Self::MissingPermission(_) | Self::MissingRole(..) | Self::Suspended => {
+                "missing_permission"
+            }
             Self::IpNotAllowed => "ip_not_allowed",
             Self::RecipientSuppressed => "recipient_suppressed",
             Self::UnsupportedByChannel(_) => "unsupported_by_channel",
@@ -204,7 +211,8 @@ impl ApiError {
             Self::MissingPermission(name) => {
                 format!("The API key lacks the permission {name}.").into()
             }
-            Self::IpNotAllowed => "The API key may not be used from this address.".into(),
+            Self::MissingRole(own, needed) => format!("This needs the role {}, and yours is {}. Ask an admin of the account.", needed.label(), own.label()).into(),
+Self::Suspended => "The account is suspended. Ask the operator of this service.".into(), Self::IpNotAllowed => "The API key may not be used from this address.".into(),
             Self::RecipientSuppressed => "The recipient opted out.".into(),
             Self::CallbackRefused => {
                 "No instance of this app has the secret that signed this request.".into()
@@ -269,7 +277,7 @@ pub(crate) struct Failure<'e> {
     #[schema(example = json!(false))]
     success: bool,
     /// Error as a sentence for people.
-    message: &'e str,
+    message: Cow<'static, str>,
     /// Stable code of the error, for programs.
     #[schema(format = "ErrorCode", example = "validation")]
     error_code: &'static str,
@@ -286,25 +294,30 @@ pub(crate) struct Failure<'e> {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct ErrorCode(pub(crate) &'static str);
 
-impl IntoResponse for ApiError {
-    fn into_response(self) -> Response {
-        debug_assert!(ERROR_CODES.contains(&self.code()), "{}", self.code());
-        let body = Failure {
+impl ApiError {
+    pub(crate) fn body(&self) -> Failure<'_> {
+        Failure {
             success: false,
-            message: &self.message(),
+            message: self.message(),
             error_code: self.code(),
-            errors: if let Self::Invalid(errors) = &self {
+            errors: if let Self::Invalid(errors) = self {
                 Some(errors)
             } else {
                 None
             },
-            expected_row: if let Self::RowGap { expected_row, .. } = &self {
+            expected_row: if let Self::RowGap { expected_row, .. } = self {
                 Some(*expected_row)
             } else {
                 None
             },
-        };
-        let mut response = envelope::json(self.status(), &body);
+        }
+    }
+}
+
+impl IntoResponse for ApiError {
+    fn into_response(self) -> Response {
+        debug_assert!(ERROR_CODES.contains(&self.code()), "{}", self.code());
+        let mut response = envelope::json(self.status(), &self.body());
         if let Some(seconds) = self.retry_after() {
             response
                 .headers_mut()

@@ -67,9 +67,10 @@ impl EventFormat for ApiEventFormat {
                     Some(data) => encode(event, data),
                     None => encode(event, UnstoredInbound::from(*message)),
                 },
-                AccountEvent::OptedOut { recipient, scope } => {
-                    encode(event, OptOutData::new(recipient, *scope))
-                }
+                AccountEvent::OptedOut { recipient, scope } => encode(
+                    event,
+                    OptOutData::new(Some(recipient).filter(|_| !event.is_erased), *scope),
+                ),
                 AccountEvent::Instance {
                     instance,
                     event: change,

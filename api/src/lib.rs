@@ -10,6 +10,7 @@ use axum::routing::get;
 use http::StatusCode;
 use serde_json::Value;
 
+mod access_log;
 mod account;
 mod api_time;
 mod auth;
@@ -35,10 +36,11 @@ mod server;
 mod state;
 mod validate;
 
+pub use access_log::ACCESS_LOG;
 pub use config::{ApiConfig, OperatorToken, ServerLimits};
 pub use event_format::ApiEventFormat;
 pub use middleware::Middleware;
-pub use operations::{MetricsRecorder, OpsState};
+pub use operations::{LogFilter, MetricsRecorder, OpsState};
 pub use server::{ServerReport, serve};
 pub use state::{ApiState, Peer};
 

@@ -42,7 +42,7 @@ pub(crate) struct HttpMetrics {
 }
 
 pub(crate) struct RouteMetrics {
-    name: Box<str>,
+    pub(crate) name: Box<str>,
     /// Registered with the first response: most routes of a node are never used.
     duration: OnceLock<Histogram>,
     codes: RwLock<FxHashMap<(&'static str, u16), Counter>>,
@@ -134,7 +134,7 @@ impl RouteMetrics {
 }
 
 /// Limits the number of label values, because clients can invent methods.
-fn method_label(method: &Method) -> &'static str {
+pub(crate) fn method_label(method: &Method) -> &'static str {
     match method.as_str() {
         "GET" => "GET",
         "POST" => "POST",

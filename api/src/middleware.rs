@@ -18,6 +18,8 @@ use http::{HeaderName, HeaderValue, Method};
 use tower::Service;
 use zajil_actors::runtime::time_limit::TimeLimit;
 
+use crate::access_log;
+use crate::auth::roles::PathRoles;
 use crate::auth::{self, AuthScheme, RouteAccess};
 use crate::error::{ApiError, ErrorCode};
 use crate::limits::{self, RequestSlot};
@@ -25,7 +27,7 @@ use crate::metrics::RouteMetrics;
 use crate::routes::INTEGRATION;
 use crate::state::ApiState;
 
-const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
+pub(crate) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// Maximum length of an `X-Request-Id` from a client. A longer one is replaced.
 const MAX_REQUEST_ID: usize = 64;
@@ -63,6 +65,7 @@ struct RoutePolicy {
     /// Whether the route accepts messages for sending. Under overload, the engine may refuse
     /// requests to such a route.
     accepts: bool,
+    roles: PathRoles,
     metrics: RouteMetrics,
 }
 
@@ -72,6 +75,7 @@ impl RoutePolicy {
             scheme,
             is_limited: class != RouteClass::NoTimeout,
             accepts: class == RouteClass::AcceptsMessages,
+            roles: PathRoles::of(&metrics.name),
             metrics,
         }
     }
@@ -149,6 +153,7 @@ impl Middleware {
                 let access = RouteAccess {
                     scheme: route.scheme,
                     accepts: route.accepts,
+                    role: route.roles.lowest(&method),
                 };
                 let inner = auth::authenticate(state, access, request, router.clone());
                 let limit = route.is_limited.then_some(&state.request_timeout);
@@ -168,6 +173,7 @@ impl Middleware {
         let took = state.engine.clock().mono().since(began);
         route.metrics.answered(&method, response.status(), took);
         let mut response = with_request_id(response, id);
+        access_log::write(&method, &route.metrics.name, &response, took);
         if state.engine.is_stopping() {
             // Ask the client to close the connection. Otherwise, it may send its next request just
             // when this node closes the connection, and get no response.
@@ -249,7 +255,7 @@ async fn run_with_timeout(
     }
 }
 
-fn error_code(response: &Response) -> Option<&'static str> {
+pub(crate) fn error_code(response: &Response) -> Option<&'static str> {
     response
         .extensions()
         .get::<ErrorCode>()

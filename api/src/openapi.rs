@@ -11,6 +11,8 @@ use utoipa::openapi::{ContentBuilder, OpenApi, PathItem, Ref, ResponseBuilder};
 use crate::error::Failure;
 
 mod documents;
+mod events;
+mod examples;
 mod headers;
 mod words;
 
@@ -92,8 +94,9 @@ enum InstanceIdOrName {
         (name = "Instances", description = "Your WhatsApp numbers."),
         (name = "Webhooks", description = "URLs of yours that get events."),
         (name = "API keys", description = "Keys for the Integration API."),
+        (name = "Users", description = "People who sign in, and their roles."),
         (name = "Account", description = "Default rules for batches, and your prices."),
-        (name = "Audit", description = "Who changed what."),
+        (name = "Audit", description = "Who did what."),
         (name = "General", description = "Test the API key, and count messages."),
     )
 )]

@@ -1,10 +1,10 @@
 //! Operations API, on its own address: health, metrics and operator commands.
 
-use std::path::PathBuf;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
-use axum::extract::{FromRef, FromRequestParts, Request, State};
+use axum::extract::{FromRef, FromRequestParts, State};
 use axum::response::Response;
 use axum::routing::{MethodRouter, get, post};
 use http::request::Parts;
@@ -13,16 +13,13 @@ use serde_json::json;
 use tokio::sync::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use crate::auth::{AuthScheme, bearer};
-use crate::body::MAX_BODY;
+use crate::auth::{AuthScheme, Caller, Identity, bearer};
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::middleware::RouteClass::{self, NoTimeout, Ordinary};
 use crate::middleware::{Middleware, RouteTable};
-use crate::request::{RequestUrl, WriteRequest};
+use crate::request::RequestUrl;
 use crate::state::ApiState;
-use crate::validate::typed::request_body;
-use crate::validate::values::Text;
 use crate::validate::{self, field};
 
 mod accounts;
@@ -33,12 +30,16 @@ mod exposition;
 mod histogram;
 mod instance_metrics;
 mod key_metrics;
+mod log_level;
 mod readiness;
 mod recorder;
+mod restore;
 
 use accounts::{change_account, create_account, create_user, list_accounts, list_users};
+pub use log_level::LogFilter;
 use readiness::Readiness;
 pub use recorder::MetricsRecorder;
+use zajil_model::id::AccountId;
 
 /// Maximum number of instances in a response of `/metrics/instances`.
 const MAX_INSTANCES: i64 = 1_000;
@@ -49,8 +50,6 @@ const MAX_BATCHES: usize = 100;
 /// Maximum length of a state, a name, an email address or a password.
 const MAX_WORDS: usize = 255;
 
-const MAX_FILE_NAME: usize = 4_096;
-
 /// Cheap to clone: all clones share one state.
 #[derive(Clone)]
 pub struct OpsState {
@@ -60,6 +59,7 @@ pub struct OpsState {
     /// metrics at the same time.
     rendering: Arc<Mutex<()>>,
     drain: CancellationToken,
+    log_filter: Option<Arc<dyn LogFilter>>,
 }
 
 impl std::fmt::Debug for OpsState {
@@ -76,7 +76,14 @@ impl OpsState {
             metrics,
             rendering: Arc::default(),
             drain,
+            log_filter: None,
         }
+    }
+
+    /// Lets operators change the level of the log.
+    #[must_use]
+    pub fn with_log_filter(self, log_filter: Option<Arc<dyn LogFilter>>) -> Self {
+        Self { log_filter, ..self }
     }
 
     /// Whether the node is draining, or an operator has requested a drain.
@@ -92,7 +99,7 @@ impl FromRef<OpsState> for ApiState {
 }
 
 /// Returns the path, class and handlers of each route.
-pub(crate) fn routes() -> [(&'static str, RouteClass, MethodRouter<OpsState>); 13] {
+pub(crate) fn routes() -> [(&'static str, RouteClass, MethodRouter<OpsState>); 17] {
     let accounts = get(list_accounts)
         .post(create_account)
         .patch(change_account);
@@ -108,9 +115,17 @@ pub(crate) fn routes() -> [(&'static str, RouteClass, MethodRouter<OpsState>); 1
         ("/cluster", Ordinary, get(cluster)),
         ("/drain", NoTimeout, post(drain)),
         ("/accounts", Ordinary, accounts),
+        ("/accounts/suspension", NoTimeout, post(accounts::suspend)),
         ("/users", Ordinary, users),
-        ("/backup", NoTimeout, post(backup)),
-        ("/restore/release", NoTimeout, post(release)),
+        ("/backup", NoTimeout, post(restore::backup)),
+        ("/restore/preview", NoTimeout, post(restore::preview)),
+        ("/restore/carry-over", NoTimeout, post(restore::carry_over)),
+        ("/restore/release", NoTimeout, post(restore::release)),
+        (
+            "/log-level",
+            Ordinary,
+            get(log_level::show).put(log_level::set),
+        ),
     ]
 }
 
@@ -132,20 +147,31 @@ pub(crate) fn router(state: OpsState) -> Middleware {
 }
 
 /// Admits only requests with the operator's token.
-struct OperatorAuth;
+struct OperatorAuth(IpAddr);
+
+impl OperatorAuth {
+    const fn acting_for(&self, account: AccountId) -> Caller {
+        Caller {
+            account,
+            identity: Identity::Operator,
+            address: self.0,
+        }
+    }
+}
 
 impl FromRequestParts<OpsState> for OperatorAuth {
     type Rejection = ApiError;
 
     async fn from_request_parts(parts: &mut Parts, ops: &OpsState) -> Result<Self, ApiError> {
+        let address = ops.api.address(&parts.extensions, &parts.headers);
         let token = bearer(&parts.headers);
         let operator = ops.api.config.operator.as_ref();
         if let (Some(token), Some(operator)) = (token, operator)
             && operator.matches(token)
         {
-            return Ok(Self);
+            return Ok(Self(address));
         }
-        let address = ops.api.address(&parts.extensions, &parts.headers);
+
         Err(ops
             .api
             .auth_failures
@@ -249,63 +275,5 @@ async fn drain(State(ops): State<OpsState>, _operator: OperatorAuth) -> HandlerR
     ops.drain.cancel();
     envelope::message_only("Draining")
         .status(StatusCode::ACCEPTED)
-        .answer()
-}
-
-request_body! {
-    struct NewBackup {
-        /// Absolute path of a new file.
-        file: Text<1, MAX_FILE_NAME>,
-    }
-}
-
-/// Writes a consistent copy of the store to a new file.
-async fn backup(
-    State(ops): State<OpsState>,
-    _operator: OperatorAuth,
-    request: Request,
-) -> HandlerResult {
-    let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
-    let (body, report) = request.parse::<NewBackup>()?;
-    let warnings = report.into_warnings()?;
-    let file = PathBuf::from(body.file.0);
-    if !file.is_absolute() {
-        return Err(ApiError::field("file", "must be an absolute path."));
-    }
-    ops.api.engine.backup(&file).await.map_err(|error| {
-        tracing::error!(%error, "a backup failed");
-        ApiError::WrongState(format!("The backup failed: {error}.").into())
-    })?;
-    envelope::data(json!({ "file": file }))
-        .message("Backup written")
-        .warnings(warnings)
-        .answer()
-}
-
-request_body! {
-    struct Release {
-        /// Whether to send unsettled messages. Otherwise they get the status `unknown`.
-        resend: Option<bool>,
-    }
-}
-
-/// Ends the restore hold. After a restore or import, the node sends no messages until this request.
-async fn release(
-    State(ops): State<OpsState>,
-    _operator: OperatorAuth,
-    request: Request,
-) -> HandlerResult {
-    let request = WriteRequest::empty(&ops.api, request).await?;
-    let (body, report) = if request.body.is_empty() {
-        Default::default()
-    } else {
-        request.parse::<Release>()?
-    };
-    let warnings = report.into_warnings()?;
-    let resend = body.resend.unwrap_or_default();
-    let settled = ops.api.engine.instances().release_hold(resend).await?;
-    envelope::data(json!({ "settled": settled, "resend": resend }))
-        .message("Released")
-        .warnings(warnings)
         .answer()
 }

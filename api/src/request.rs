@@ -16,6 +16,7 @@ use crate::auth::Caller;
 use crate::body::{self, BufferedBody};
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
+use crate::integration::people::erase::without_erased;
 use crate::routes::{DASHBOARD, INTEGRATION};
 use crate::state::ApiState;
 use crate::validate::typed::{self, FromObject};
@@ -25,6 +26,10 @@ const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
 const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
 
 const MAX_IDEMPOTENCY_KEY: usize = 255;
+pub(crate) const WRONG_KEY: &str = "The Idempotency-Key must be 1 to 255 visible ASCII characters.";
+
+/// Room for the names of all fields that a body may have, in characters.
+const MAX_FIELD_NAMES: usize = 300;
 
 /// URL of a request as the client sees it, for links in the response.
 #[derive(Debug, Clone)]
@@ -192,6 +197,13 @@ impl WriteRequest {
         crate::validate::body(&self.body, read)
     }
 
+    /// Returns the names of the fields in the body, for the audit log. Values may be secret.
+    pub(crate) fn field_names(&self) -> Option<String> {
+        let fields: serde_json::Map<_, _> = serde_json::from_slice(&self.body).ok()?;
+        let names = Vec::from_iter(fields.keys().map(String::as_str)).join(", ");
+        Some(names.chars().take(MAX_FIELD_NAMES).collect())
+    }
+
     /// Checks whether the request was carried out before.
     pub(crate) async fn check_idempotency(
         &self,
@@ -209,7 +221,8 @@ impl WriteRequest {
         };
         match api.engine.idempotency().begin(scope, &self.body).await? {
             IdempotencyStatus::Fresh(ticket) => Ok(IdempotencyCheck::New(Some(ticket))),
-            IdempotencyStatus::Replay { status, body } => {
+            IdempotencyStatus::Replay { status, body, at } => {
+                let body = Box::pin(without_erased(api, caller, body, at)).await?;
                 Ok(IdempotencyCheck::Replay(replay(status, body)))
             }
             IdempotencyStatus::InFlight => Err(ApiError::IdempotencyInFlight),
@@ -267,9 +280,7 @@ fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
         && bytes.iter().all(|byte| byte.is_ascii_graphic());
     match value.to_str() {
         Ok(text) if is_good => Ok(Some(text.to_owned())),
-        _ => Err(ApiError::Malformed(
-            "The Idempotency-Key must be 1 to 255 visible ASCII characters.".to_owned(),
-        )),
+        _ => Err(ApiError::Malformed(WRONG_KEY.to_owned())),
     }
 }
 

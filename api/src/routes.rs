@@ -7,7 +7,9 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 use crate::auth::AuthScheme;
 use crate::dashboard::instances::{channel as instance_channel, pairing};
-use crate::dashboard::{account, api_keys, audit, instances as own_instances, login, pacing};
+use crate::dashboard::{
+    account, api_keys, audit, instances as own_instances, login, pacing, users,
+};
 use crate::integration::batches::{create, preview, retry};
 use crate::integration::contacts::import as contact_import;
 use crate::integration::instances::commands as instance_commands;
@@ -101,6 +103,9 @@ fn dashboard_routes(classes: &mut RouteClasses) -> OpenApiRouter<ApiState> {
         route!(login::login),
         route!(login::logout),
         route!(login::signed_in),
+        route!(login::change_password),
+        route!(users::list_users, users::create_user),
+        route!(users::update_user, users::delete_user),
         route!(api_keys::list_api_keys, api_keys::create_api_key),
         route!(api_keys::revoke_api_key),
         route!(api_keys::rotate_api_key),
@@ -207,7 +212,13 @@ fn shared_routes() -> Vec<Route> {
             ],
         ),
         ("/suppressions", suppressions),
-        ("/people", vec![route!(people::get_person)]),
+        (
+            "/people",
+            vec![
+                route!(people::get_person, people::erase::erase_person),
+                route!(people::export::export_person).class(NoTimeout),
+            ],
+        ),
         ("/templates", templates),
         (
             "/channel-templates",
@@ -310,7 +321,8 @@ mod tests {
     ];
 
     /// Paths of both APIs without a time limit.
-    const UNLIMITED: [&str; 8] = [
+    const UNLIMITED: [&str; 9] = [
+        "/people/{address}/export",
         "/batches/{id}/audience",
         "/contacts/import",
         "/batches/preview",
@@ -322,7 +334,14 @@ mod tests {
     ];
 
     /// Operator commands without a time limit.
-    const UNLIMITED_COMMANDS: [&str; 3] = ["/backup", "/drain", "/restore/release"];
+    const UNLIMITED_COMMANDS: [&str; 6] = [
+        "/accounts/suspension",
+        "/backup",
+        "/drain",
+        "/restore/carry-over",
+        "/restore/preview",
+        "/restore/release",
+    ];
 
     /// Returns the class that a route must have.
     fn expected(path: &str) -> RouteClass {

@@ -771,6 +771,52 @@ tests:
     alert_rule_test:
       - { eval_time: 20m, alertname: ZajilForgedPackets, exp_alerts: [] }
 
+  - name: ZajilBackupOld fires after two days, with an absolute link
+    interval: 5m
+    external_labels: { docs_url: "https://example.com/zajil/" }
+    input_series:
+      - { series: 'zajil_store_last_backup_time_seconds{instance="a"}', values: -172800x30 }
+      - { series: 'zajil_store_free_bytes{instance="a"}', values: 9000000000x30 }
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: ZajilBackupOld
+        exp_alerts:
+          - exp_labels: { severity: ticket, instance: a }
+            exp_annotations:
+              summary: a has no backup from the last two days.
+              description: A restore loses everything since the last backup, also opt-outs.
+              runbook_url: https://example.com/zajil/docs/OPERATIONS.md#zajilbackupold
+
+  - name: ZajilBackupOld ignores a backup of yesterday, and a node with a database
+    interval: 5m
+    input_series:
+      - { series: 'zajil_store_last_backup_time_seconds{instance="a"}', values: -86400x30 }
+      - { series: 'zajil_store_free_bytes{instance="a"}', values: 9000000000x30 }
+      - { series: 'zajil_store_last_backup_time_seconds{instance="b"}', values: -172800x30 }
+    alert_rule_test:
+      - { eval_time: 70m, alertname: ZajilBackupOld, exp_alerts: [] }
+
+  - name: ZajilHeldAfterRestore fires if nobody releases
+    interval: 1m
+    input_series:
+      - { series: 'zajil_restore_hold{instance="a"}', values: 1x40 }
+    alert_rule_test:
+      - eval_time: 35m
+        alertname: ZajilHeldAfterRestore
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: Nothing has been sent for 30 minutes after a restore or an import.
+              description: Messages wait until an operator runs `zajil restore release`.
+              runbook_url: docs/OPERATIONS.md#zajilheldafterrestore
+
+  - name: ZajilHeldAfterRestore is silent after a release
+    interval: 1m
+    input_series:
+      - { series: 'zajil_restore_hold{instance="a"}', values: 1x20 0x20 }
+    alert_rule_test:
+      - { eval_time: 35m, alertname: ZajilHeldAfterRestore, exp_alerts: [] }
+
   - name: ZajilAlarmsWork always fires
     alert_rule_test:
       - eval_time: 1m

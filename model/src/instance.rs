@@ -43,7 +43,7 @@ pub struct Instance {
     pub queue_while_disconnected: bool,
     #[serde(default)]
     pub paused: bool,
-    /// Restore hold: nothing is sent until an operator releases it.
+    /// Nothing is sent, because an operator has suspended the account.
     #[serde(default)]
     pub held: bool,
     #[serde(default)]

@@ -15,6 +15,7 @@ pub mod channel_template;
 pub mod channel_warning;
 pub mod clock_watch;
 pub mod counted_reports;
+pub mod erasure;
 pub mod failure_counts;
 pub mod first_contacts;
 pub mod fold;

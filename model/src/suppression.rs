@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::address::Address;
 use crate::message::Purpose;
+use crate::time::Timestamp;
 
 mod consent;
 mod request;
@@ -68,6 +69,7 @@ pub struct Suppressions {
     /// By [`Address::opt_out_key`], so that an entry applies to all notations of a number.
     consents: BTreeMap<Address, Consent>,
     opted_out: usize,
+    last_erasure: Option<Timestamp>,
 }
 
 impl Suppressions {
@@ -87,6 +89,7 @@ impl Suppressions {
         let known = self.consents.entry(recipient.opt_out_key()).or_default();
         self.opted_out -= usize::from(known.scope().is_some());
         *known = known.merged(consent);
+        self.last_erasure = self.last_erasure.max(consent.erased_at());
         self.opted_out += usize::from(known.scope().is_some());
     }
 
@@ -99,6 +102,16 @@ impl Suppressions {
             Purpose::Marketing | Purpose::Service => consent.scope(),
         };
         !self.is_empty() && scope(self.consent(recipient)).is_some_and(suppresses)
+    }
+
+    /// Whether anybody was erased at this time or later.
+    pub fn has_erasure_since(&self, at: Timestamp) -> bool {
+        self.last_erasure >= Some(at)
+    }
+
+    /// Whether an erasure covers what was stored about an address at this time.
+    pub fn is_erased(&self, address: &Address, stored_at: Timestamp) -> bool {
+        self.has_erasure_since(stored_at) && self.consent(address).erased_at() >= Some(stored_at)
     }
 
     /// Returns the addresses that are opted out: user ids, then phone numbers, both descending.

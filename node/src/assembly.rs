@@ -145,7 +145,8 @@ impl BoundListeners {
             state.clone(),
             process.metrics.clone(),
             drain_requested.clone(),
-        );
+        )
+        .with_log_filter(process.log_filter.clone());
         let serve = |listener, router| {
             let limits = config.connections.clone();
             let stopped = stop.clone().cancelled_owned();

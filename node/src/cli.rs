@@ -6,11 +6,11 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 use crate::command::{
-    OperatorArgs, SharedArgs, account, backup, batch, check, cluster, completions, contact, export,
-    import, instance, key, manual, media, message, person, ready, restore, serve, simulator,
-    status, suppression, template, user, version, webhook,
+    OperatorArgs, SharedArgs, account, audit, backup, batch, check, cluster, completions, contact,
+    export, import, instance, key, log_level, manual, media, message, person, ready, restore,
+    serve, simulator, status, suppression, template, user, version, webhook,
 };
-use crate::config::{Config, ConfigErrors, DEFAULT_FILE, Layers, ValueSource};
+use crate::config::{Config, ConfigErrors, DEFAULT_FILE, Layers, PACKAGE_FILE, ValueSource};
 use crate::{exit, input};
 
 /// Output of `zajil --version`. `-V` prints only the number.
@@ -77,13 +77,15 @@ pub enum Command {
     Simulator(simulator::SimulatorArgs),
     /// Create, list and change accounts. An account owns instances, API keys and batches.
     Account(OperatorArgs<account::AccountAction>),
-    /// Create and list users. They sign in to the Dashboard API.
+    /// Create, change, disable and remove users. They sign in to the Dashboard API.
     User(OperatorArgs<user::UserAction>),
+    /// Show the audit log of an account: who did what, newest first.
+    Audit(audit::AuditArgs),
     /// Create, list, revoke and rotate API keys.
     Key(OperatorArgs<key::KeyAction>),
     /// Create and manage instances: the WhatsApp numbers that send messages.
     Instance(instance::InstanceArgs),
-    /// Send, list and cancel single messages, and show their status.
+    /// Send, list and cancel single messages, show their status, and read replies.
     Message(SharedArgs<message::MessageAction>),
     /// Upload, show, download and delete files of messages.
     Media(SharedArgs<media::MediaAction>),
@@ -93,7 +95,7 @@ pub enum Command {
     Contact(SharedArgs<contact::ContactAction>),
     /// Manage suppressions: recipients who opted out of messages.
     Suppression(SharedArgs<suppression::SuppressionAction>),
-    /// Show everything about one person: messages, reply windows and opt-outs.
+    /// Show, export or erase everything about one person.
     Person(SharedArgs<person::PersonAction>),
     /// Manage texts with variables, and the templates that WhatsApp approves.
     Template(SharedArgs<template::TemplateAction>),
@@ -116,6 +118,8 @@ pub enum Command {
     /// or an unused keyspace. A node that starts on it sends nothing until `zajil restore release`,
     /// because the exported store may still be in use.
     Import(import::ImportArgs),
+    /// Show the log level of a running node, or change it until the node restarts.
+    LogLevel(log_level::LogLevelArgs),
     /// Check the settings, and print each value with its source.
     Check(check::CheckArgs),
     /// Create the keys of a cluster, and show or drain its nodes.
@@ -180,6 +184,29 @@ impl Settings {
             layers.set("log.level", level.clone(), ValueSource::Flag("--log-level"));
         }
         layers
+    }
+
+    /// Like [`Self::read`], for a command that calls a node. If nothing points to another one, that
+    /// is the node of the package.
+    pub fn read_for_client(&self) -> Result<Config, ConfigErrors> {
+        let config = self.read()?;
+        let has_own = self.config.is_some()
+            || PathBuf::from(DEFAULT_FILE).exists()
+            || config.data_dir.exists()
+            || config.data_dir != *Layers::defaults().text("node.data_dir");
+        let names_node = config.client.url.is_some() || config.client.operations_url.is_some();
+        if has_own || names_node {
+            return Ok(config);
+        }
+        let packaged = Self {
+            config: Some(PACKAGE_FILE.into()),
+            ..self.clone()
+        };
+        // Only its folder: a token in the file must not go to a node that --url names.
+        Ok(match packaged.read() {
+            Ok(Config { data_dir, .. }) => Config { data_dir, ..config },
+            Err(_) => config,
+        })
     }
 
     /// Reads and checks the settings, with the environment variables of this process.

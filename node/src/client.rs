@@ -22,7 +22,7 @@ mod tls;
 
 pub use file_body::{FileBody, FileError};
 pub use options::{KeyOption, NoNode, NodeOptions};
-pub use response::RequestError;
+pub use response::{RequestError, with_options};
 
 /// How long the client waits beyond the time limit of the node (`api.request_timeout`). So the
 /// client normally receives the timeout error of the node before it gives up.
@@ -326,7 +326,7 @@ impl Client {
         let copies_rows = ["/retry", "/retry/preview", "/audience"]
             .iter()
             .any(|end| url.ends_with(end));
-        let slow = method == Method::POST && (!is_api || copies_rows);
+        let slow = (method == Method::POST && (!is_api || copies_rows)) || url.contains("/export?");
         let upload_time = Duration::from_secs(bytes / UPLOAD_RATE);
         let mut request = Request::builder()
             .method(method)

@@ -17,6 +17,7 @@ use crate::exit::{self, Failure};
 use crate::output;
 
 pub mod account;
+pub mod audit;
 pub mod backup;
 pub mod batch;
 pub mod check;
@@ -29,6 +30,7 @@ pub mod import;
 pub mod instance;
 pub mod key;
 mod list_file;
+pub mod log_level;
 pub mod manual;
 pub mod media;
 pub mod message;
@@ -110,6 +112,8 @@ fn execute(cli: Cli) -> Result<ExitCode> {
         Some(Command::Import(args)) => import::run(&settings, &args),
         Some(Command::Account(args)) => run_client(account::run(&settings, args)),
         Some(Command::User(args)) => run_client(user::run(&settings, args)),
+        Some(Command::Audit(args)) => run_client(audit::run(&settings, args)),
+        Some(Command::LogLevel(args)) => run_client(log_level::run(&settings, args)),
         Some(Command::Key(args)) => run_client(key::run(&settings, args)),
         Some(Command::Instance(args)) => run_client(instance::run(&settings, args)),
         Some(Command::Message(args)) => run_client(message::run(&settings, args)),
@@ -136,7 +140,7 @@ fn finish(done: Result<ExitCode>, json: bool) -> ExitCode {
             // Print the JSON on one line, so that scripts can separate it from earlier warnings.
             eprintln!("{}", output::safe_json(&exit::to_json(&error).to_string()));
         } else {
-            eprintln!("zajil: {}", output::escaped_lines(&format!("{error:#}")));
+            eprintln!("zajil: {}", output::escaped_lines(&exit::describe(&error)));
         }
         Failure::of(&error).into()
     })
@@ -183,7 +187,7 @@ fn utc_day(time: Timestamp) -> Result<String> {
 }
 
 fn connect(settings: &Settings, target: &NodeOptions) -> Result<Client> {
-    Client::open(&settings.read()?, target)
+    Client::open(&settings.read_for_client()?, target)
 }
 
 fn connect_with_key(
@@ -191,5 +195,5 @@ fn connect_with_key(
     target: &NodeOptions,
     access: KeyOption,
 ) -> Result<Client> {
-    Client::open_with_key(&settings.read()?, target, access.key)
+    Client::open_with_key(&settings.read_for_client()?, target, access.key)
 }

@@ -19,6 +19,9 @@ pub use shared::ClusterStoreConfig;
 /// Configuration file that is read if it exists and no other is named.
 pub const DEFAULT_FILE: &str = "zajil.toml";
 
+/// Configuration file of the packages.
+pub const PACKAGE_FILE: &str = "/etc/zajil/zajil.toml";
+
 /// Whether an empty store gets a first account.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FirstRun {
@@ -41,6 +44,7 @@ pub struct LogConfig {
     /// A level, or a list of `target=level`.
     pub level: String,
     pub format: LogFormat,
+    pub access: bool,
 }
 
 /// Node that commands call instead of the node that runs with the data folder.
@@ -153,6 +157,7 @@ impl Config {
                 key: layers.optional("client.key"),
             },
             log: LogConfig {
+                access: text("log.access") == "on",
                 level: text("log.level").to_owned(),
                 format: match text("log.format") {
                     "json" => LogFormat::Json,

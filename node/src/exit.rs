@@ -100,8 +100,25 @@ pub fn to_json(error: &anyhow::Error) -> Value {
 /// Joins an error and its causes. Leaves out the code and the fields of a refused request, which
 /// the JSON object contains separately.
 fn message(error: &anyhow::Error) -> String {
-    let causes: Vec<String> = error.chain().map(cause).collect();
-    causes.join(": ")
+    joined(error.chain().map(cause))
+}
+
+/// Returns an error and its causes, for people.
+pub fn describe(error: &anyhow::Error) -> String {
+    joined(error.chain().map(ToString::to_string))
+}
+
+/// Leaves out a cause that its error has named already.
+fn joined(causes: impl Iterator<Item = String>) -> String {
+    causes
+        .reduce(|text, cause| {
+            if text.contains(&cause) {
+                text
+            } else {
+                format!("{text}: {cause}")
+            }
+        })
+        .unwrap_or_default()
 }
 
 fn cause(error: &(dyn Error + 'static)) -> String {

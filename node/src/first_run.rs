@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use zajil_actors::directory::{Bootstrap, Directory};
 
-use crate::{data_dir, output};
+use crate::data_dir;
 
 /// Recipient of the example message. The simulated WhatsApp accepts any number.
 const EXAMPLE_RECIPIENT: &str = "+966501234567";
@@ -100,17 +100,20 @@ impl FirstRunReport {
         }
     }
 
-    /// Prints the report on a terminal and deletes the file. Elsewhere prints only the path of the
-    /// file, because output is often stored in logs.
-    pub fn print(&self, data_dir: &Path) {
-        if io::stdout().is_terminal() {
-            output::print_line(&format!("\n{}", self.text()));
+    /// Returns the report for a person at a terminal, and deletes the file. Elsewhere it names only
+    /// the file, because output is often stored in logs.
+    pub fn announcement(&self, data_dir: &Path, is_for_people: bool) -> String {
+        if is_for_people && io::stdout().is_terminal() {
             Self::delete_saved(data_dir);
-        } else {
-            output::print_line(&format!(
-                "first start: the login, the API key and a first request are in {}",
-                Self::path(data_dir).display()
-            ));
+            return format!(
+                "
+{}",
+                self.text()
+            );
         }
+        format!(
+            "first start: the login, the API key and a first request are in {}",
+            Self::path(data_dir).display()
+        )
     }
 }

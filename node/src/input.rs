@@ -1,7 +1,7 @@
 //! Reads the texts and files that arguments of commands name. `-` stands for standard input.
 
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, IsTerminal, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
@@ -67,6 +67,19 @@ pub(crate) fn text(argument: String) -> Result<String> {
     let text = text.trim_end_matches(['\r', '\n']);
     ensure!(!text.is_empty(), "the standard input is empty");
     Ok(text.to_owned())
+}
+
+/// Whether somebody can answer a question. A script is never asked.
+pub(crate) fn has_person() -> bool {
+    io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal()
+}
+
+/// Asks a question whose default answer is no.
+pub(crate) fn confirm(question: &str) -> Result<bool> {
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    io::stdin().read_line(&mut answer)?;
+    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
 }
 
 /// Fails if more than one argument is `-`, because standard input can be read only once.

@@ -14,7 +14,7 @@ use zajil_actors::engine::DrainReport;
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::media::MediaSettings;
 use zajil_actors::runtime::shard_router::ClusterAccess;
-use zajil_api::{MetricsRecorder, OperatorToken};
+use zajil_api::{LogFilter, MetricsRecorder, OperatorToken};
 use zajil_cloud::CloudFactory;
 use zajil_egress::Egress;
 use zajil_model::time::{Clock, Mono};
@@ -55,6 +55,8 @@ pub struct ProcessHooks {
     pub adjust_store: AdjustStore,
     /// Runtime for the instance actors. If `None`, they share that of the node.
     pub sending: Option<Handle>,
+    /// `None` if several nodes share the log.
+    pub log_filter: Option<Arc<dyn LogFilter>>,
 }
 
 pub type AdjustStore = Arc<dyn Fn(EmbeddedConfig) -> EmbeddedConfig + Send + Sync>;
@@ -67,7 +69,11 @@ impl fmt::Debug for ProcessHooks {
 
 impl ProcessHooks {
     /// For a process with one node: the process exits when the store fails.
-    pub fn of_this_program(metrics: Arc<MetricsRecorder>, sending: Handle) -> Self {
+    pub fn of_this_program(
+        metrics: Arc<MetricsRecorder>,
+        sending: Handle,
+        log_filter: Arc<dyn LogFilter>,
+    ) -> Self {
         let on_store_failed = |reason: &str| {
             tracing::error!(
                 reason,
@@ -80,6 +86,7 @@ impl ProcessHooks {
             on_store_failed: Arc::new(on_store_failed),
             adjust_store: Arc::new(std::convert::identity),
             sending: Some(sending),
+            log_filter: Some(log_filter),
         }
     }
 
@@ -91,6 +98,7 @@ impl ProcessHooks {
             on_store_failed: Arc::new(on_store_failed),
             adjust_store: Arc::new(std::convert::identity),
             sending: None,
+            log_filter: None,
         }
     }
 }

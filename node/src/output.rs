@@ -4,7 +4,9 @@ use std::io::{self, Write};
 
 use console::{Alignment, measure_text_width, pad_str};
 use serde_json::{Value, json};
-use zajil_model::time::Timestamp;
+use zajil_model::time::{Clock, Timestamp};
+
+use crate::clock::SystemClock;
 
 /// Title of a column, and the JSON pointer to its values.
 pub type Column = (&'static str, &'static str);
@@ -132,7 +134,16 @@ fn replace_controls(text: &str, escape: impl Fn(char) -> String) -> String {
 pub fn format_value(thing: &Value, at: &str) -> String {
     match thing.pointer(at) {
         None | Some(Value::Null) => String::new(),
-        Some(Value::String(text)) => escaped(text),
+        Some(value @ Value::String(text)) => {
+            let is_time = ["_at", "/at", "until", "since", "/time"]
+                .iter()
+                .any(|end| at.ends_with(end));
+            let time = is_time.then(|| relative_time(value, SystemClock::new().now()));
+            time.flatten().unwrap_or_else(|| escaped(text))
+        }
+        Some(Value::Number(number)) if number.is_f64() => {
+            rounded(number.as_f64().unwrap_or_default()).to_string()
+        }
         Some(Value::Array(items)) => items
             .iter()
             .map(|item| format_value(item, ""))
@@ -169,17 +180,40 @@ pub fn format_value(thing: &Value, at: &str) -> String {
     }
 }
 
-/// Formats a time of the API for people, with the time until then if it is ahead.
+/// Formats a time of the API for people, with its distance from now.
 pub fn relative_time(time: &Value, now: Timestamp) -> Option<String> {
     let time: jiff::Timestamp = time.as_str()?.parse().ok()?;
-    let text = time.strftime("%Y-%m-%d %H:%M:%S UTC");
-    let ahead = Timestamp::from_micros(time.as_microsecond()).since(now);
-    Some(match ahead.as_secs() {
-        0 => text.to_string(),
-        seconds @ ..120 => format!("{text} (in {seconds} s)"),
-        seconds @ ..7_200 => format!("{text} (in {} min)", (seconds + 30) / 60),
-        seconds => format!("{text} (in {} h)", (seconds + 1_800) / 3_600),
+    let (text, time) = (
+        time.strftime("%Y-%m-%d %H:%M:%S UTC"),
+        Timestamp::from_micros(time.as_microsecond()),
+    );
+    let distance = match time.since(now).max(now.since(time)).as_secs() {
+        0 => return Some(format!("{text} (now)")),
+        seconds @ ..120 => format!("{seconds} s"),
+        seconds @ ..7_200 => format!("{} min", (seconds + 30) / 60),
+        seconds @ ..259_200 => format!("{} h", (seconds + 1_800) / 3_600),
+        seconds => format!("{} days", (seconds + 43_200) / 86_400),
+    };
+    Some(if time > now {
+        format!("{text} (in {distance})")
+    } else {
+        format!("{text} ({distance} ago)")
     })
+}
+
+/// Formats a rate in the unit in which it is at least one.
+pub fn pace(per_second: f64) -> String {
+    let (rate, unit) = match per_second {
+        rate if rate >= 1.0 || rate <= 0.0 => (rate, "s"),
+        rate if rate * 60.0 >= 1.0 => (rate * 60.0, "min"),
+        rate => (rate * 3_600.0, "h"),
+    };
+    format!("{}/{unit}", (rate * 10.0).round() / 10.0)
+}
+
+fn rounded(number: f64) -> f64 {
+    let factor = if number < 1.0 { 10_000.0 } else { 10.0 };
+    (number * factor).round() / factor
 }
 
 /// Formats rows as an aligned table.

@@ -8,10 +8,15 @@ use std::panic::PanicHookInfo;
 use std::sync::Arc;
 
 use metrics::SetRecorderError;
-use tracing_subscriber::EnvFilter;
-use zajil_api::MetricsRecorder;
+use parking_lot::Mutex;
+use tracing_subscriber::filter::LevelFilter;
+use tracing_subscriber::layer::SubscriberExt;
+use tracing_subscriber::util::SubscriberInitExt;
+use tracing_subscriber::{EnvFilter, Registry, reload};
+use zajil_api::{ACCESS_LOG, LogFilter, MetricsRecorder};
 use zajil_model::time::Timestamp;
 
+use crate::config::schema::ValueKind;
 use crate::config::{LogConfig, LogFormat};
 
 /// Set by `build.rs`; `unknown` outside git and in debug builds.
@@ -21,29 +26,68 @@ const BUILD: &str = "zajil_build_info";
 const STARTED: &str = "zajil_start_time_seconds";
 
 /// Starts to log to standard error, including panics.
-pub fn start_log(config: &LogConfig) {
+pub fn start_log(config: &LogConfig) -> Arc<dyn LogFilter> {
     let json = match config.format {
         LogFormat::Json => true,
         LogFormat::Text => false,
         LogFormat::Auto => !io::stderr().is_terminal(),
     };
-    let filter = EnvFilter::new(&config.level);
-    let lines = tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_writer(io::stderr);
+    let (filter, handle) = reload::Layer::new(filter(&config.level, config.access));
+    let lines = tracing_subscriber::fmt::layer().with_writer(io::stderr);
+    let log = tracing_subscriber::registry().with(filter);
     // If the log was started before, this fails, and the first subscriber stays.
     let begun = if json {
-        lines
-            .json()
-            .flatten_event(true)
-            .with_current_span(false)
+        log.with(lines.json().flatten_event(true).with_current_span(false))
             .try_init()
     } else {
-        lines.with_ansi(io::stderr().is_terminal()).try_init()
+        log.with(lines.with_ansi(io::stderr().is_terminal()))
+            .try_init()
     };
     if begun.is_ok() {
         std::panic::set_hook(Box::new(log_panic));
     }
+    Arc::new(ReloadedFilter {
+        handle,
+        configured: config.clone(),
+        level: Mutex::new(config.level.clone()),
+    })
+}
+
+struct ReloadedFilter {
+    handle: reload::Handle<EnvFilter, Registry>,
+    configured: LogConfig,
+    level: Mutex<String>,
+}
+
+impl LogFilter for ReloadedFilter {
+    fn get(&self) -> String {
+        self.level.lock().clone()
+    }
+
+    fn set(&self, level: &str) -> Result<(), String> {
+        // The library takes a misspelt level for the name of a target, and then logs nothing.
+        let has_level = |part: &str| {
+            part.rsplit('=')
+                .next()
+                .is_some_and(|it| it.parse::<LevelFilter>().is_ok())
+        };
+        let level = match level {
+            "default" => &self.configured.level,
+            _ if level.split(',').all(has_level) && EnvFilter::try_new(level).is_ok() => level,
+            _ => return Err(format!("default, {}", ValueKind::Filter.requirement())),
+        };
+        let mut current = self.level.lock();
+        self.handle
+            .reload(filter(level, self.configured.access))
+            .map_err(|error| error.to_string())?;
+        level.clone_into(&mut current);
+        Ok(())
+    }
+}
+
+fn filter(level: &str, access: bool) -> EnvFilter {
+    let access = if access { "info" } else { "off" };
+    EnvFilter::new(format!("{ACCESS_LOG}={access},{level}"))
 }
 
 fn log_panic(panic: &PanicHookInfo<'_>) {

@@ -20,6 +20,12 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     async fn apply_retention(&self, now: Timestamp, retention: Duration)
     -> Result<u32, StoreError>;
 
+    /// Removes deleted rows from the files of the store, and lets retention delete the log up to
+    /// here. A database does this by its own compaction.
+    async fn scrub(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
+
     /// Allows the store to write this format. The caller has checked that every live node can read
     /// it.
     fn allow_format(&self, _format: StoredFormat) {}

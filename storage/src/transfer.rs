@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, Shard};
 use zajil_model::time::Timestamp;
 
-use crate::FeedItem;
 use crate::row::{RowKey, RowWrite, Table};
+use crate::{FeedItem, StoreError};
 
 mod check;
 mod error;
@@ -54,6 +54,23 @@ pub fn wa_key_row_key() -> RowKey {
 /// time of the restore or import in microseconds since the Unix epoch, as text.
 pub fn held_row_key() -> RowKey {
     meta("restored")
+}
+
+/// Returns the key of the row with the time of the backup from which a held store comes. Backups of
+/// version 0.2 lack it.
+pub fn backup_time_row_key() -> RowKey {
+    meta("backup_time")
+}
+
+/// Reads the value of a row about a restore: microseconds since 1970, as text.
+pub fn time_of_mark(value: &[u8]) -> Result<Timestamp, StoreError> {
+    let text = String::from_utf8_lossy(value);
+    text.parse()
+        .map(Timestamp::from_micros)
+        .map_err(|_| StoreError::Corrupt {
+            what: "time of the restore",
+            detail: text.into_owned(),
+        })
 }
 
 /// Returns the key of the row with the time of the last restore or import. It outlasts the hold. A

@@ -14,6 +14,7 @@ pub mod clock;
 pub mod cloud_api;
 pub mod cluster;
 pub mod customer;
+pub mod erasure;
 pub mod fault_injection;
 pub mod http;
 pub mod interface;

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use zajil_model::batch::BatchState;
-use zajil_model::id::BatchId;
+use zajil_model::id::{AccountId, BatchId};
 use zajil_model::lifecycle::Status;
 use zajil_model::results::ResultCounts;
 use zajil_model::time::Mono;
@@ -17,6 +17,7 @@ use super::{BatchShared, Batches};
 #[derive(Clone, Debug)]
 pub struct BatchFigures {
     pub id: BatchId,
+    pub account: AccountId,
     pub name: String,
     pub state: BatchState,
     /// Messages by status. Those of a running batch are counted every second.
@@ -55,6 +56,7 @@ impl BatchShared {
         };
         BatchFigures {
             id: record.id,
+            account: record.account,
             name: record.name.clone(),
             state: record.life.state,
             counts,

@@ -72,6 +72,7 @@ impl BatchReporter {
         let line = AuditLine {
             at,
             actor: "system".to_owned(),
+            actor_name: None,
             action: "batch.paused".to_owned(),
             subject: batch.to_string(),
             address: None,

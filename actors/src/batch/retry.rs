@@ -9,7 +9,7 @@ use zajil_model::batch::{Batch, BatchCommand, BatchState};
 use zajil_model::channel_template::TemplateSlots;
 use zajil_model::id::{AccountId, BatchId, MessageId};
 use zajil_model::time::Timestamp;
-use zajil_storage::{ListFilter, ListRequest, MessageRecord, Table, WriteResult};
+use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord, Table, WriteResult};
 
 use super::copy::{CopiedRow, CopyRows};
 use super::create::{check_end, field};
@@ -113,7 +113,7 @@ impl Batches {
         let copied = progress.and_then(|progress| progress.copied);
         let first = plan.rows.partition_point(|id| Some(*id) <= copied);
         for block in plan.rows[first..].chunks(BLOCK_ROWS) {
-            let records = self.0.ports.queries.messages(block).await?;
+            let records = self.shown().messages(block).await?;
             // Check again: a failed message may have been delivered meanwhile.
             let records = records.into_iter().flatten();
             let rows = records.filter(|record| self.due_at(&plan, record).is_some());
@@ -211,7 +211,7 @@ impl Batches {
                 limit: BLOCK_ROWS,
             };
             loop {
-                let page = self.0.ports.queries.list(request.clone()).await?;
+                let page = self.shown().list(request.clone()).await?;
                 for record in &page.messages {
                     if let Some(due) = self.due_at(plan, record) {
                         plan.rows.push(record.id());

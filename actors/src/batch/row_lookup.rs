@@ -1,7 +1,7 @@
 //! Finds the message of one of the first rows of a batch, for a test send.
 
 use zajil_model::id::{BatchId, InstanceId};
-use zajil_storage::{MessageRecord, StoreError};
+use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 
 use super::create::field;
 use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
@@ -49,7 +49,7 @@ impl Batches {
         batch: BatchId,
         row: u32,
     ) -> Result<Option<MessageRecord>, StoreError> {
-        let (queries, mut after, mut first) = (&self.0.ports.queries, None, None);
+        let (queries, mut after, mut first) = (self.shown(), None, None);
         loop {
             let page = queries.recipients(instance, batch, after, PAGE).await?;
             let ids: Vec<_> = page.into_iter().map(|(id, _)| id).collect();

@@ -1,16 +1,13 @@
-//! Accounts and their users: creation, changes, and hashing of passwords.
+//! Accounts: their creation, changes and defaults.
 
 use std::time::Duration;
 
-use argon2::Argon2;
-use argon2::password_hash::phc::PasswordHash;
-use argon2::password_hash::{PasswordHasher, PasswordVerifier};
-use zajil_model::id::{AccountId, UserId};
+use zajil_model::id::AccountId;
 use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::OptOutScope;
-use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 
-use super::records::{Account, AccountDefaults, User};
+use super::records::{Account, AccountDefaults};
 use super::{Directory, DirectoryError, check_length};
 use crate::rows::{Change, TypedTable};
 
@@ -18,9 +15,6 @@ pub(super) const ACCOUNTS: TypedTable<(), AccountId, Account> =
     TypedTable::new(Table::Accounts, "account");
 const NAMES: TypedTable<String, (), AccountId> =
     TypedTable::plain(Table::UniqueNames, "account name").prefixed("account\0");
-const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(Table::Users, "user");
-pub(super) const EMAILS: TypedTable<String, (), (AccountId, UserId)> =
-    TypedTable::plain(Table::UniqueNames, "email").prefixed("email\0");
 
 /// Maximum age of cached defaults. Cached API keys have the same limit.
 const CACHE_TTL: Duration = Duration::from_secs(5);
@@ -28,17 +22,8 @@ const CACHE_TTL: Duration = Duration::from_secs(5);
 /// Maximum number of accounts with cached defaults, of about 50 bytes each.
 pub(super) const DEFAULTS_CACHE_CAPACITY: usize = 10_000;
 
-/// Minimum length of a password, in characters.
-pub(super) const MIN_PASSWORD: usize = 8;
-
-/// Maximum length of a password, in characters, because hashing reads all of it.
-pub(super) const MAX_PASSWORD: usize = 1_024;
-
 /// Maximum length of a name, in characters.
-const MAX_NAME: usize = 255;
-
-/// Maximum length of an email address, in characters (RFC 5321).
-pub(super) const MAX_EMAIL: usize = 254;
+pub(super) const MAX_NAME: usize = 255;
 
 pub(super) fn account_rows(account: &Account) -> [RowWrite; 2] {
     [
@@ -47,39 +32,9 @@ pub(super) fn account_rows(account: &Account) -> [RowWrite; 2] {
     ]
 }
 
-pub(super) fn user_rows(user: &User) -> [RowWrite; 2] {
-    let email = EMAILS.row(user.email.clone(), ());
-    [
-        email.insert(&(user.account, user.id)),
-        USERS.row(user.account, user.id).insert(user),
-    ]
-}
-
-/// Normalizes an email address for comparisons: lower case, without surrounding spaces.
-pub(super) fn normal_email(email: &str) -> String {
-    email.trim().to_lowercase()
-}
-
-/// Checks the fields of a new user, and returns an error for each invalid field. `name` is `None`
-/// if the caller gave none. Does not check whether the email is already in use.
-pub fn check_user(email: &str, name: Option<&str>, password: &str) -> Vec<DirectoryError> {
-    let checks = [
-        check_email(&normal_email(email)),
-        name.map_or(Ok(()), |name| check_length("name", name, 1, MAX_NAME)),
-        check_length("password", password, MIN_PASSWORD, MAX_PASSWORD),
-    ];
-    checks.into_iter().filter_map(Result::err).collect()
-}
-
-fn check_email(email: &str) -> Result<(), DirectoryError> {
-    check_length("email", email, 3, MAX_EMAIL)?;
-    if email.contains('@') && !email.contains(char::is_whitespace) {
-        return Ok(());
-    }
-    Err(DirectoryError::Field {
-        field: "email",
-        message: "The email field must be a valid email address.".to_owned(),
-    })
+/// Reads the accounts of a store on which no node runs.
+pub async fn stored_accounts(store: &dyn RowStore) -> Result<Vec<Account>, StoreError> {
+    ACCOUNTS.scan(()).all(store).await
 }
 
 impl Directory {
@@ -112,6 +67,8 @@ impl Directory {
             ambiguous_words_stop: OptOutScope::All,
             opt_out_confirmation: None,
             country: defaults.country,
+            suspended: false,
+            max_rate_limit: None,
         };
         match self.store().write(account_rows(&account).into()).await? {
             WriteResult::Applied => Ok(account),
@@ -139,6 +96,7 @@ impl Directory {
             Ok(Change::Put(Vec::new()))
         };
         let (_, account) = ACCOUNTS.row((), id).update(self.store(), put).await?;
+        self.inner.keys.forget_all();
         let until = self.inner.clock.mono() + CACHE_TTL;
         let defaults = &self.inner.defaults;
         defaults.insert_written(id, (AccountDefaults::from(&account), until));
@@ -173,118 +131,26 @@ impl Directory {
         }))
     }
 
+    pub async fn is_suspended(&self, id: AccountId) -> Result<bool, DirectoryError> {
+        Ok(self
+            .account(id)
+            .await?
+            .is_some_and(|account| account.suspended))
+    }
+
     /// Returns all accounts, oldest first.
     ///
     /// # Errors
     /// An error of the store.
     pub async fn accounts(&self) -> Result<Vec<Account>, DirectoryError> {
-        Ok(ACCOUNTS.scan(()).all(self.store()).await?)
-    }
-
-    /// Creates a user. The email is unique in the whole store.
-    ///
-    /// # Errors
-    /// `Field` if a value is invalid or the email is taken, `NotFound` if the account does not
-    /// exist.
-    pub async fn create_user(
-        &self,
-        account: AccountId,
-        email: &str,
-        name: &str,
-        password: &str,
-    ) -> Result<User, DirectoryError> {
-        if let Some(error) = check_user(email, Some(name), password).into_iter().next() {
-            return Err(error);
-        }
-        if self.account(account).await?.is_none() {
-            return Err(DirectoryError::NotFound("account"));
-        }
-        let user = User {
-            id: self.inner.ids.allocate().await?,
-            account,
-            email: normal_email(email),
-            name: name.to_owned(),
-            password_hash: self.hash_password(password).await?,
-            created_at: self.now(),
-        };
-        match self.store().write(user_rows(&user).into()).await? {
-            WriteResult::Applied => Ok(user),
-            WriteResult::Conflict { .. } => Err(DirectoryError::taken("email")),
-        }
-    }
-
-    /// # Errors
-    /// An error of the store.
-    pub async fn user(
-        &self,
-        account: AccountId,
-        id: UserId,
-    ) -> Result<Option<User>, DirectoryError> {
-        Ok(USERS.row(account, id).get(self.store()).await?)
-    }
-
-    /// Returns the users of an account, oldest first.
-    ///
-    /// # Errors
-    /// An error of the store.
-    pub async fn users(&self, account: AccountId) -> Result<Vec<User>, DirectoryError> {
-        Ok(USERS.scan(account).all(self.store()).await?)
-    }
-
-    /// Returns the argon2id hash of a password. Runs on a thread for blocking work.
-    pub(super) async fn hash_password(&self, password: &str) -> Result<String, DirectoryError> {
-        let password = password.to_owned();
-        self.hashing(move || {
-            let hash = Argon2::default()
-                .hash_password(password.as_bytes())
-                .map_err(|error| failed("hash a password", &error))?;
-            Ok(hash.to_string())
-        })
-        .await
-    }
-
-    /// Whether a password matches a hash. Runs on a thread for blocking work.
-    pub(super) async fn verify_password(
-        &self,
-        password: &str,
-        hash: String,
-    ) -> Result<bool, DirectoryError> {
-        let password = password.to_owned();
-        self.hashing(move || {
-            let hash =
-                PasswordHash::new(&hash).map_err(|error| failed("read a password hash", &error))?;
-            Ok(Argon2::default()
-                .verify_password(password.as_bytes(), &hash)
-                .is_ok())
-        })
-        .await
-    }
-
-    async fn hashing<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, DirectoryError> {
-        let _turn = self
-            .inner
-            .logins
-            .acquire_hash_slot()
-            .await
-            .ok_or(DirectoryError::Busy)?;
-        let done = self.inner.tracker.spawn_blocking(work).await;
-        Ok(done.map_err(|error| failed("hash a password", &error))??)
-    }
-}
-
-fn failed(operation: &'static str, error: &dyn std::fmt::Display) -> StoreError {
-    StoreError::Io {
-        operation,
-        reason: error.to_string(),
+        Ok(stored_accounts(self.store()).await?)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::directory::users::{EMAILS, USERS};
     use crate::rows::testing::{ONE, TWO, assert_key, id};
 
     #[test]

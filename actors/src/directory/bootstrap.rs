@@ -12,12 +12,13 @@ use zajil_storage::{Table, WriteResult};
 use zajil_transport::DEFAULT_RATE;
 use zajil_transport::Secrets;
 
-use super::accounts::{ACCOUNTS, account_rows, user_rows};
+use super::accounts::{ACCOUNTS, account_rows};
 use super::instances::put_instance;
 use super::keys::{key_rows, make_key};
 use super::records::{Account, DEFAULT_RATE_LIMIT, Permission, User};
 use super::requests::{Bootstrap, NewInstance, NewKey};
-use super::{Directory, DirectoryError, secret};
+use super::users::user_rows;
+use super::{Directory, DirectoryError, Role, secret};
 use crate::rows::TypedTable;
 
 /// Only one node can insert this row, so only one creates a first account.
@@ -80,6 +81,8 @@ impl Directory {
             ambiguous_words_stop: OptOutScope::All,
             opt_out_confirmation: None,
             country: None,
+            suspended: false,
+            max_rate_limit: None,
         };
         let password = secret::random_text(PASSWORD_LENGTH)?;
         let user = User {
@@ -88,6 +91,9 @@ impl Directory {
             email: EMAIL.to_owned(),
             name: "Administrator".to_owned(),
             password_hash: self.hash_password(&password).await?,
+            role: Role::Admin,
+            disabled: false,
+            generation: 0,
             created_at: now,
         };
         let new_key = NewKey {

@@ -23,6 +23,7 @@ pub(super) mod groups;
 mod partitions;
 
 use partitions::{NewestFirst, SPREAD, SPREAD_FROM};
+use zajil_model::address::Address;
 
 /// Keeps the phone numbers of an account's contacts unique.
 const PHONES: TypedTable<(AccountId, u64), (), ContactId> =
@@ -181,6 +182,23 @@ impl Directory {
     ) -> Result<Option<Contact>, DirectoryError> {
         let row = partitions::row_of(self.store(), account, id).await?;
         Ok(row.get(self.store()).await?)
+    }
+
+    /// Returns the contacts of a person, in every notation of their numbers.
+    pub async fn contacts_of(
+        &self,
+        account: AccountId,
+        person: &[Address],
+    ) -> Result<Vec<Contact>, DirectoryError> {
+        let spellings = person.iter().flat_map(Address::opt_out_spellings);
+        let phones: BTreeSet<Phone> = spellings.filter_map(|it| it.phone()).collect();
+        let mut found = Vec::new();
+        for phone in phones {
+            if let Some(id) = phone_row(account, phone).get(self.store()).await? {
+                found.extend(self.contact(account, id).await?);
+            }
+        }
+        Ok(found)
     }
 
     /// Returns a page of the matching contacts, newest first, and how many match in total. The page

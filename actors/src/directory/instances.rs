@@ -134,6 +134,17 @@ pub fn check_instance_name(name: &str) -> Result<(), DirectoryError> {
 }
 
 impl Directory {
+    pub(crate) async fn instance_ids(
+        &self,
+        account: AccountId,
+    ) -> Result<Vec<InstanceId>, DirectoryError> {
+        let (mut scan, mut ids) = (INSTANCES.scan(account), Vec::new());
+        while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
+            ids.extend(rows.iter().filter_map(|row| row.sort()));
+        }
+        Ok(ids)
+    }
+
     /// Creates an instance. Its name is unique in its account.
     ///
     /// # Errors

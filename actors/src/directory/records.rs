@@ -34,6 +34,12 @@ pub struct Account {
     /// Default country of phone numbers without a country code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub country: Option<Country>,
+    /// Its keys and users are refused, and its instances are held.
+    #[serde(default)]
+    pub suspended: bool,
+    /// Highest quota of each of its keys.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_rate_limit: Option<u64>,
 }
 
 /// Defaults for the requests of an account.
@@ -63,6 +69,37 @@ pub struct User {
     /// Argon2id hash.
     pub password_hash: String,
     pub created_at: Timestamp,
+    #[serde(default)]
+    pub role: Role,
+    #[serde(default)]
+    pub disabled: bool,
+    /// Only sessions that began with this number count. So raising it also ends a login under way.
+    #[serde(default)]
+    pub generation: u64,
+}
+
+/// Each role may do all that the one before it may.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Role {
+    Viewer,
+    Sender,
+    /// Also the role of users from before version 0.3.
+    #[default]
+    Admin,
+}
+
+impl Role {
+    pub const ALL: [Self; 3] = [Self::Admin, Self::Sender, Self::Viewer];
+
+    /// Name in the API.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Viewer => "viewer",
+            Self::Sender => "sender",
+            Self::Admin => "admin",
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -11,8 +11,8 @@ use zajil_model::id::{AccountId, UserId};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::{RowWrite, Table};
 
-use super::accounts::{EMAILS, MAX_EMAIL, MAX_PASSWORD, normal_email};
 use super::requests::{Login, SessionUser};
+use super::users::{EMAILS, MAX_EMAIL, MAX_PASSWORD, normal_email};
 use super::{Directory, DirectoryError, LoginError, secret};
 use crate::rows::TypedTable;
 use crate::runtime::cache::Cache;
@@ -67,6 +67,8 @@ struct SessionRow {
     account: AccountId,
     user: UserId,
     expires_at: Timestamp,
+    #[serde(default)]
+    generation: u64,
 }
 
 impl LoginLimiter {
@@ -116,6 +118,20 @@ impl Directory {
         password: &str,
         address: IpAddr,
     ) -> Result<Login, LoginError> {
+        let user = self.check_password(email, password, address).await?;
+        if self.is_suspended(user.account).await? {
+            return Err(LoginError::Suspended);
+        }
+        Ok(self.begin_session(user).await?)
+    }
+
+    /// Like [`Self::login`], without a new session.
+    pub async fn check_password(
+        &self,
+        email: &str,
+        password: &str,
+        address: IpAddr,
+    ) -> Result<super::User, LoginError> {
         let email = normal_email(email);
         if email.len() > MAX_EMAIL * 4 || password.len() > MAX_PASSWORD * 4 {
             return Err(LoginError::Wrong);
@@ -136,11 +152,11 @@ impl Directory {
             None => self.dummy_hash().await?,
         };
         let right = self.verify_password(password, hash).await?;
-        let Some(user) = user.filter(|_| right) else {
+        let Some(user) = user.filter(|user| right && !user.disabled) else {
             return Err(LoginError::Wrong);
         };
         self.inner.logins.failures.forget(&key);
-        Ok(self.begin_session(user).await?)
+        Ok(user)
     }
 
     /// Ends a session, if it exists.
@@ -169,6 +185,7 @@ impl Directory {
             return Ok(None);
         };
         let user = self.user(session.account, session.user).await?;
+        let user = user.filter(|user| user.generation == session.generation);
         Ok(user.map(|user| SessionUser {
             user: Arc::new(user),
             expires_at: session.expires_at,
@@ -184,8 +201,12 @@ impl Directory {
         })
     }
 
-    async fn user_of_email(&self, email: &str) -> Result<Option<super::User>, DirectoryError> {
-        match EMAILS.row(email.to_owned(), ()).get(self.store()).await? {
+    pub async fn user_of_email(&self, email: &str) -> Result<Option<super::User>, DirectoryError> {
+        match EMAILS
+            .row(normal_email(email), ())
+            .get(self.store())
+            .await?
+        {
             Some((account, user)) => self.user(account, user).await,
             None => Ok(None),
         }
@@ -199,15 +220,16 @@ impl Directory {
         hash.await.cloned()
     }
 
-    async fn begin_session(&self, user: super::User) -> Result<Login, DirectoryError> {
+    pub async fn begin_session(&self, user: super::User) -> Result<Login, DirectoryError> {
         let token = secret::new_token()?;
         let expires_at = self.now() + SESSION_LENGTH;
         let session = SessionRow {
             account: user.account,
             user: user.id,
             expires_at,
+            generation: user.generation,
         };
-        let mut writes = self.ended_sessions(user.id).await?;
+        let mut writes = self.ended_sessions(user.id, SESSIONS_PER_USER - 1).await?;
         let hash = secret::hash(&token);
         writes.push(SESSIONS.row(hash, ()).put(&session));
         writes.push(LISTED.row(user.id, (expires_at, hash)).put(&hash));
@@ -219,14 +241,17 @@ impl Directory {
         })
     }
 
-    /// Returns writes that delete the expired sessions of a user. If there is no room for another
-    /// session, they also delete the oldest one.
-    async fn ended_sessions(&self, user: UserId) -> Result<Vec<RowWrite>, DirectoryError> {
+    /// Returns writes that delete the expired sessions of a user, and the oldest beyond `kept`.
+    pub(super) async fn ended_sessions(
+        &self,
+        user: UserId,
+        kept: usize,
+    ) -> Result<Vec<RowWrite>, DirectoryError> {
         let mut scan = LISTED.scan(user);
         let listed = scan.next(self.store(), SESSIONS_PER_USER).await?;
         let (listed, now) = (listed.unwrap_or_default(), self.now());
         let mut writes = Vec::new();
-        let too_many = (listed.len() + 1).saturating_sub(SESSIONS_PER_USER);
+        let too_many = listed.len().saturating_sub(kept);
         for (index, row) in listed.into_iter().enumerate() {
             if let Some((end, hash)) = row.sort()
                 && (index < too_many || end < now)

@@ -16,7 +16,8 @@ use crate::idempotency::Idempotency;
 use crate::instance::Instances;
 use crate::key_quota::KeyQuotas;
 use crate::media::MediaLibrary;
-use crate::opt_outs::OptOuts;
+use crate::opt_outs::{OptOuts, WithoutErased};
+use crate::people::People;
 use crate::runtime::context::NodeContext;
 use crate::webhooks::Webhooks;
 
@@ -25,6 +26,7 @@ macro_rules! features {
         #[derive(Debug)]
         pub(super) struct Features {
             pub(super) node: Arc<NodeContext>,
+            pub(super) queries: WithoutErased,
             $(pub(super) $name: $feature,)*
         }
 
@@ -56,6 +58,7 @@ features! {
     key_quotas: KeyQuotas,
     media: MediaLibrary,
     opt_outs: OptOuts,
+    people: People,
     webhooks: Webhooks,
 }
 

@@ -54,6 +54,9 @@ impl Engine {
             counted_people::delete_expired(self.rows(), now).await?;
             devices::delete_expired(self.rows(), now).await?;
             inbound::delete_old_indexes(self.rows(), now, (now - retention).day()).await?;
+            // Requests with a key do this, too, but there may be none for weeks.
+            self.idempotency().sweep(now).await?;
+            self.people().scrub_when_due(now, retention).await?;
         }
         failures.pop().map_or(Ok(()), Err)
     }
@@ -78,6 +81,12 @@ impl Engine {
         self.webhooks().delete_log(account, &days).await?;
         inbound::delete_old_messages(store, account, (now - retention).day()).await?;
         self.media().delete_expired(account).await?;
+        self.batches()
+            .delete_refused_before(account, now - retention)
+            .await?;
+        if let Err(error) = self.people().check_erasures(account).await {
+            tracing::warn!(%account, %error, "cannot complete the erasures of an account yet");
+        }
         self.audit_log().delete_expired(account, now).await?;
         // Imports check this themselves. Contacts that are created one by one grow slowly enough.
         self.spread_contacts(account).await?;

@@ -32,7 +32,8 @@ use crate::instance::{Instances, restore_hold};
 use crate::key_quota::KeyQuotas;
 use crate::media::{MediaLibrary, MediaPorts};
 use crate::metrics::Metrics;
-use crate::opt_outs::{OptOutList, OptOuts};
+use crate::opt_outs::{OptOutList, OptOuts, WithoutErased};
+use crate::people::People;
 use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
 use crate::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
 use crate::runtime::shard_router::{RoutedStore, ShardRouter};
@@ -77,6 +78,7 @@ impl Features {
         let audit_log = AuditLog::new(node.clone());
         let batches =
             start_batches(&node, &directory, (&feed, &audit_log), &list, &instances).await;
+        let queries = WithoutErased::new(&node.queries, &list);
         let opt_outs = OptOuts::new(node.clone(), list, Arc::new(instances.clone()));
         let channel_templates = ChannelTemplates::new(
             node.clone(),
@@ -90,6 +92,7 @@ impl Features {
             media.clone(),
             feed.clone(),
             audit_log.clone(),
+            queries.clone(),
         );
         let key_quotas = KeyQuotas::start(
             node.store.clone(),
@@ -122,7 +125,15 @@ impl Features {
             feed.resume(Shard::all().collect());
         }
         Ok(Self {
+            people: People {
+                node: node.clone(),
+                directory: directory.clone(),
+                instances: instances.clone(),
+                media: media.clone(),
+                opt_outs: opt_outs.clone(),
+            },
             node,
+            queries,
             acceptor,
             audit_log,
             batches,

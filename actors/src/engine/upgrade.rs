@@ -25,6 +25,11 @@ impl Engine {
         Ok(readable == StoredFormat::NEWEST)
     }
 
+    /// Whether no live node would ignore what only the newest format has.
+    pub fn is_upgraded(&self) -> bool {
+        self.0.node.format() == StoredFormat::NEWEST
+    }
+
     /// Converts the opt-outs and indexes the inbound messages that earlier versions stored. Call this
     /// when the newest format is allowed, and again until it returns `true`. Each node does the
     /// accounts whose shard it owns.

@@ -46,7 +46,7 @@ impl Idempotency {
         });
     }
 
-    async fn sweep(&self, now: Timestamp) -> Result<(), StoreError> {
+    pub(crate) async fn sweep(&self, now: Timestamp) -> Result<(), StoreError> {
         let newest = (now - RESPONSE_TTL).day().0 - 1;
         let mut first_release = Ok(());
         for day in (newest - SWEEP_DAYS..=newest).map(Day) {

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Day;
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::tables::{self, day_of};
 use super::{InboundRecord, find_all};
@@ -26,14 +26,24 @@ pub(super) fn add(group: &mut RowGroup, account: AccountId, record: &InboundReco
     group.put(&BY_PERSON, day_of(record.id), hash, sort, &record.instance);
 }
 
-/// Returns what a person wrote to some instances, from any of their addresses: at most `limit`
-/// messages with ids below `before`, newest first.
+pub(super) fn delete(account: AccountId, record: &InboundRecord) -> Option<RowWrite> {
+    let person = PersonKey::of(&record.message.sender.main_address()?);
+    let hash = account.get() ^ person.hash();
+    Some(
+        BY_PERSON
+            .row(day_of(record.id), hash, ((account, person), record.id))
+            .delete(),
+    )
+}
+
+/// Returns what a person wrote to some instances or to all, from any of their addresses: at most
+/// `limit` messages with ids below `before`, newest first.
 ///
 /// # Errors
 /// An error of the store.
 pub async fn of_person(
     store: &dyn RowStore,
-    (account, instances): (AccountId, &BTreeSet<InstanceId>),
+    (account, instances): (AccountId, Option<&BTreeSet<InstanceId>>),
     addresses: &[Address],
     before: Option<MessageId>,
     limit: usize,
@@ -50,7 +60,8 @@ pub async fn of_person(
         let ids_of = |address: &Address| {
             let person = PersonKey::of(address);
             let scan = BY_PERSON.scan(week, account.get() ^ person.hash());
-            let is_wanted = |instance: &InstanceId| instances.contains(instance);
+            let is_wanted =
+                |instance: &InstanceId| instances.is_none_or(|only| only.contains(instance));
             let scan = scan.reversed();
             scan.of_first(store, (account, person), before, missing, is_wanted)
         };

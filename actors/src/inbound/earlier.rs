@@ -45,6 +45,14 @@ pub(super) fn rows_of(account: AccountId, record: &InboundRecord) -> Vec<RowWrit
     rows
 }
 
+pub(super) fn deletions(
+    account: AccountId,
+    record: &InboundRecord,
+) -> impl Iterator<Item = RowWrite> {
+    let windows = conversation_rows(record).map(|row| row.delete());
+    windows.chain([message_row(account, record.id).delete()])
+}
+
 fn conversation_rows(record: &InboundRecord) -> impl Iterator<Item = TypedRow<Conversation>> {
     let addresses = record.message.sender.addresses();
     addresses.map(|person| CONVERSATIONS.row((record.instance, person), ()))

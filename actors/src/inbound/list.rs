@@ -7,7 +7,7 @@ use zajil_model::id::{AccountId, InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError};
 
-use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, MESSAGES, day_of, newest_slots};
+use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, MESSAGES, NewestSlots, day_of};
 use super::{InboundRecord, earlier, find_all};
 use crate::rows::read_all;
 
@@ -109,8 +109,8 @@ impl InboundQuery<'_> {
         limit: usize,
     ) -> Result<Vec<InboundRecord>, StoreError> {
         let (key, mut records) = ((self.account, day, ALL_INSTANCES), Vec::new());
-        // Each slot has a message, except perhaps that of `before`.
-        for slot in newest_slots(store, key, before, limit + 1).await? {
+        let mut slots = NewestSlots::new(key, before, limit);
+        while let Some(slot) = slots.next(store).await? {
             let scan = MESSAGES.scan((self.account, slot)).reversed().after(before);
             records.extend(scan.page(store, limit - records.len()).await?);
             if records.len() == limit {
@@ -128,7 +128,8 @@ impl InboundQuery<'_> {
         limit: usize,
     ) -> Result<Vec<MessageId>, StoreError> {
         let (key, mut ids) = ((self.account, day, instance.get()), Vec::new());
-        for slot in newest_slots(store, key, before, limit + 1).await? {
+        let mut slots = NewestSlots::new(key, before, limit);
+        while let Some(slot) = slots.next(store).await? {
             let mut scan = BY_INSTANCE.scan((instance, slot)).reversed().after(before);
             let rows = scan.next(store, limit - ids.len()).await?;
             ids.extend(rows.iter().flatten().filter_map(|row| row.sort()));

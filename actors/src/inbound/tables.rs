@@ -8,7 +8,7 @@ use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::InboundRecord;
-use crate::rows::{SCAN_ROWS, TypedRow, TypedTable};
+use crate::rows::{SCAN_ROWS, Scan, TypedRow, TypedTable};
 
 /// Length of a slot, the time whose messages share a partition: 60,000 rows at 1,000 a second.
 const SLOT_SECONDS: i64 = 60;
@@ -70,17 +70,39 @@ pub(super) async fn counts(
     COUNTS.scan((account, day)).entries(store).await
 }
 
-/// Returns up to `limit` slots of a day, newest first, beginning with that of `before`.
-pub(super) async fn newest_slots(
-    store: &dyn RowStore,
-    key: (AccountId, Day, u64),
-    before: Option<MessageId>,
-    limit: usize,
-) -> Result<Vec<Slot>, StoreError> {
-    let above = before.map(|id| slot_of(id) + 1);
-    let mut scan = SLOTS.scan(key).reversed().after(above);
-    let rows = scan.next(store, limit.min(2 * SCAN_ROWS)).await?;
-    Ok(rows.iter().flatten().filter_map(|row| row.sort()).collect())
+/// The slots of a day, newest first. Erasures may have emptied any number of them.
+pub(super) struct NewestSlots {
+    scan: Scan<Slot, ()>,
+    read: std::vec::IntoIter<Slot>,
+    /// Zero after the last read.
+    page: usize,
+}
+
+impl NewestSlots {
+    /// Begins with the slot of `before`, which may have none of the `wanted` messages.
+    pub(super) fn new(
+        key: (AccountId, Day, u64),
+        before: Option<MessageId>,
+        wanted: usize,
+    ) -> Self {
+        let above = before.map(|id| slot_of(id) + 1);
+        Self {
+            scan: SLOTS.scan(key).reversed().after(above),
+            read: Vec::new().into_iter(),
+            page: SCAN_ROWS.min(wanted + 1),
+        }
+    }
+
+    pub(super) async fn next(&mut self, store: &dyn RowStore) -> Result<Option<Slot>, StoreError> {
+        if self.read.len() == 0 && self.page > 0 {
+            let rows = self.scan.next(store, self.page).await?.unwrap_or_default();
+            if rows.len() < self.page {
+                self.page = 0;
+            }
+            self.read = Vec::from_iter(rows.iter().filter_map(|row| row.sort())).into_iter();
+        }
+        Ok(self.read.next())
+    }
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::inbound::InboundMessage;
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::tables::day_of;
 use super::{InboundRecord, find_all};
@@ -28,6 +28,14 @@ pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
             &record.id,
         );
     }
+}
+
+pub(super) fn delete(record: &InboundRecord) -> Option<RowWrite> {
+    let poll = record
+        .reply_to
+        .filter(|_| *record.message.kind == *InboundMessage::POLL_VOTE)?;
+    let voter = record.message.sender.main_address()?.stable_hash();
+    Some(VOTES.row(day_of(poll), poll.get(), (poll, voter)).delete())
 }
 
 /// Returns the votes that count in a poll, newest first.

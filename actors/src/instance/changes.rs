@@ -4,11 +4,13 @@ use std::sync::Arc;
 
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{DesiredSession, Instance};
+use zajil_storage::StoreError;
 use zajil_transport::Secrets;
 
 use crate::channel_management::ChannelError;
 use crate::directory::{DirectoryError, NewInstance};
 use crate::instance::Instances;
+use crate::rows::read_all;
 use crate::runtime::{Barrier, EngineError};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -77,6 +79,20 @@ impl Instances {
     ) -> Result<ChangedInstance, ChangeError> {
         self.change_instance_and_secrets(account, id, change, None)
             .await
+    }
+
+    /// Stops or resumes all instances of an account, independently of their own pauses.
+    pub async fn hold_account(
+        &self,
+        account: AccountId,
+        held: bool,
+    ) -> Result<Barrier, ChangeError> {
+        let ids = self.context.directory.instance_ids(account).await?;
+        let change = |id| self.change_instance(account, id, move |instance| instance.held = held);
+        let changed = read_all(ids.into_iter().map(change)).await?.into_iter();
+        Ok(Barrier {
+            missing: changed.flat_map(|it| it.barrier.missing).collect(),
+        })
     }
 
     /// Changes the settings of an instance, and replaces the given secrets.
@@ -161,5 +177,11 @@ impl Instances {
             Ok::<_, ChangeError>(ChangedInstance { instance, barrier })
         };
         self.node.run_to_end(delete).await?
+    }
+}
+
+impl From<StoreError> for ChangeError {
+    fn from(error: StoreError) -> Self {
+        Self::Engine(error.into())
     }
 }

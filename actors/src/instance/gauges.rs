@@ -55,6 +55,7 @@ impl Instances {
             damaged += usize::from(handle.is_damaged());
         }
         context.node.metrics.gauges.set_local(LocalGauges {
+            is_held: context.node.is_sending_held(),
             sessions,
             instances: context.directory.instance_count(),
             damaged,

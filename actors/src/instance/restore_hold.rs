@@ -6,8 +6,10 @@ use zajil_cluster::ShardLocation;
 use zajil_model::id::Shard;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::time::Timestamp;
-use zajil_storage::transfer::{held_row_key, unfinished_row_key};
-use zajil_storage::{RowStore, RowWrite, StoreError};
+use zajil_storage::transfer::{
+    backup_time_row_key, held_row_key, time_of_mark, unfinished_row_key,
+};
+use zajil_storage::{RowKey, RowStore, RowWrite, StoreError};
 
 use crate::instance::Instances;
 use crate::instance::actor::InstanceMsg;
@@ -16,19 +18,9 @@ use crate::runtime::EngineError;
 const NOT_ALL: &str =
     "other nodes own some shards: stop them until the release is done, or use --resend";
 
-/// Returns when the store was restored or imported. `None` if sending is not on hold.
-async fn restored_at(store: &dyn RowStore) -> Result<Option<Timestamp>, StoreError> {
-    let Some(row) = store.row(&held_row_key()).await? else {
-        return Ok(None);
-    };
-    let micros = std::str::from_utf8(&row.value)
-        .ok()
-        .and_then(|text| text.parse().ok());
-    let corrupt = || StoreError::Corrupt {
-        what: "time of the restore",
-        detail: String::from_utf8_lossy(&row.value).into_owned(),
-    };
-    Ok(Some(Timestamp::from_micros(micros.ok_or_else(corrupt)?)))
+async fn read_time(store: &dyn RowStore, mark: RowKey) -> Result<Option<Timestamp>, StoreError> {
+    let row = store.row(&mark).await?;
+    row.map(|row| time_of_mark(&row.value)).transpose()
 }
 
 /// Whether an import into the store was interrupted.
@@ -42,6 +34,11 @@ pub(crate) async fn is_restored(store: &dyn RowStore) -> Result<bool, StoreError
 }
 
 impl Instances {
+    /// Returns the time of the backup from which a held store comes, if it is known.
+    pub async fn backup_time(&self) -> Result<Option<Timestamp>, StoreError> {
+        read_time(self.node.store.as_ref(), backup_time_row_key()).await
+    }
+
     /// Ends the hold after a restore or an import. Unsettled messages from before the restore get
     /// the status `unknown`, or are sent if `resend` is set. Returns how many were settled.
     ///
@@ -61,7 +58,7 @@ impl Instances {
         if !resend && !self.owns_every_shard() {
             return Err(EngineError::Unavailable(NOT_ALL));
         }
-        let settled = match restored_at(self.node.store.as_ref()).await? {
+        let settled = match read_time(self.node.store.as_ref(), held_row_key()).await? {
             // Only messages from before the restore may already have been sent, by the installation
             // from which the data comes.
             Some(restored) if !resend => {
@@ -77,7 +74,11 @@ impl Instances {
         }
         self.node
             .store
-            .write(vec![RowWrite::delete(held_row_key())])
+            .write(
+                [backup_time_row_key(), held_row_key()]
+                    .map(RowWrite::delete)
+                    .into(),
+            )
             .await?;
         self.resume_sending().await?;
         Ok(settled)

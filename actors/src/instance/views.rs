@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::Hold;
-use zajil_model::id::InstanceId;
+use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{Ban, SessionState};
 use zajil_model::pace::CapUsage;
 use zajil_model::phone::Phone;
@@ -54,6 +54,7 @@ pub struct DeviceView {
 /// Figures of an instance for the metrics.
 #[derive(Clone, Debug)]
 pub struct InstanceFigures {
+    pub account: AccountId,
     pub instance: InstanceId,
     pub name: String,
     /// Session state. If no actor runs, this is the last known state.

@@ -1,6 +1,7 @@
 //! State of the files of inbound messages, which are downloaded after their messages have arrived.
 
 use zajil_model::id::AccountId;
+use zajil_storage::StoreError;
 
 use super::{MediaError, MediaLibrary, StoredMedia};
 use crate::inbound::{self, InboundRecord};
@@ -16,6 +17,22 @@ pub enum InboundFile {
 }
 
 impl MediaLibrary {
+    /// Deletes the file of a message, if it has one.
+    pub(crate) async fn delete_inbound(
+        &self,
+        account: AccountId,
+        record: &InboundRecord,
+    ) -> Result<(), StoreError> {
+        let Some(id) = record.message.media.as_ref().and_then(|media| media.stored) else {
+            return Ok(());
+        };
+        match self.delete(account, id).await {
+            Ok(()) | Err(MediaError::NotFound) => Ok(()),
+            Err(MediaError::Store(error)) => Err(error),
+            Err(_) => Err(StoreError::Overloaded),
+        }
+    }
+
     /// Returns the state of the file of a message. `None` if the message has no file.
     ///
     /// # Errors

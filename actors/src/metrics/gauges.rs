@@ -18,6 +18,7 @@ const WINDOW_BYTES: &str = "zajil_window_bytes";
 const WAKE_UPS: &str = "zajil_wake_ups_waiting";
 const QUEUE: &str = "zajil_queue_messages";
 const OLDEST: &str = "zajil_queue_oldest_age_seconds";
+const HELD: &str = "zajil_restore_hold";
 const SHARDS: &str = "zajil_shards_owned";
 
 #[derive(Clone)]
@@ -36,6 +37,7 @@ pub struct Gauges {
     drafts: Gauge,
     oldest: Gauge,
     shards: Gauge,
+    held: Gauge,
 }
 
 impl std::fmt::Debug for Gauges {
@@ -63,6 +65,7 @@ pub struct LocalGauges {
     /// Pending wake-ups of actors.
     pub wake_ups: usize,
     pub shards: u16,
+    pub is_held: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -119,6 +122,7 @@ impl Gauges {
             Unit::Seconds,
             "waiting time of the oldest message that is due"
         );
+        describe_gauge!(HELD, "1 while nothing is sent after a restore or import");
         describe_gauge!(SHARDS, Unit::Count, "shards that this node owns");
         describe_gauge!(
             DEVICES,
@@ -148,6 +152,7 @@ impl Gauges {
             drafts: gauge!(QUEUE, "state" => "draft"),
             oldest: gauge!(OLDEST),
             shards: gauge!(SHARDS),
+            held: gauge!(HELD),
         }
     }
 
@@ -169,6 +174,7 @@ impl Gauges {
         self.stalled.set(local.stalled as f64);
         self.window_bytes.set(local.window_bytes as f64);
         self.wake_ups.set(local.wake_ups as f64);
+        self.held.set(f64::from(local.is_held));
         self.shards.set(f64::from(local.shards));
     }
 

@@ -13,7 +13,7 @@ use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, StoreError, StoredFormat, Table, WriteResult};
 
 use super::announcer::Announcement;
-use super::{OptOuts, Suppression, SuppressionSet, links, requests};
+use super::{OptOuts, Suppression, links, requests};
 use crate::rows::{self, MAX_UPDATE_ATTEMPTS, SCAN_ROWS, TypedTable};
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{CONFIRM_TIMEOUT, OwnerError, OwnerRequest, RetryPolicy};
@@ -224,11 +224,11 @@ pub(super) async fn read(
     Ok(found)
 }
 
-/// Adds the rows of an account to a set, unless they are converted.
+/// Passes the rows of an account to `add`, unless they are converted.
 pub(super) async fn load(
     store: &dyn RowStore,
     account: AccountId,
-    set: &SuppressionSet,
+    add: &(dyn Fn(OptOutRequest) + Sync),
 ) -> Result<(), StoreError> {
     if CONVERTED.row(account, ()).get(store).await?.is_some() {
         return Ok(());
@@ -236,7 +236,7 @@ pub(super) async fn load(
     let mut scan = OPT_OUTS.scan(account);
     while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
         for row in rows {
-            set.add(&row.value()?.request());
+            add(row.value()?.request());
         }
     }
     Ok(())

@@ -30,6 +30,17 @@ pub(super) fn put(account: AccountId, link: &AddressLink) -> RowWrite {
         .put(link)
 }
 
+pub(super) async fn delete(
+    store: &dyn RowStore,
+    account: AccountId,
+    address: &Address,
+) -> Result<(), StoreError> {
+    for notation in address.notations() {
+        LINKS.delete_partition(store, (account, notation)).await?;
+    }
+    Ok(())
+}
+
 /// Returns the links that lead from an address, and the opt-ins that format 2 stored with them.
 pub(super) async fn read(
     store: &dyn RowStore,

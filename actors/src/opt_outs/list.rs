@@ -76,13 +76,32 @@ impl OptOutList {
         let load = || {
             // Boxed, because every send awaits this function, and nearly none loads.
             Box::pin(async {
-                // Read format 2 first: it counts as converted only after its requests are stored.
-                earlier::load(self.store(), account, &slot.set).await?;
-                requests::load(self.store(), account, &slot.set).await
+                self.visit_stored(account, &|request| slot.set.add(&request))
+                    .await
             })
         };
         slot.loaded.get_or_try_init(load).await?;
         Ok(Arc::clone(&slot.set))
+    }
+
+    /// Passes every stored request of an account to `visit`, in no order.
+    pub async fn visit_stored(
+        &self,
+        account: AccountId,
+        visit: &(dyn Fn(OptOutRequest) + Sync),
+    ) -> Result<(), StoreError> {
+        // Read format 2 first: it counts as converted only after its requests are stored.
+        earlier::load(self.store(), account, visit).await?;
+        requests::load(self.store(), account, visit).await
+    }
+
+    /// Returns all requests about an address, also those that later ones have replaced.
+    pub async fn history(
+        &self,
+        account: AccountId,
+        address: &Address,
+    ) -> Result<Vec<OptOutRequest>, StoreError> {
+        Ok(self.read(account, address).await?.1)
     }
 
     /// Reads the sets of accounts before they are needed, because a large one takes seconds.

@@ -8,7 +8,6 @@ use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
-use super::SuppressionSet;
 use crate::rows::{PersonKey, SCAN_ROWS, TypedTable, bucket_of, read_all};
 
 /// Number of partitions of an account. If all of 10 million people opt out, each has 80,000 rows.
@@ -58,17 +57,17 @@ pub(super) async fn read(
         .collect())
 }
 
-/// Adds all requests of an account to a set.
+/// Passes all requests of an account to `add`.
 pub(super) async fn load(
     store: &dyn RowStore,
     account: AccountId,
-    set: &SuppressionSet,
+    add: &(dyn Fn(OptOutRequest) + Sync),
 ) -> Result<(), StoreError> {
     let load_bucket = |(bucket, ()): (u16, ())| async move {
         let mut scan = REQUESTS.scan((account, bucket));
         while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
             for row in &rows {
-                set.add(&row.value()?);
+                add(row.value()?);
             }
             if rows.len() < SCAN_ROWS {
                 break;
@@ -89,6 +88,7 @@ fn kind_of(request: &OptOutRequest) -> u16 {
         Wish::Stop(OptOutScope::All) => 1,
         Wish::Start(OptOutScope::Marketing) => 2,
         Wish::Start(OptOutScope::All) => 3,
+        Wish::Erase => 1 << 4,
     };
     wish | u16::from(request.is_by_person()) << 2 | u16::from(request.is_copy) << 3
 }

@@ -4,6 +4,7 @@ use parking_lot::RwLock;
 use zajil_model::address::Address;
 use zajil_model::message::Purpose;
 use zajil_model::suppression::{Cleared, Consent, OptOutRequest, Suppressions};
+use zajil_model::time::Timestamp;
 
 /// A change applies at once for all holders of the set.
 #[derive(Debug, Default)]
@@ -28,6 +29,14 @@ impl SuppressionSet {
         self.0.read().clear(recipient, purpose, message)
     }
 
+    pub fn is_erased(&self, address: &Address, stored_at: Timestamp) -> bool {
+        self.0.read().is_erased(address, stored_at)
+    }
+
+    pub fn has_erasure_since(&self, at: Timestamp) -> bool {
+        self.0.read().has_erasure_since(at)
+    }
+
     /// Number of addresses that are opted out.
     pub fn len(&self) -> usize {
         self.0.read().len()
@@ -42,7 +51,7 @@ impl SuppressionSet {
     }
 
     /// Whether a request would add anything to the set.
-    pub(super) fn is_changed_by(&self, request: &OptOutRequest) -> bool {
+    pub(crate) fn is_changed_by(&self, request: &OptOutRequest) -> bool {
         let known = self.consent(&request.recipient);
         known.merged(Consent::of(request)) != known
     }

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DEFAULT_MAX_IN_FLIGHT, DeliveryLimits};
-use zajil_storage::{MessageRecord, StoreError};
+use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 
 use super::event::{EndpointEvent, EventDetails, EventFormat};
 use super::post_slots::PostSlots;
@@ -21,6 +21,7 @@ use crate::feed::{Feed, FeedCursor, FeedEvent};
 use crate::inbound::{self, InboundRecord};
 use crate::media::MediaLibrary;
 use crate::media::{InboundFile, MediaError};
+use crate::opt_outs::WithoutErased;
 use crate::runtime::context::NodeContext;
 use crate::webhooks::metrics::EndpointMetrics;
 
@@ -54,6 +55,7 @@ impl EndpointPorts {
 
 pub(super) struct EndpointContext {
     pub(super) node: Arc<NodeContext>,
+    pub(super) queries: WithoutErased,
     pub(super) channels: Channels,
     pub(super) directory: Directory,
     pub(super) media: MediaLibrary,
@@ -79,7 +81,7 @@ impl EndpointContext {
     }
 
     pub(super) async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
-        or_missing(self.node.queries.message(id).await)
+        or_missing(self.queries.message(id).await)
     }
 
     /// Returns messages in the order of `ids`.
@@ -87,7 +89,7 @@ impl EndpointContext {
         &self,
         ids: &[MessageId],
     ) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        match self.node.queries.messages(ids).await {
+        match self.queries.messages(ids).await {
             Err(StoreError::Corrupt { .. }) => {}
             result => return result,
         }
@@ -157,6 +159,7 @@ impl EndpointContext {
             seq: None,
             inbound: None,
             file: None,
+            is_erased: false,
             instance: None,
             cursor: event.cursor(delivered),
         };
@@ -171,6 +174,10 @@ impl EndpointContext {
                 if let Some(record) = &details.inbound {
                     details.file = self.file(account, record).await?;
                 }
+            }
+            FeedEvent::Account(cursor, AccountEvent::OptedOut { recipient, .. }) => {
+                let set = self.queries.opt_outs.suppressions(account).await?;
+                details.is_erased = set.is_erased(recipient, cursor.at);
             }
             FeedEvent::Account(..) => {}
         }

@@ -58,6 +58,7 @@ impl EndpointContext {
         let line = AuditLine {
             at,
             actor: "system".to_owned(),
+            actor_name: None,
             action: "webhook.disabled".to_owned(),
             subject: id.to_string(),
             address: None,

@@ -45,6 +45,8 @@ pub struct EventDetails {
     pub inbound: Option<InboundRecord>,
     /// State of the file of `inbound`. `None` if it has no file.
     pub file: Option<InboundFile>,
+    /// For an opt-out: whether the person was erased since, so that the body must not name them.
+    pub is_erased: bool,
     /// The instance that the event concerns. `None` if the instance was deleted. Also `None` for a
     /// new status, because its body does not name the instance.
     pub instance: Option<Arc<Instance>>,

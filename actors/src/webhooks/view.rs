@@ -10,7 +10,7 @@ use super::list::EndpointList;
 use super::record::ENDPOINTS;
 use super::{
     Backlog, DeliveryRef, EndpointError, EndpointRecord, EndpointSecret, FailedAttempt,
-    LoggedDelivery, Webhooks, delivery_log,
+    LoggedDelivery, ResponseSummary, Webhooks, delivery_log,
 };
 
 /// Maximum number of endpoints that a list reads at once. Each read can take some seconds while a
@@ -110,7 +110,11 @@ impl Webhooks {
     ) -> Result<Vec<DeliveryView>, EndpointError> {
         let record = self.record(account, id).await?;
         let (store, now) = (&*self.0.context.node.store, self.0.context.now());
-        let attempts = delivery_log::read(store, id, before, now, limit).await?;
+        let mut attempts = delivery_log::read(store, id, before, now, limit).await?;
+        for (_, attempt) in &mut attempts {
+            self.hide_echo(account, attempt.at, &mut attempt.response)
+                .await?;
+        }
         let current = self.current_progress(&record).await?;
         let current = current.filter(|_| record.is_enabled());
         let (now, limits) = (self.0.context.now(), self.0.context.limits(&record));
@@ -141,12 +145,33 @@ impl Webhooks {
         row.get(store).await?.ok_or(EndpointError::NotFound)
     }
 
+    /// An error page may repeat any event of its post, also one about a person who was erased since.
+    async fn hide_echo(
+        &self,
+        account: AccountId,
+        at: Timestamp,
+        response: &mut ResponseSummary,
+    ) -> Result<(), StoreError> {
+        let opt_outs = &self.0.context.queries.opt_outs;
+        if response.status.is_some()
+            && !response.text.is_empty()
+            && opt_outs.suppressions(account).await?.has_erasure_since(at)
+        {
+            response.text = "(hidden, because a person was erased since)".into();
+        }
+        Ok(())
+    }
+
     async fn view(&self, record: EndpointRecord) -> Result<EndpointView, StoreError> {
         let Some(current) = self.current_progress(&record).await? else {
             return Ok(EndpointView::new(record));
         };
         let backlog = self.0.context.backlog(&record, &current).await;
-        let progress = current.progress;
+        let mut progress = current.progress;
+        if let Some(failure) = &mut progress.last_failure {
+            self.hide_echo(record.account, failure.at, &mut failure.response)
+                .await?;
+        }
         Ok(EndpointView {
             failing_since: progress.deliveries.health.failing_since(),
             retries: progress.deliveries.retry_count(),

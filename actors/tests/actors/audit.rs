@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::support::{World, per_second};
-use zajil_actors::audit::AuditLine;
+use zajil_actors::audit::{AuditFilter, AuditLine};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowKey, RowWrite, Table};
 
@@ -15,6 +15,7 @@ fn line(at: Timestamp, subject: u32) -> AuditLine {
     AuditLine {
         at,
         actor: "system".to_owned(),
+        actor_name: None,
         action: "key.created".to_owned(),
         subject: subject.to_string(),
         address: None,
@@ -26,7 +27,8 @@ async fn subjects(world: &World, per_page: usize) -> Vec<u32> {
     let (mut all, mut cursor) = (Vec::new(), None);
     loop {
         let log = world.engine.audit_log();
-        let page = log.page(world.account, cursor.as_deref(), per_page);
+        let all_lines = AuditFilter::default();
+        let page = log.page(world.account, &all_lines, cursor.as_deref(), per_page);
         let (lines, next) = page.await.unwrap();
         all.extend(
             lines
@@ -59,7 +61,11 @@ async fn pages_cross_hours_and_formats_newest_first() {
         let expected: Vec<_> = (0..30).rev().collect();
         assert_eq!(subjects(&world, per_page).await, expected);
     }
-    assert!(log.page(world.account, Some("x"), 3).await.is_err());
+    assert!(
+        log.page(world.account, &AuditFilter::default(), Some("x"), 3)
+            .await
+            .is_err()
+    );
 }
 
 #[tokio::test(start_paused = true)]

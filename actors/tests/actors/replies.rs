@@ -1,6 +1,5 @@
 //! Tests of inbound messages: stored once and in groups, under overload, and listed at a fixed cost.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -49,7 +48,7 @@ impl World {
 
     async fn messages_of_person(&self, n: usize) -> Vec<InboundRecord> {
         let addresses: Vec<_> = nth_person(n).addresses().collect();
-        let of = (self.account, &BTreeSet::from([self.instance.id]));
+        let of = (self.account, None);
         let found = inbound::of_person(self.engine.rows(), of, &addresses, None, 50);
         found.await.unwrap()
     }

@@ -144,7 +144,11 @@ async fn gone_endpoint_is_disabled_and_the_others_are_notified() {
 
     assert_eq!(reason, DisabledReason::Gone);
     assert_eq!(gone.wait(410, 1).await.len(), 1);
-    let (lines, _) = engine.audit_log().page(account, None, 1).await.unwrap();
+    let (lines, _) = engine
+        .audit_log()
+        .page(account, &Default::default(), None, 1)
+        .await
+        .unwrap();
     assert_eq!(lines[0].action, "webhook.disabled");
 }
 

@@ -123,7 +123,12 @@ pub(crate) async fn update_account(
         .change_campaign_settings(caller.account, change)
         .await?;
     caller
-        .audit(&api, "account.updated", caller.account, None)
+        .audit(
+            &api,
+            "account.updated",
+            caller.account,
+            request.field_names(),
+        )
         .await;
     envelope::data(AccountSettings::from(settings))
         .message("Account updated successfully")

@@ -11,7 +11,7 @@ use zajil_model::id::KeyId;
 use zajil_model::time::Timestamp;
 
 use crate::api_time::{ApiTime, optional_time};
-use crate::auth::{AnyKeyGrant, Authorized, Identity};
+use crate::auth::{AnyKeyGrant, Authorized, Caller, Identity};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
@@ -27,7 +27,7 @@ use crate::validate::{FieldError, field};
 const MAX_NAME: usize = 255;
 
 /// `MAX_RATE_LIMIT` in the type of JSON integers.
-const HIGHEST_RATE_LIMIT: i64 = MAX_RATE_LIMIT as i64;
+pub(crate) const HIGHEST_RATE_LIMIT: i64 = MAX_RATE_LIMIT as i64;
 
 const DEFAULT_OVERLAP_S: i64 = 86_400;
 
@@ -160,7 +160,11 @@ pub(crate) async fn list_api_keys(
     State(api): State<ApiState>,
     caller: Authorized<AnyKeyGrant>,
 ) -> HandlerResult {
-    let keys = api.engine.directory().keys(caller.account).await?;
+    let mut keys = api.engine.directory().keys(caller.account).await?;
+    let cap = quota_cap(&api, &caller).await?;
+    for key in &mut keys {
+        key.rate_limit = key.rate_limit.min(cap);
+    }
     let keys: Vec<ShownKey> = keys.iter().map(|key| ShownKey::new(key, None)).collect();
     envelope::data(keys).answer()
 }
@@ -185,6 +189,16 @@ pub(crate) async fn create_api_key(
         report.add_error("expires_at", "must be in the future.");
     }
     let permissions = report.check("permissions", body.permissions.ok_or("is required.".into()));
+    let cap = quota_cap(&api, &caller).await?;
+    let rate_limit = body
+        .rate_limit
+        .map_or(DEFAULT_RATE_LIMIT.min(cap), |limit| limit.0.unsigned_abs());
+    if rate_limit > cap {
+        report.add_error(
+            "rate_limit",
+            format!("must not be greater than {cap}. The operator can allow more."),
+        );
+    }
     let named = body.allowed_instances.unwrap_or_default().0;
     let path = "allowed_instances";
     let allowed_instances = find_listed(&api, &caller, path, &named, &mut report).await?;
@@ -197,9 +211,7 @@ pub(crate) async fn create_api_key(
         user,
         name: body.name.0,
         permissions: permissions.unwrap_or_default().0.into_iter().collect(),
-        rate_limit: body
-            .rate_limit
-            .map_or(DEFAULT_RATE_LIMIT, |limit| limit.0.unsigned_abs()),
+        rate_limit,
         expires_at: body.expires_at,
         allowed_ips: body.allowed_ips.unwrap_or_default().0,
         allowed_instances,
@@ -284,4 +296,11 @@ pub(crate) async fn rotate_api_key(
         .message("API key rotated. The new key is shown only once.")
         .warnings(warnings)
         .answer()
+}
+
+async fn quota_cap(api: &ApiState, caller: &Caller) -> Result<u64, ApiError> {
+    let account = api.engine.directory().account(caller.account).await?;
+    Ok(account
+        .and_then(|it| it.max_rate_limit)
+        .unwrap_or(MAX_RATE_LIMIT))
 }

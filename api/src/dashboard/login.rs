@@ -1,12 +1,16 @@
 //! Routes that sign users in and out, and show the signed-in user.
 
+use std::net::IpAddr;
+use std::sync::Arc;
+
 use axum::extract::{Request, State};
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::directory::LoginError;
+use zajil_actors::audit::AuditLine;
+use zajil_actors::directory::{Login, LoginError, Role, SessionUser, UserChange};
 
 use crate::api_time::ApiTime;
-use crate::auth::{AnyKeyGrant, Authorized, Identity};
+use crate::auth::{AnyKeyGrant, Authorized, Caller, Identity};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, Data, Done, HandlerResult};
 use crate::error::ApiError;
@@ -18,7 +22,7 @@ use crate::validate::values::Text;
 
 /// Maximum length of an email address or a password. Hashing a longer password would only cost
 /// time.
-const MAX_CREDENTIAL: usize = 255;
+pub(super) const MAX_CREDENTIAL: usize = 255;
 
 /// A new session.
 #[derive(Debug, Serialize, ToSchema)]
@@ -59,29 +63,95 @@ pub(crate) async fn login(State(api): State<ApiState>, request: Request) -> Hand
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<Credentials>()?;
     let warnings = report.into_warnings()?;
+    let email = &body.email.0;
     let login = match api
         .engine
         .directory()
-        .login(&body.email.0, &body.password.0, address)
+        .login(email, &body.password.0, address)
         .await
     {
         Ok(login) => login,
-        Err(LoginError::Wrong) => {
-            return Err(api
-                .auth_failures
-                .record(address, ApiError::InvalidCredentials));
-        }
-        Err(LoginError::Wait(seconds)) => return Err(ApiError::RateLimited(seconds)),
-        Err(LoginError::Store(error)) => return Err(error.into()),
+        Err(error) => return Err(refuse(&api, error, email, address).await),
     };
-    envelope::data(Session {
-        token: login.token,
-        expires_at: ApiTime(login.expires_at),
-        user: UserSummary::new(&login.user),
-    })
-    .message("Signed in")
-    .warnings(warnings)
-    .answer()
+    let user = SessionUser {
+        user: Arc::new(login.user.clone()),
+        expires_at: login.expires_at,
+    };
+    let caller = Caller {
+        account: login.user.account,
+        identity: Identity::User(user, login.token.clone()),
+        address,
+    };
+    caller
+        .audit(&api, "user.login", &login.user.email, None)
+        .await;
+    envelope::data(Session::from(login))
+        .message("Signed in")
+        .warnings(warnings)
+        .answer()
+}
+
+request_body! {
+    /// Your present password, and the next one.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "current_password": "the old one", "password": "a long password" }))]
+    pub(crate) struct PasswordChange {
+        /// The password with which you have signed in.
+        #[schema(value_type = String)]
+        current_password: Text<1, MAX_CREDENTIAL>,
+        /// The new password: at least 8 characters.
+        #[schema(value_type = String)]
+        password: Text<1, MAX_CREDENTIAL>,
+    }
+}
+
+/// Changes your password.
+///
+/// All your sessions end. The response has a new one.
+#[utoipa::path(
+    post, path = "/auth/password", operation_id = "change_password", tag = "Session",
+    request_body = PasswordChange,
+    responses((status = 200, body = Data<Session>, description = "The new session."))
+)]
+pub(crate) async fn change_password(
+    State(api): State<ApiState>,
+    caller: Authorized<AnyKeyGrant>,
+    request: Request,
+) -> HandlerResult {
+    let Identity::User(SessionUser { user, .. }, _) = &caller.identity else {
+        let remedy = "An operator has no password. To reset one, use PATCH /users/{id}.";
+        return Err(ApiError::WrongState(remedy.into()));
+    };
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = request.parse::<PasswordChange>()?;
+    let (warnings, directory) = (report.into_warnings()?, api.engine.directory());
+    api.ensure_upgraded()?;
+    if let Err(error) = directory
+        .check_password(&user.email, &body.current_password.0, caller.address)
+        .await
+    {
+        return Err(
+            match refuse(&api, error, &user.email, caller.address).await {
+                ApiError::InvalidCredentials => ApiError::field("current_password", "is wrong."),
+                other => other,
+            },
+        );
+    }
+    let change = UserChange {
+        password: Some(&body.password.0),
+        ..UserChange::default()
+    };
+    let user = directory.change_user(user.account, user.id, change).await?;
+    if user.disabled {
+        return Err(ApiError::InvalidSession);
+    }
+    caller
+        .audit(&api, "user.password_changed", &user.email, None)
+        .await;
+    envelope::data(Session::from(directory.begin_session(user).await?))
+        .message("Password changed")
+        .warnings(warnings)
+        .answer()
 }
 
 /// Signs the user out and ends the session.
@@ -107,6 +177,9 @@ pub(crate) struct SignedIn {
     user: Option<UserSummary>,
     /// Id of the account.
     account_id: u64,
+    /// What the caller may do. An operator counts as `admin`.
+    #[schema(format = "Role")]
+    role: &'static str,
     /// Time at which the session ends. `null` for an operator.
     #[schema(value_type = Option<String>, format = DateTime)]
     expires_at: Option<ApiTime>,
@@ -128,7 +201,55 @@ pub(crate) async fn signed_in(caller: Authorized<AnyKeyGrant>) -> HandlerResult 
     envelope::data(SignedIn {
         user,
         account_id: caller.account.get(),
+        role: match &caller.identity {
+            Identity::User(own, _) => own.user.role.label(),
+            Identity::Key(..) | Identity::Operator => Role::Admin.label(),
+        },
         expires_at,
     })
     .answer()
+}
+
+/// Records a failed login in the audit log of the user's account, if there is such a user.
+async fn refuse(api: &ApiState, error: LoginError, email: &str, address: IpAddr) -> ApiError {
+    let (refusal, why) = match error {
+        LoginError::Wrong => (
+            api.auth_failures
+                .record(address, ApiError::InvalidCredentials),
+            "wrong password",
+        ),
+        LoginError::Suspended => (ApiError::Suspended, "the account is suspended"),
+        LoginError::Wait(seconds) => return ApiError::RateLimited(seconds),
+        LoginError::Store(error) => return error.into(),
+    };
+    if let Ok(Some(user)) = api.engine.directory().user_of_email(email).await {
+        let why = if user.disabled {
+            "the user is disabled"
+        } else {
+            why
+        };
+        let line = AuditLine {
+            at: api.now(),
+            actor: "anonymous".to_owned(),
+            actor_name: None,
+            action: "user.login_failed".to_owned(),
+            subject: user.email,
+            address: Some(address),
+            detail: Some(why.to_owned()),
+        };
+        api.engine
+            .audit_log()
+            .append_in_background(user.account, line);
+    }
+    refusal
+}
+
+impl From<Login> for Session {
+    fn from(login: Login) -> Self {
+        Self {
+            token: login.token,
+            expires_at: ApiTime(login.expires_at),
+            user: UserSummary::new(&login.user),
+        }
+    }
 }

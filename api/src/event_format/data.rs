@@ -25,11 +25,13 @@ use crate::request::RequestUrl;
 const MAX_TEXT: usize = 17_000;
 
 /// A new status of a message, as `GET /messages/{id}/status` shows it.
-#[derive(Serialize)]
-pub(super) struct StatusData {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct StatusData {
     #[serde(flatten)]
     message: MessageStatus,
+    /// Batch or bulk request of the message.
     batch_id: Option<u64>,
+    /// Of the statuses of a message, the one with the highest number is the newest.
     seq: Option<u8>,
 }
 
@@ -62,8 +64,8 @@ impl From<&StatusChange> for UnstoredMessage {
 }
 
 /// An inbound message, as `GET /messages/inbound/{id}` shows it.
-#[derive(Serialize)]
-pub(super) struct ReceivedData {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct ReceivedData {
     #[serde(flatten)]
     message: Inbound,
     /// `true` if the end of `content` was cut off.
@@ -123,10 +125,11 @@ impl From<MessageId> for UnstoredInbound {
 }
 
 /// A new state of an instance.
-#[derive(Serialize)]
-pub(super) struct InstanceData {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct InstanceData {
+    /// The instance.
     instance: InstanceName,
-    /// Why the instance is disconnected.
+    /// Why the instance is disconnected or restricted.
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'static str>,
     /// The restriction, with the fields of `holds` in `GET /instances/{instance}`. `HoldShown` has
@@ -156,21 +159,30 @@ impl InstanceData {
 }
 
 /// A new state of a batch, or its progress, with the field names of `GET /batches/{id}`.
-#[derive(Serialize)]
-pub(super) struct BatchData {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct BatchData {
+    /// Id of the batch.
     batch_id: u64,
+    /// State of the batch.
+    #[schema(format = "BatchState")]
     state: &'static str,
+    /// Rows that became messages.
     taken: u64,
-    /// `None` if the messages were not counted yet.
+    /// Messages by status. `null` if they were not counted yet.
+    #[schema(value_type = Option<std::collections::BTreeMap<String, u64>>)]
     by_status: Option<Counts>,
     /// The rule by which the batch has paused by itself, and the cause as a sentence.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(inline)]
     pause: Option<PauseData>,
 }
 
-#[derive(Serialize)]
+/// Why a batch has paused by itself.
+#[derive(Serialize, ToSchema)]
 struct PauseData {
+    /// The rule.
     rule: &'static str,
+    /// The cause, as a sentence.
     message: String,
 }
 
@@ -190,26 +202,33 @@ impl From<&BatchReport> for BatchData {
 }
 
 /// A recipient who opted out.
-#[derive(Serialize)]
-pub(super) struct OptOutData {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct OptOutData {
+    /// Phone number or user id. Empty if the person was erased since.
     recipient: String,
+    /// The messages that the person no longer gets.
+    #[schema(format = "OptOutScope")]
     scope: &'static str,
 }
 
 impl OptOutData {
-    pub(super) fn new(recipient: &Address, scope: OptOutScope) -> Self {
+    pub(super) fn new(recipient: Option<&Address>, scope: OptOutScope) -> Self {
         Self {
-            recipient: recipient.to_string(),
+            recipient: recipient.map(Address::to_string).unwrap_or_default(),
             scope: scope.label(),
         }
     }
 }
 
 /// A webhook that Zajil has disabled. The other webhooks of the account get this event.
-#[derive(Serialize)]
-pub(super) struct DisabledData {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct DisabledData {
+    /// Id of the webhook.
     id: u64,
+    /// Its URL.
     url: Box<str>,
+    /// Why it was disabled.
+    #[schema(format = "DisabledReason")]
     reason: &'static str,
 }
 
@@ -245,8 +264,9 @@ impl From<Gap> for GapData {
 }
 
 /// Data of the event `endpoint.test`.
-#[derive(Serialize)]
-pub(super) struct TestData {
+#[derive(Serialize, ToSchema)]
+pub(crate) struct TestData {
+    /// Says that this is a test.
     message: &'static str,
 }
 

@@ -103,6 +103,7 @@ fn without_details(kind: EventKind, event: FeedEvent, now: Timestamp) -> EventDe
         seq: None,
         inbound: None,
         file: None,
+        is_erased: false,
         instance: Some(Arc::new(instance(now))),
         cursor: FeedCursor::default(),
     }

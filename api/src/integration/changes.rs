@@ -5,6 +5,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
 use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
+use zajil_actors::opt_outs::SuppressionSet;
 
 use super::instances::WarningShown;
 use crate::api_time::ApiTime;
@@ -54,7 +55,7 @@ pub(crate) struct Change {
     #[schema(format = "ChangeReason")]
     #[serde(skip_serializing_if = "Option::is_none")]
     reason: Option<&'static str>,
-    /// Phone number or user id of the recipient who opted out.
+    /// Phone number or user id of the recipient who opted out, unless they were erased since.
     #[serde(skip_serializing_if = "Option::is_none")]
     recipient: Option<String>,
     /// What the recipient opted out of: `all` messages or `marketing` only. For a restricted
@@ -71,7 +72,7 @@ pub(crate) struct Change {
 }
 
 impl Change {
-    fn new(event: &FeedEvent) -> Self {
+    fn new(event: &FeedEvent, opt_outs: &SuppressionSet) -> Self {
         let at = ApiTime(event.at());
         match event {
             FeedEvent::Status(_, change) => Self {
@@ -81,6 +82,14 @@ impl Change {
                 at,
                 ..Self::default()
             },
+            FeedEvent::Account(_, event @ AccountEvent::OptedOut { recipient, .. })
+                if opt_outs.is_erased(recipient, at.0) =>
+            {
+                Self {
+                    recipient: None,
+                    ..Self::of_account(at, event)
+                }
+            }
             FeedEvent::Account(_, event) => Self::of_account(at, event),
         }
     }
@@ -210,8 +219,18 @@ pub(crate) async fn list_changes(
         types: &types,
     };
     let page = api.engine.feed().read(request).await?;
+    let opt_outs = api
+        .engine
+        .opt_outs()
+        .list()
+        .suppressions(caller.account)
+        .await?;
     envelope::data(Changes {
-        changes: page.events.iter().map(Change::new).collect(),
+        changes: page
+            .events
+            .iter()
+            .map(|event| Change::new(event, &opt_outs))
+            .collect(),
         next_cursor: page.next.text(),
     })
     .answer()

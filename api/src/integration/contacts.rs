@@ -315,5 +315,6 @@ pub(crate) async fn delete_contact(
         .directory()
         .delete_contact(caller.account, id)
         .await?;
+    caller.audit(&api, "contact.deleted", id, None).await;
     envelope::message_only("Contact deleted successfully").answer()
 }

@@ -29,8 +29,7 @@ use crate::validate::{self, field};
 
 mod file;
 
-pub(crate) use file::InboundFile;
-use file::files_of;
+pub(crate) use file::{InboundFile, files_of};
 
 /// Default number of days that a list covers.
 const DEFAULT_DAYS: i32 = 7;

@@ -135,8 +135,12 @@ pub(crate) async fn me(
     let directory = api.engine.directory();
     let user = match key.user {
         Some(id) => directory.user(key.account, id).await?,
-        // A key that no user created belongs to the first user of the account.
+        None => None,
+    };
+    let user = match user {
+        // A key without a user, or whose user was removed, belongs to the first user of the account.
         None => directory.users(key.account).await?.into_iter().next(),
+        user => user,
     };
     let user = user.as_ref().map(UserSummary::new);
     envelope::data(Me {

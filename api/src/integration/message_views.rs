@@ -105,6 +105,9 @@ pub(crate) struct MessageSummary {
     batch_id: Option<u64>,
     /// Your reference for the message.
     client_ref: Option<Box<str>>,
+    /// Why the message has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    error: Option<MessageFailure>,
     /// Time at which the message was accepted.
     #[schema(value_type = String, format = DateTime)]
     created_at: ApiTime,
@@ -117,6 +120,7 @@ impl MessageSummary {
             id: record.id().get(),
             recipient_number: message.recipient.to_string(),
             content: message.payload.headline().to_owned(),
+            error: message_failure(&record.state).filter(|_| record.state.status == Status::Failed),
             message_type: message.payload.kind(),
             status: record.state.status.label(),
             instance: names.name(record.chunk.instance),

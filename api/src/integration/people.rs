@@ -19,13 +19,16 @@ use super::message_views::{InstanceNames, instances_of};
 use super::send_common;
 use super::suppressions::Suppression;
 use crate::api_time::ApiTime;
-use crate::auth::{Authorized, ReadGrant};
+use crate::auth::{Authorized, Caller, ReadGrant};
 use crate::envelope::{self, Data, HandlerResult};
 use crate::error::ApiError;
 use crate::page::{self, PageCursor};
 use crate::request::{PathParam, RequestUrl};
 use crate::state::ApiState;
 use crate::validate::{self, field};
+
+pub(crate) mod erase;
+pub(crate) mod export;
 
 /// Number of a person's latest messages whose instances are checked for an open window.
 const LATEST_MESSAGES: usize = 50;
@@ -151,6 +154,23 @@ pub(crate) async fn get_person(
     .answer()
 }
 
+/// Reads the address of an export or erasure.
+async fn named_person(
+    api: &ApiState,
+    caller: &Caller,
+    address: &str,
+    url: &RequestUrl,
+) -> Result<Address, ApiError> {
+    let country = send_common::default_country(api, caller).await?;
+    let country = validate::query(url.uri(), |form| send_common::country(form, country))?;
+    match field::stored_address(address, country) {
+        Ok(address) if address.is_group() => {
+            Err(ApiError::field("address", "must be a person, not a group."))
+        }
+        read => read.map_err(|error| ApiError::field("address", error)),
+    }
+}
+
 struct Search<'a> {
     api: &'a ApiState,
     account: AccountId,
@@ -194,7 +214,7 @@ impl Search<'_> {
         before: Option<MessageId>,
         limit: usize,
     ) -> Result<Vec<InboundRecord>, ApiError> {
-        let (store, of) = (self.api.engine.rows(), (self.account, &self.ids));
+        let (store, of) = (self.api.engine.rows(), (self.account, Some(&self.ids)));
         Ok(inbound::of_person(store, of, &self.addresses, before, limit).await?)
     }
 

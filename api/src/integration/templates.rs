@@ -100,6 +100,14 @@ pub(crate) async fn create_template(
                 .directory()
                 .create_template(caller.account, &body.name.0, &body.content)
                 .await?;
+            caller
+                .audit(
+                    &api,
+                    "template.created",
+                    template.id,
+                    Some(template.name.clone()),
+                )
+                .await;
             envelope::data(Template::from(&*template))
                 .status(StatusCode::CREATED)
                 .message("Template created successfully")

@@ -80,6 +80,8 @@ pub(crate) struct RefusedRowBody {
     line: Option<u64>,
     /// Error messages by field.
     errors: BTreeMap<String, Vec<String>>,
+    /// The cell with the phone number.
+    recipient: Option<String>,
 }
 
 impl From<RefusedRow> for RefusedRowBody {
@@ -87,6 +89,11 @@ impl From<RefusedRow> for RefusedRowBody {
         Self {
             row: refused.row,
             line: refused.source.line,
+            recipient: refused
+                .source
+                .fields
+                .into_iter()
+                .find_map(|(name, text)| (name == "recipient").then_some(text)),
             errors: refused.errors.into_iter().collect(),
         }
     }

@@ -88,7 +88,9 @@ pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
         }
         (None, WaitReason::Cap) => "The daily cap of the instance is reached.",
         (None, WaitReason::Schedule) => "The time for sending has not come yet.",
-        (None, WaitReason::Paused) => "The instance or the batch is paused, or was not started.",
+        (None, WaitReason::Paused) => {
+            "The instance or the batch is paused, or was not started. Or an operator holds it."
+        }
         (None, WaitReason::Restricted) => "WhatsApp does not accept such messages now.",
     }
 }

@@ -14,7 +14,7 @@ use std::mem;
 use serde_json::{Map, Value, json};
 use utoipa::openapi::OpenApi;
 
-use super::{KEY, SESSION, headers, words};
+use super::{KEY, SESSION, events, examples, headers, words};
 use crate::routes;
 
 const RELEASED: &str = "/openapi.json";
@@ -64,6 +64,7 @@ const NAMES: &[(&str, &str)] = &[
 pub(crate) fn documents(document: &OpenApi) -> [(&'static str, String); 3] {
     let mut both = serde_json::to_value(document).expect("the keys of all maps are texts");
     headers::add(&mut both);
+    examples::add(&mut both);
     let one = |title, base, security| one_api(both.clone(), title, base, security);
     let integration = one("Zajil Integration API", routes::INTEGRATION, KEY);
     let dashboard = one("Zajil Dashboard API", routes::DASHBOARD, SESSION);
@@ -93,6 +94,9 @@ fn one_api(mut document: Value, title: &str, base: &str, security: &str) -> Stri
     let paths = mem::take(members(&mut document["paths"])).into_iter();
     let own = paths.filter_map(|(path, item)| Some((path.strip_prefix(base)?.to_owned(), item)));
     document["paths"] = own.collect::<Map<_, _>>().into();
+    if base == routes::INTEGRATION {
+        events::add(&mut document);
+    }
     let schemas = members(&mut document["components"]["schemas"]);
     replace_copies(schemas);
     for (name, words) in words::lists() {
@@ -180,7 +184,7 @@ fn replace_copies(schemas: &mut Map<String, Value>) {
 /// Removes the tags, security schemes and components that no operation uses.
 fn remove_unused(document: &mut Value, security: &str) {
     let (mut links, mut tags) = (BTreeSet::new(), BTreeSet::new());
-    let mut open = vec![&document["paths"]];
+    let mut open = vec![&document["paths"], &document["webhooks"]];
     while let Some(value) = open.pop() {
         if let Some(object) = value.as_object() {
             if let Some(link) = text(object, "$ref") {

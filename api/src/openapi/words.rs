@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use zajil_actors::directory::Permission;
+use zajil_actors::directory::{Permission, Role};
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseRule;
 use zajil_model::batch::hours::DAYS;
@@ -132,6 +132,7 @@ pub(super) fn lists() -> Vec<(&'static str, Words)> {
         ("Priority", words_of(PRIORITIES)),
         ("Purpose", words_of(PURPOSES)),
         ("RateUnit", words_of(UNITS)),
+        ("Role", Role::ALL.map(Role::label).into()),
         ("Status", Status::ALL.map(Status::label).into()),
         (
             "StatusEvents",

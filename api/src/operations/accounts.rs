@@ -3,7 +3,7 @@
 use axum::extract::{Request, State};
 use http::StatusCode;
 use serde_json::{Value, json};
-use zajil_actors::directory::{Account, AccountDefaults, User, check_user};
+use zajil_actors::directory::{Account, AccountDefaults, Role, check_user};
 use zajil_model::message::OnAmbiguous;
 use zajil_model::opt_out::{self, confirmation};
 use zajil_model::phone::Country;
@@ -13,13 +13,14 @@ use super::{MAX_WORDS, OperatorAuth, OpsState};
 use crate::account::find_account;
 use crate::api_time::ApiTime;
 use crate::body::MAX_BODY;
+use crate::dashboard::api_keys::HIGHEST_RATE_LIMIT;
+use crate::dashboard::users::{self, AccountUser};
 use crate::envelope::{self, HandlerResult};
-use crate::error::ApiError;
 use crate::integration::send_common::on_ambiguous_word;
 use crate::json::JsonValue;
 use crate::request::{RequestUrl, WriteRequest};
 use crate::validate::typed::{FromValue, request_body};
-use crate::validate::values::{IdOrName, Text};
+use crate::validate::values::{IdOrName, Text, Whole};
 use crate::validate::{self, FieldError, field};
 
 /// Lists all accounts, oldest first.
@@ -42,7 +43,7 @@ request_body! {
 
 pub(super) async fn create_account(
     State(ops): State<OpsState>,
-    _operator: OperatorAuth,
+    operator: OperatorAuth,
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
@@ -56,6 +57,15 @@ pub(super) async fn create_account(
     let account = directory
         .create_account_with(&body.name.0, defaults)
         .await?;
+    operator
+        .acting_for(account.id)
+        .audit(
+            &ops.api,
+            "account.created",
+            account.id,
+            Some(account.name.clone()),
+        )
+        .await;
     account_body(&account)
         .status(StatusCode::CREATED)
         .message("Account created successfully")
@@ -73,6 +83,8 @@ request_body! {
         /// An empty text removes it.
         opt_out_confirmation: Option<Text<0, { confirmation::MAX_TEXT }>>,
         country: Option<CountryChange>,
+        /// 0 removes it.
+        max_rate_limit: Option<Whole<0, HIGHEST_RATE_LIMIT>>,
     }
 }
 
@@ -109,11 +121,13 @@ impl AccountChange {
         self.on_ambiguous.is_none()
             && self.stop_words.is_none()
             && self.country.is_none()
-            && !self.has_opt_out_rules()
+            && !self.needs_upgrade()
     }
 
-    const fn has_opt_out_rules(&self) -> bool {
-        self.ambiguous_words_stop.is_some() || self.opt_out_confirmation.is_some()
+    const fn needs_upgrade(&self) -> bool {
+        self.ambiguous_words_stop.is_some()
+            || self.opt_out_confirmation.is_some()
+            || self.max_rate_limit.is_some()
     }
 
     fn apply(&self, account: &mut Account) {
@@ -127,6 +141,9 @@ impl AccountChange {
         if let Some(Text(text)) = &self.opt_out_confirmation {
             account.opt_out_confirmation = (!text.trim().is_empty()).then(|| text.clone());
         }
+        if let Some(Whole(cap)) = self.max_rate_limit {
+            account.max_rate_limit = (cap > 0).then_some(cap.unsigned_abs());
+        }
         if let Some(CountryChange(country)) = self.country {
             account.country = country;
         }
@@ -136,7 +153,7 @@ impl AccountChange {
 /// Changes the defaults for messages of an account, and its stop words.
 pub(super) async fn change_account(
     State(ops): State<OpsState>,
-    _operator: OperatorAuth,
+    operator: OperatorAuth,
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
@@ -148,19 +165,76 @@ pub(super) async fn change_account(
         );
     }
     let warnings = report.into_warnings()?;
-    if body.has_opt_out_rules() && !ops.api.engine.callbacks().follows_opt_out_rules() {
-        let remedy = "A node of version 0.2 would ignore this setting. Upgrade all nodes first.";
-        return Err(ApiError::WrongState(remedy.into()));
+    if body.needs_upgrade() {
+        ops.api.ensure_upgraded()?;
     }
     let named = body.account_id.as_ref().map(|named| named.0.as_str());
     let named = find_account(&ops.api, named, "account_id").await?;
     let directory = ops.api.engine.directory();
     let change = |account: &mut Account| body.apply(account);
     let account = directory.change_account(named.id, change).await?;
+    let (before, after) = (account_data(&named), account_data(&account));
+    let changed = after
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|(name, value)| before[name] != **value);
+    let detail = Vec::from_iter(changed.map(|(name, value)| format!("{name} {value}"))).join(", ");
+    operator
+        .acting_for(account.id)
+        .audit(&ops.api, "account.updated", account.id, Some(detail))
+        .await;
     account_body(&account)
         .message("Account updated successfully")
         .warnings(warnings)
         .answer()
+}
+
+request_body! {
+    struct Suspension {
+        account_id: IdOrName,
+        suspended: bool,
+    }
+}
+
+/// Suspends an account, or ends that. A repetition completes an interrupted request.
+pub(super) async fn suspend(
+    State(ops): State<OpsState>,
+    operator: OperatorAuth,
+    request: Request,
+) -> HandlerResult {
+    let api = &ops.api;
+    let (
+        Suspension {
+            account_id,
+            suspended,
+        },
+        report,
+    ) = WriteRequest::json(api, request, MAX_BODY).await?.parse()?;
+    let mut warnings = report.into_warnings()?;
+    api.ensure_upgraded()?;
+    let id = find_account(api, Some(&account_id.0), "account_id")
+        .await?
+        .id;
+    let account = api
+        .engine
+        .directory()
+        .change_account(id, |account| account.suspended = suspended)
+        .await?;
+    let action = if suspended {
+        "account.suspended"
+    } else {
+        "account.resumed"
+    };
+    operator.acting_for(id).audit(api, action, id, None).await;
+    let barrier = api.engine.instances().hold_account(id, suspended).await?;
+    warnings.extend(
+        barrier
+            .missing
+            .iter()
+            .map(|name| format!("{name} has not confirmed this yet.")),
+    );
+    account_body(&account).warnings(warnings).answer()
 }
 
 fn account_body(account: &Account) -> envelope::Data<Value> {
@@ -177,6 +251,8 @@ fn account_data(account: &Account) -> Value {
         "ambiguous_words_stop": account.ambiguous_words_stop.label(),
         "opt_out_confirmation": account.opt_out_confirmation,
         "country": account.country,
+        "suspended": account.suspended,
+        "max_rate_limit": account.max_rate_limit,
     })
 }
 
@@ -197,19 +273,9 @@ pub(super) async fn list_users(
     let mut all = Vec::new();
     for account in accounts {
         let users = directory.users(account.id).await?;
-        all.extend(users.iter().map(user_data));
+        all.extend(users.into_iter().map(AccountUser::from));
     }
     envelope::data(all).answer()
-}
-
-fn user_data(user: &User) -> Value {
-    json!({
-        "id": user.id,
-        "account_id": user.account,
-        "email": user.email,
-        "name": user.name,
-        "created_at": ApiTime(user.created_at),
-    })
 }
 
 request_body! {
@@ -218,6 +284,8 @@ request_body! {
         password: Text<1, MAX_WORDS>,
         /// Default: the email address.
         name: Option<Text<1, MAX_WORDS>>,
+        /// Default: `admin`, which all users were before version 0.3.
+        role: Option<Role>,
         /// Default: the only account.
         account_id: Option<IdOrName>,
     }
@@ -225,7 +293,7 @@ request_body! {
 
 pub(super) async fn create_user(
     State(ops): State<OpsState>,
-    _operator: OperatorAuth,
+    operator: OperatorAuth,
     request: Request,
 ) -> HandlerResult {
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
@@ -236,15 +304,18 @@ pub(super) async fn create_user(
     let named = body.account_id.as_ref().map(|named| named.0.as_str());
     let account = find_account(&ops.api, named, "account_id").await?;
     let name = given_name.unwrap_or(&body.email.0);
-    let user = ops
-        .api
-        .engine
-        .directory()
-        .create_user(account.id, &body.email.0, name, &body.password.0)
-        .await?;
-    envelope::data(user_data(&user))
-        .status(StatusCode::CREATED)
-        .message("User created successfully")
-        .warnings(warnings)
-        .answer()
+    let (caller, role) = (
+        operator.acting_for(account.id),
+        body.role.unwrap_or(Role::Admin),
+    );
+    users::create(
+        &ops.api,
+        &caller,
+        (&body.email.0, name),
+        &body.password.0,
+        role,
+    )
+    .await?
+    .warnings(warnings)
+    .answer()
 }

@@ -18,7 +18,12 @@ pub(super) fn exposition(all: &[BatchFigures]) -> String {
     for batch in all {
         let (id, name) = (batch.id.to_string(), batch.name.as_str());
         let state = ("state", batch.state.label());
-        page.sample(STATE, &[("id", id.as_str()), ("name", name), state], 1.0);
+        page.sample(
+            STATE,
+            batch.account,
+            &[("id", id.as_str()), ("name", name), state],
+            1.0,
+        );
     }
     let help = "Messages of the batch, by status.";
     page.begin(MESSAGES, Kind::Gauge, help);
@@ -31,19 +36,28 @@ pub(super) fn exposition(all: &[BatchFigures]) -> String {
                 ("status", status.label()),
             ];
             let count = batch.counts[status as usize];
-            page.sample(MESSAGES, &labels, count as f64);
+            page.sample(MESSAGES, batch.account, &labels, count as f64);
         }
     }
     let help = "Messages per second that got a final status during the last minute.";
     page.begin(RATE, Kind::Gauge, help);
     for batch in all {
         let (id, name) = (batch.id.to_string(), batch.name.as_str());
-        page.sample(RATE, &[("id", id.as_str()), ("name", name)], batch.rate);
+        page.sample(
+            RATE,
+            batch.account,
+            &[("id", id.as_str()), ("name", name)],
+            batch.rate,
+        );
     }
     let help = "Rows of the batch with a reply, a button tap, an opt-out or a charge.";
     page.begin(RESULTS, Kind::Gauge, help);
     for BatchFigures {
-        id, name, results, ..
+        id,
+        account,
+        name,
+        results,
+        ..
     } in all
     {
         let id = id.to_string();
@@ -55,6 +69,7 @@ pub(super) fn exposition(all: &[BatchFigures]) -> String {
         ] {
             page.sample(
                 RESULTS,
+                *account,
                 &[("id", id.as_str()), ("name", name), ("kind", kind)],
                 count as f64,
             );

@@ -5,6 +5,8 @@
 
 use std::fmt::Write as _;
 
+use zajil_model::id::AccountId;
+
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Kind {
     Counter,
@@ -26,9 +28,16 @@ impl Exposition {
         self.line(&format!("# TYPE {name} {kind}"));
     }
 
-    pub(super) fn sample(&mut self, name: &str, labels: &[(&str, &str)], value: f64) {
+    pub(super) fn sample(
+        &mut self,
+        name: &str,
+        account: AccountId,
+        labels: &[(&str, &str)],
+        value: f64,
+    ) {
+        let account = account.to_string();
         let mut text = String::new();
-        for (label, value) in labels {
+        for (label, value) in labels.iter().chain(&[("account", account.as_str())]) {
             let comma = if text.is_empty() { "" } else { "," };
             write!(text, "{comma}{label}=\"{}\"", escaped(value))
                 .expect("writing to a string cannot fail");

@@ -106,7 +106,7 @@ pub(super) fn exposition(all: &[InstanceFigures]) -> String {
                 ("name", name),
                 ("state", figures.session.label()),
             ];
-            page.sample(metric, &labels, value(figures));
+            page.sample(metric, figures.account, &labels, value(figures));
         }
     }
     for (metric, kind, help, label, samples) in METRICS {
@@ -115,7 +115,7 @@ pub(super) fn exposition(all: &[InstanceFigures]) -> String {
             let (id, name) = (figures.instance.to_string(), figures.name.as_str());
             for (key, value) in samples(figures) {
                 let labels = [("id", id.as_str()), ("name", name), (label, key)];
-                page.sample(metric, &labels, value);
+                page.sample(metric, figures.account, &labels, value);
             }
         }
     }
@@ -126,7 +126,7 @@ pub(super) fn exposition(all: &[InstanceFigures]) -> String {
         if let Some(age) = figures.oldest_age {
             let id = figures.instance.to_string();
             let labels = [("id", id.as_str()), ("name", figures.name.as_str())];
-            page.sample(OLDEST_AGE, &labels, age.as_secs_f64());
+            page.sample(OLDEST_AGE, figures.account, &labels, age.as_secs_f64());
         }
     }
     page.into_text()

@@ -10,7 +10,7 @@ pub(super) fn exposition(all: &[KeyFigures]) -> String {
     let help = "Requests since the node started, by outcome: `allowed`, or `rate_limited` (429).";
     page.begin(REQUESTS, Kind::Counter, help);
     for figures in all {
-        let (id, account) = (figures.key.to_string(), figures.account.to_string());
+        let id = figures.key.to_string();
         let outcomes = [
             ("allowed", figures.allowed),
             ("rate_limited", figures.rate_limited),
@@ -19,10 +19,9 @@ pub(super) fn exposition(all: &[KeyFigures]) -> String {
             let labels = [
                 ("id", id.as_str()),
                 ("name", figures.name.as_str()),
-                ("account", account.as_str()),
                 ("outcome", outcome),
             ];
-            page.sample(REQUESTS, &labels, count as f64);
+            page.sample(REQUESTS, figures.account, &labels, count as f64);
         }
     }
     page.into_text()

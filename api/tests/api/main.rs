@@ -23,4 +23,5 @@ mod server;
 mod specification;
 mod statuses;
 mod support;
+mod users;
 mod webhooks;

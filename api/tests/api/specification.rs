@@ -216,3 +216,45 @@ async fn documentation_loads_nothing_from_other_servers() {
     let validator = r#""validatorUrl": "none""#;
     assert!(script.text.contains(validator), "{}", script.text);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn examples_of_errors_equal_the_responses() {
+    let server = TestServer::new().await;
+    let responses =
+        document(&server).await["paths"]["/integration/v1/contacts"]["post"]["responses"].take();
+
+    for key in ["wrong", &server.key] {
+        let response = server
+            .call_with("POST", "/contacts", key, serde_json::json!({}))
+            .await;
+
+        assert_eq!(
+            responses[response.status.as_str()]["content"]["application/json"]["example"],
+            response.json()
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn schemas_of_events_have_the_fields_of_their_bodies() {
+    let asked = request("GET", "/openapi/integration.json")
+        .body(Body::empty())
+        .unwrap();
+    let document = TestServer::new().await.send(asked).await.json();
+    let events = document["webhooks"].as_object().unwrap();
+
+    assert!(events.contains_key("message.read"));
+    for (kind, item) in events {
+        let body = &item["post"]["requestBody"]["content"]["application/json"];
+        let schema = &document
+            .pointer(&body["schema"]["$ref"].as_str().unwrap()[1..])
+            .unwrap()["properties"]["data"];
+        let data = body["example"]["data"].as_object().unwrap();
+        for name in data.keys() {
+            assert!(schema["properties"][name].is_object(), "{kind}: {name}");
+        }
+        for name in schema["required"].as_array().unwrap() {
+            assert!(data.contains_key(name.as_str().unwrap()), "{kind}: {name}");
+        }
+    }
+}

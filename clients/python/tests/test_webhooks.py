@@ -5,7 +5,7 @@ from datetime import datetime, timedelta, timezone
 import pytest
 from standardwebhooks import Webhook
 
-from zajil import WebhookVerificationError, verify_webhook
+from zajil import WebhookVerificationError, verify_event, verify_webhook
 
 SECRET = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw"
 BODY = b"""{
@@ -24,8 +24,9 @@ def signed(time):
     }
 
 
-def test_signed_event_is_returned():
-    event = verify_webhook(BODY, signed(datetime.now(timezone.utc)), SECRET)
+@pytest.mark.parametrize("verify", [verify_event, verify_webhook])
+def test_signed_event_is_returned(verify):
+    event = verify(BODY, signed(datetime.now(timezone.utc)), SECRET)
 
     assert event["type"] == "message.read"
     assert event["data"] == {"status": "read"}

@@ -4,7 +4,7 @@ import io
 
 from typing_extensions import assert_type
 
-from zajil import AsyncClient, Client, Media, Message, SendMessage
+from zajil import AsyncClient, Client, Media, Message, SendMessage, verify_event
 
 
 def blocking(client: Client) -> None:
@@ -27,3 +27,10 @@ async def asynchronous(client: AsyncClient) -> None:
     assert_type(await client.upload_media(b"", filename="a.pdf"), Media)
     await send(instance="shop", contnet="Hi")  # type: ignore[call-overload]
     await client.upload_media(b"", name="a.pdf")  # type: ignore[call-arg]
+
+
+def webhook(body: bytes) -> None:
+    event = verify_event(body, {}, "secret")
+    if event["type"] == "message.read":
+        assert_type(event["data"]["message_id"], int)
+        print(event["data"]["since"])  # type: ignore[typeddict-item]

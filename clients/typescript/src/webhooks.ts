@@ -1,6 +1,9 @@
 // Verification of webhooks.
 
 import { Webhook } from "standardwebhooks";
+import type { Event } from "./generated/events.js";
+
+export * as events from "./generated/events.js";
 
 /** An event that Zajil posted. */
 export interface WebhookEvent {
@@ -27,4 +30,9 @@ export function verifyWebhook(
 	const single = named.map(([name, value]) => [name, String(value)]);
 	const event = new Webhook(secret).verify(body, Object.fromEntries(single));
 	return event as WebhookEvent;
+}
+
+/** Like `verifyWebhook`, but the compiler knows the `data` of each `type`. */
+export function verifyEvent(...post: Parameters<typeof verifyWebhook>): Event {
+	return verifyWebhook(...post) as unknown as Event;
 }

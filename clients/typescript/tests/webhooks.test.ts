@@ -3,7 +3,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Webhook } from "standardwebhooks";
-import { verifyWebhook, WebhookVerificationError } from "../src/index.js";
+import {
+	verifyEvent,
+	verifyWebhook,
+	WebhookVerificationError,
+} from "../src/index.js";
 
 const SECRET = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw";
 const ID = "message-12345-read";
@@ -30,6 +34,15 @@ test("signed event is returned", () => {
 		assert.equal(event.type, "message.read");
 		assert.deepEqual(event.data, { status: "read" });
 	}
+});
+
+test("type of an event decides on its data", () => {
+	const event = verifyEvent(BODY, signed(new Date()), SECRET);
+
+	assert.ok(event.type === "message.read");
+	assert.equal(event.data.status.toUpperCase(), "READ");
+	// @ts-expect-error: only a gap has this field
+	assert.equal(event.data.since, undefined);
 });
 
 test("changed event is refused", () => {

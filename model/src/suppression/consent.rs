@@ -15,6 +15,8 @@ use crate::time::Timestamp;
 pub struct Consent {
     pub person: Wishes,
     pub account: Wishes,
+    #[serde(default)]
+    erased: Latest,
 }
 
 /// The latest wishes of one author.
@@ -32,7 +34,9 @@ struct Latest(u64);
 impl Consent {
     pub fn of(request: &OptOutRequest) -> Self {
         let (wishes, mut consent) = (Wishes::of(request.wish, request.at), Self::default());
-        if request.is_by_person() {
+        if request.wish == Wish::Erase {
+            consent.erased = Latest::new(request.at, true);
+        } else if request.is_by_person() {
             consent.person = wishes;
         } else {
             consent.account = wishes;
@@ -50,12 +54,18 @@ impl Consent {
         Self {
             person: self.person.merged(other.person),
             account: self.account.merged(other.account),
+            erased: self.erased.max(other.erased),
         }
     }
 
     /// Returns the messages that the address does not get, if any.
     pub fn scope(self) -> Option<OptOutScope> {
         self.person.scope().max(self.account.scope())
+    }
+
+    /// Returns the time up to which the data of the address is erased.
+    pub fn erased_at(self) -> Option<Timestamp> {
+        self.erased.is_stop().then(|| self.erased.at())
     }
 
     /// Whether a request is a stop, and the latest wish of its author for its scope.
@@ -84,6 +94,7 @@ impl Wishes {
             Wish::Stop(OptOutScope::Marketing) => (none, stop),
             Wish::Start(OptOutScope::All) => (start, start),
             Wish::Start(OptOutScope::Marketing) => (none, start),
+            Wish::Erase => (none, none),
         };
         Self { all, marketing }
     }

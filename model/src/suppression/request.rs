@@ -21,6 +21,8 @@ pub enum Wish {
     Stop(OptOutScope),
     /// Lifts the opt-outs of the same author, up to this scope.
     Start(OptOutScope),
+    /// Hides and stops all messages up to the time of the request. It changes no opt-out.
+    Erase,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

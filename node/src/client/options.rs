@@ -1,6 +1,7 @@
 //! Command line options that select a node, an account and credentials. The defaults come from the
 //! settings and the data folder.
 
+use std::io::ErrorKind;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
 use std::path::PathBuf;
 
@@ -96,6 +97,18 @@ pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String
     let operations = url(named[1], local.map(|it| it.operations));
     // Many commands need only one of the two addresses, so one is enough.
     let (api, operations) = match (api, operations) {
+        (None, None)
+            if config
+                .data_dir
+                .read_dir()
+                .is_err_and(|it| it.kind() == ErrorKind::PermissionDenied) =>
+        {
+            let folder = config.data_dir.display();
+            return Err(UsageError(format!(
+                "you may not read {folder}: use sudo, or --url and --token"
+            ))
+            .into());
+        }
         (None, None) => {
             let data_dir = config.data_dir.clone();
             return Err(NoNode { data_dir }.into());

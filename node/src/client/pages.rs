@@ -31,7 +31,13 @@ impl Client {
             let page = format!("{path}?per_page={count}{filters}{cursor}");
             let mut answer = self.call_shared(Method::GET, &page, None).await?;
             let mut page = answer["data"].take();
-            if let Value::Array(more) = page["data"].take() {
+            // The audit log has another name for its entries.
+            let name = if page["lines"].is_array() {
+                "lines"
+            } else {
+                "data"
+            };
+            if let Value::Array(more) = page[name].take() {
                 entries.extend(more);
             }
             match page["next_cursor"].as_str() {

@@ -155,7 +155,7 @@ impl Answer {
         }
         let text = |name: &str| body[name].as_str().unwrap_or_default().to_owned();
         let (message, code, errors) = (text("message"), text("error_code"), &body["errors"]);
-        let mut text = describe(&message, &code, errors);
+        let mut text = with_options(&describe(&message, &code, errors));
         if status == StatusCode::NOT_FOUND {
             text.push_str(&format!("\n  {url}"));
         }
@@ -183,6 +183,25 @@ const fn foreign(status: StatusCode, url: String) -> RequestError {
         }
         _ => RequestError::NotZajil { url },
     }
+}
+
+/// Replaces the names of fields in a sentence of the API by the options that set them.
+pub fn with_options(text: &str) -> String {
+    let options = [
+        ("X-Account", "account"),
+        ("account id", "account"),
+        ("send at", "send-at"),
+        ("start at", "start-at"),
+        ("end at", "end-at"),
+        ("expires at", "expires-at"),
+        ("rate limit", "limit"),
+    ];
+    let named = |text: String, (field, option)| {
+        text.replace(&format!("The {field} field"), &format!("--{option}"))
+    };
+    options
+        .into_iter()
+        .fold(text.replace("set country", "set --country"), named)
 }
 
 fn describe(message: &str, code: &str, errors: &Value) -> String {

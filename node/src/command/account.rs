@@ -7,11 +7,12 @@ use serde_json::json;
 
 use super::{OperatorArgs, connect};
 use crate::cli::Settings;
+use crate::client::Client;
 use crate::output::{self, Column};
 
 mod campaigns;
 
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 9] = [
     ("account", "/id"),
     ("name", "/name"),
     ("on ambiguous", "/on_ambiguous"),
@@ -19,9 +20,12 @@ const COLUMNS: [Column; 7] = [
     ("country", "/country"),
     ("ambiguous words stop", "/ambiguous_words_stop"),
     ("opt-out confirmation", "/opt_out_confirmation"),
+    ("suspended", "/suspended"),
+    ("max key limit", "/max_rate_limit"),
 ];
 
-const OTHER_SETTINGS: [&str; 7] = [
+const OTHER_SETTINGS: [&str; 8] = [
+    "max_key_limit",
     "RuleOptions",
     "currency",
     "prices",
@@ -53,6 +57,18 @@ pub enum AccountAction {
         /// Id or name of the account. Optional if there is only one.
         account: Option<String>,
     },
+    /// Refuse the keys and users of an account, and stop its sending. Replies are still stored.
+    Suspend {
+        /// Id or name of the account.
+        #[arg(id = "name", value_name = "ACCOUNT")]
+        account: String,
+    },
+    /// End the suspension of an account.
+    Resume {
+        /// Id or name of the account.
+        #[arg(id = "name", value_name = "ACCOUNT")]
+        account: String,
+    },
     /// Change an account, its rules for new batches, or its prices.
     Set {
         /// Id or name of the account. Optional if there is only one.
@@ -73,6 +89,9 @@ pub enum AccountAction {
         /// Country of phone numbers without a country code, such as SA. An empty text clears it.
         #[arg(long)]
         country: Option<String>,
+        /// Most requests per hour that each API key may make, also an existing one. 0 removes it.
+        #[arg(long, value_name = "REQUESTS")]
+        max_key_limit: Option<u64>,
         /// Rules for new batches, and prices.
         #[command(flatten)]
         campaigns: Box<campaigns::CampaignOptions>,
@@ -102,6 +121,17 @@ fn words(text: &str) -> Vec<&str> {
     words.filter(|word| !word.is_empty()).collect()
 }
 
+async fn suspend(client: &Client, account: &str, suspended: bool, json: bool) -> Result<()> {
+    let answer = client
+        .operations(
+            "/accounts/suspension",
+            json!({ "account_id": account, "suspended": suspended }),
+        )
+        .await?;
+    output::warnings(&answer);
+    Ok(output::print_record(&answer["data"], &COLUMNS, json)?)
+}
+
 pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let json = args.target.json;
@@ -109,6 +139,8 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
         AccountAction::Show { account } => {
             return campaigns::show(&client, account.as_deref(), json).await;
         }
+        AccountAction::Suspend { account } => return suspend(&client, &account, true, json).await,
+        AccountAction::Resume { account } => return suspend(&client, &account, false, json).await,
         AccountAction::List => {
             let answer = client.get_operations("/accounts").await?;
             output::print_table(&answer["data"], &COLUMNS, json)?;
@@ -130,9 +162,11 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             ambiguous_words_stop,
             opt_out_confirmation,
             country,
+            max_key_limit,
             campaigns,
         } => {
             let has_others = on_ambiguous.is_some()
+                || max_key_limit.is_some()
                 || [
                     &stop_words,
                     &ambiguous_words_stop,
@@ -146,6 +180,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
                 "account_id": account,
                 "on_ambiguous": on_ambiguous.map(OnAmbiguous::as_str),
                 "stop_words": words,
+                "max_rate_limit": max_key_limit,
                 "ambiguous_words_stop": ambiguous_words_stop,
                 "opt_out_confirmation": opt_out_confirmation,
                 "country": country,

@@ -27,12 +27,20 @@ mod send;
 mod set;
 mod test_send;
 
-const LIST_COLUMNS: [Column; 5] = [
+/// One page of the API.
+const LISTED: u32 = 50;
+
+/// Number of batches whose counts a list shows. Each takes a request from the quota of a key.
+const COUNTED: usize = 10;
+
+const LIST_COLUMNS: [Column; 7] = [
     ("id", "/id"),
     ("name", "/name"),
     ("state", "/state"),
     ("sealed", "/sealed"),
     ("created", "/created_at"),
+    ("rows", "/taken"),
+    ("messages", "/by_status"),
 ];
 
 /// Subcommands of `zajil batch`.
@@ -44,7 +52,7 @@ pub enum BatchAction {
     /// one holds the phone numbers, the others are variables of the text. To continue an
     /// interrupted upload, use --resume.
     Send(Box<send::SendArgs>),
-    /// List batches, newest first.
+    /// List batches, newest first, with the counts of the first ten.
     List,
     /// Show the progress of a batch, what it waits for, why rows have failed, and what to do.
     Show {
@@ -112,8 +120,19 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
     match args.action {
         BatchAction::Send(args) => return send::send(&client, *args, json).await,
         BatchAction::List => {
-            let answer = client.call_shared(Method::GET, "/batches", None).await?;
-            output::print_table(&answer["data"]["data"], &LIST_COLUMNS, json)?;
+            let mut batches = client.list("/batches", &[], LISTED).await?;
+            for batch in batches
+                .as_array_mut()
+                .filter(|_| !json)
+                .into_iter()
+                .flatten()
+                .take(COUNTED)
+            {
+                if let Ok(whole) = read(&client, batch["id"].as_u64().unwrap_or_default()).await {
+                    *batch = whole;
+                }
+            }
+            output::print_table(&batches, &LIST_COLUMNS, json)?;
         }
         BatchAction::Show { id, follow: true } => progress::follow(&client, id, json).await?,
         BatchAction::Show { id, .. } => screen::print(&read(&client, id).await?, json)?,

@@ -18,49 +18,16 @@ mod create;
 mod fields;
 mod linked_phone;
 mod pair;
+mod screen;
 
-const LIST_COLUMNS: [Column; 5] = [
+const LIST_COLUMNS: [Column; 7] = [
     ("id", "/id"),
     ("name", "/instance_name"),
     ("session", "/connection_status"),
     ("number", "/phone_number"),
     ("created", "/created_at"),
-];
-
-const DETAIL_COLUMNS: [Column; 33] = [
-    ("id", "/id"),
-    ("name", "/instance_name"),
-    ("session", "/connection_status"),
-    ("reason", "/reason"),
-    ("detail", "/session_detail"),
-    ("ban", "/ban/cause"),
-    ("ban ends", "/ban/until"),
-    ("ban page", "/ban/url"),
-    ("ban notice", "/ban/notice"),
-    ("number", "/phone_number"),
-    ("transport", "/transport"),
-    ("pacing", "/pacing"),
-    ("waiting", "/depth"),
-    ("in flight", "/in_flight"),
-    ("rate now", "/rate_now"),
-    ("paused", "/paused"),
-    ("held", "/held"),
-    ("restrictions", "/holds"),
-    ("cannot send", "/waiting/message"),
-    ("to do", "/waiting/remedy"),
-    ("last warning", "/channel_warnings/0/message"),
-    ("warned", "/channel_warnings/0/at"),
-    ("advice", "/channel_warnings/0/remedy"),
-    ("warning before", "/channel_warnings/1/message"),
-    ("quality", "/quality"),
-    ("messaging limit", "/messaging_limit"),
-    ("first contacts", "/first_contacts/used"),
-    ("allowed a day", "/first_contacts/limit"),
-    ("WhatsApp quota", "/first_contacts/quota"),
-    ("new chats wait", "/first_contacts/remedy"),
-    ("webhook", "/webhook_url"),
-    ("created", "/created_at"),
-    ("not confirmed", "/missing"),
+    ("problems", "/problems"),
+    ("warnings", "/warning_kinds"),
 ];
 
 /// Create and manage instances.
@@ -193,7 +160,11 @@ impl InstanceAction {
 
 fn client(settings: &Settings, args: &InstanceArgs) -> Result<Client> {
     if args.action.is_shared() {
-        return Client::open_with_token_or_key(&settings.read()?, &args.target, args.key.clone());
+        return Client::open_with_token_or_key(
+            &settings.read_for_client()?,
+            &args.target,
+            args.key.clone(),
+        );
     }
     if args.key.is_some() {
         let error = "this command needs the operator token: leave out --key";
@@ -212,7 +183,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
                 .call_dashboard(Method::POST, "/instances", body)
                 .await?;
             output::warnings(&answer);
-            output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
+            screen::print(&answer["data"], json)?;
         }
         InstanceAction::List => {
             let answer = client.call_shared(Method::GET, "/instances", None).await?;
@@ -222,7 +193,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             let answer = client
                 .call_shared(Method::GET, &path_of(&instance), None)
                 .await?;
-            output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
+            screen::print(&answer["data"], json)?;
         }
         InstanceAction::Check { instance } => {
             check::run(&client, &path_of(&instance), json).await?
@@ -282,7 +253,7 @@ async fn change(client: &Client, instance: &str, body: Value, json: bool) -> Res
         .call_dashboard(Method::PATCH, &path_of(instance), Some(body))
         .await?;
     output::warnings(&answer);
-    output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
+    screen::print(&answer["data"], json)?;
     Ok(())
 }
 
@@ -290,7 +261,7 @@ async fn run_action(client: &Client, instance: &str, verb: &str, json: bool) -> 
     let path = format!("{}/{verb}", path_of(instance));
     let answer = client.call_shared(Method::POST, &path, None).await?;
     output::warnings(&answer);
-    output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
+    screen::print(&answer["data"], json)?;
     Ok(())
 }
 

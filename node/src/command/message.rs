@@ -1,10 +1,13 @@
 //! `zajil message`: sends single messages, shows their status and votes, and changes them.
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
 use clap::Subcommand;
 use http::Method;
 use serde_json::json;
 
+use super::instance::pair;
 use super::media::choice::{Choice, KINDS};
 use super::{SharedArgs, connect_with_key, explain_instances, id};
 use crate::cli::Settings;
@@ -12,6 +15,7 @@ use crate::input;
 use crate::output::{self, Column};
 
 mod list;
+mod replies;
 
 const SENT: [Column; 4] = [
     ("message", "/message_id"),
@@ -22,7 +26,7 @@ const SENT: [Column; 4] = [
 
 const VOTES: [Column; 2] = [("option", "/name"), ("votes", "/count")];
 
-const STATUS: [Column; 15] = [
+const STATUS: [Column; 20] = [
     ("message", "/message_id"),
     ("status", "/status"),
     ("recipient", "/recipient"),
@@ -35,7 +39,12 @@ const STATUS: [Column; 15] = [
     ("to do", "/waiting_remedy"),
     ("held back", "/held_back"),
     ("next attempt", "/next_attempt_at"),
-    ("error", "/error"),
+    ("error", "/error/code"),
+    ("because", "/error/message"),
+    ("WhatsApp code", "/error/channel_code"),
+    ("WhatsApp says", "/error/detail"),
+    ("trace id", "/error/trace_id"),
+    ("to do", "/error/remedy"),
     ("message key", "/message_key/id"),
     ("WhatsApp id", "/channel_message_id"),
 ];
@@ -53,7 +62,7 @@ const DETAILS: [&str; 6] = [
 /// Subcommands of `zajil message`.
 #[derive(Debug, Subcommand)]
 pub enum MessageAction {
-    /// Send a text message or a file.
+    /// Send a text message, a file or an approved template.
     Send {
         /// Instance that sends the message, by id or name.
         #[arg(long)]
@@ -61,7 +70,7 @@ pub enum MessageAction {
         /// Phone number of the recipient, such as +966501234567, or the id of a group.
         recipient: String,
         /// Text of the message, or caption of the file. `-` reads it from standard input.
-        #[arg(required_unless_present = "media")]
+        #[arg(required_unless_present_any = ["media", "channel_template"])]
         content: Option<String>,
         /// File to send: a path, `-` for standard input, the id of a stored file, or a URL.
         #[arg(long, value_name = "FILE|ID|URL")]
@@ -73,6 +82,15 @@ pub enum MessageAction {
         /// account].
         #[arg(long)]
         country: Option<String>,
+        /// Name of a template that WhatsApp approved. --media fills its header.
+        #[arg(long, value_name = "NAME", conflicts_with_all = ["content", "link_preview"])]
+        channel_template: Option<String>,
+        /// Language of the approved template, if it has several.
+        #[arg(long, requires = "channel_template")]
+        language: Option<String>,
+        /// Parameter of the approved template, such as 1=Monday. Can be repeated.
+        #[arg(long = "parameter", value_name = "KEY=VALUE", requires = "channel_template", value_parser = pair)]
+        parameters: Vec<(String, String)>,
         /// Show a preview of the first link in the text.
         #[arg(long, conflicts_with = "media")]
         link_preview: bool,
@@ -94,6 +112,8 @@ pub enum MessageAction {
     },
     /// List messages, newest first.
     List(list::ListArgs),
+    /// List what people have written to you, newest first.
+    Replies(replies::RepliesArgs),
     /// Replace a text that a linked phone has sent in the last 15 minutes.
     Edit {
         /// Id of the message.
@@ -133,6 +153,9 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
             media,
             media_type,
             country,
+            channel_template,
+            language,
+            parameters,
             link_preview,
             high,
             send_at,
@@ -149,6 +172,19 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
                 "client_ref": client_ref,
             });
             let path = match media {
+                media if channel_template.is_some() => {
+                    let mut parameters = BTreeMap::from_iter(parameters);
+                    if let Some(media) = media {
+                        let id =
+                            Choice::new(&client, &media, None).await?.fields["media_id"].as_u64();
+                        parameters
+                            .insert("header".to_owned(), id.map_or(media, |id| id.to_string()));
+                    }
+                    body["name"] = json!(channel_template);
+                    body["language"] = json!(language);
+                    body["parameters"] = json!(parameters);
+                    "/messages/send-template"
+                }
                 None => {
                     body["content"] = json!(content);
                     body["link_preview"] = json!(link_preview.then_some(true));
@@ -182,6 +218,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<MessageAction>) -> Result
             output::print_record(&answer["data"], &STATUS, json)?;
         }
         MessageAction::List(args) => list::run(&client, args, json).await?,
+        MessageAction::Replies(args) => replies::run(&client, args, json).await?,
         MessageAction::Edit { id, content } => {
             let (path, body) = (
                 format!("/messages/{id}/edit"),

@@ -1,14 +1,18 @@
-//! `zajil person`: shows the messages, reply windows and opt-outs of one person.
+//! `zajil person`: shows, exports or erases the data of one person.
 
-use anyhow::Result;
-use clap::Subcommand;
+use std::path::PathBuf;
+
+use anyhow::{Result, ensure};
+use clap::{Args, Subcommand};
 use http::Method;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
+use super::download::download;
 use super::{SharedArgs, connect_with_key};
 use crate::cli::Settings;
 use crate::client::{Client, encoded};
+use crate::input;
 use crate::output::{self, Column};
 
 /// Maximum number of messages in a response.
@@ -28,41 +32,106 @@ const MESSAGE_COLUMNS: [Column; 7] = [
     ("content", "/content"),
 ];
 
+const ERASED: [Column; 7] = [
+    ("erased", "/erased_at"),
+    ("messages to them", "/outbound"),
+    ("cancelled", "/cancelled"),
+    ("messages from them", "/inbound"),
+    ("contacts", "/contacts"),
+    ("opted out", "/opted_out"),
+    ("not confirmed", "/missing"),
+];
+
 /// Subcommands of `zajil person`.
 #[derive(Debug, Subcommand)]
 pub enum PersonAction {
     /// Show a person's opt-outs, open reply windows and latest messages, in the order of time.
     Show {
-        /// Phone number in any notation, or user id.
-        address: String,
-        /// Country of a phone number without a country code, such as SA [default: that of the
-        /// account].
-        #[arg(long)]
-        country: Option<String>,
+        /// The person.
+        #[command(flatten)]
+        person: Person,
         /// Maximum number of messages.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
+    /// Write all that the account holds about a person, as JSON.
+    Export {
+        /// The person.
+        #[command(flatten)]
+        person: Person,
+        /// File to create, or `-` for standard output [default: -].
+        file: Option<PathBuf>,
+    },
+    /// Cancel a person's waiting messages, and remove their data. Their opt-out stays.
+    Erase {
+        /// The person.
+        #[command(flatten)]
+        person: Person,
+        /// In a terminal, do not ask first.
+        #[arg(long, short)]
+        yes: bool,
+    },
+}
+
+#[derive(Args, Debug)]
+pub struct Person {
+    /// Phone number in any notation, or user id.
+    pub address: String,
+    /// Country of a phone number without a country code, such as SA [default: that of the account].
+    #[arg(long)]
+    pub country: Option<String>,
+}
+
+impl Person {
+    /// Further parameters can be appended.
+    pub(super) fn path(&self, route: &str) -> String {
+        let country = self
+            .country
+            .as_ref()
+            .map(|it| format!("country={}&", encoded(it)));
+        format!(
+            "/people/{}{route}?{}",
+            encoded(&self.address),
+            country.unwrap_or_default()
+        )
+    }
 }
 
 pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<()> {
-    let client = connect_with_key(settings, &args.target, args.access)?;
-    let PersonAction::Show {
-        address,
-        country,
-        limit,
-    } = args.action;
-    let country = country.map(|country| format!("country={}&", encoded(&country)));
-    let path = format!(
-        "/people/{}?{}",
-        encoded(&address),
-        country.unwrap_or_default()
+    let (client, json) = (
+        connect_with_key(settings, &args.target, args.access)?,
+        args.target.json,
     );
-    let person = read(&client, &path, limit as usize).await?;
-    if args.target.json {
-        return Ok(output::print_json(&person)?);
+    match args.action {
+        PersonAction::Show { person, limit } => {
+            let person = read(&client, &person.path(""), limit as usize).await?;
+            if json {
+                output::print_json(&person)?;
+            } else {
+                output::print(&describe(&person))?;
+            }
+        }
+        PersonAction::Export { person, file } => {
+            download(&client, &person.path("/export"), file.as_deref()).await?
+        }
+        PersonAction::Erase { person, yes } => {
+            let question = format!("Erase {}? This cannot be undone.", person.address);
+            ensure!(
+                yes || json || !input::has_person() || input::confirm(&question)?,
+                "nothing was erased"
+            );
+            let answer = client
+                .call_shared(Method::DELETE, &person.path(""), None)
+                .await?;
+            output::print_record(&answer["data"], &ERASED, json)?;
+            if answer["data"]["opted_out"] == false && !json {
+                output::warning(
+                    "new messages reach this person, unless you run `zajil suppression add`",
+                );
+            }
+        }
     }
-    Ok(output::print(&describe(&person))?)
+    Ok(())
 }
 
 /// Returns the person with up to `limit` messages.

@@ -27,7 +27,7 @@ pub struct ReadyArgs {
 }
 
 pub async fn run(settings: &Settings, args: ReadyArgs) -> Result<()> {
-    let config = settings.read()?;
+    let config = settings.read_for_client()?;
     let mut checked = check(&config, &args.target).await;
     let retries = async {
         while checked.is_err() {

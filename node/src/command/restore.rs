@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand};
-use serde_json::json;
+use serde_json::{Value, json};
 use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_model::time::Clock;
 use zajil_storage::transfer::restore_marks;
@@ -17,7 +17,10 @@ use super::{connect, run_client};
 use crate::cli::Settings;
 use crate::client::NodeOptions;
 use crate::clock::SystemClock;
+use crate::exit::Failure;
 use crate::{input, output, telemetry};
+
+mod carry_over;
 
 pub(super) const ON_HOLD: &str = "A node that starts on it sends nothing until `zajil restore release`. \
      Linked phones have to be paired again.";
@@ -40,6 +43,8 @@ pub enum RestoreAction {
     /// Mark a database or a copied data folder as restored, before any node starts on it. Holds
     /// sending, and discards the sessions of linked phones.
     Hold,
+    /// Repeat the opt-outs and erasures that came after the backup, on the running restored node.
+    CarryOver(Box<carry_over::CarryOverArgs>),
     /// Allow sending after a restore or import. The waiting messages settle as
     /// `unknown`.
     Release {
@@ -49,14 +54,27 @@ pub enum RestoreAction {
         /// Send the messages that were waiting. Some may have been sent already.
         #[arg(long)]
         resend: bool,
+        /// Only show the time of the backup, and how many people --resend would write to.
+        #[arg(long)]
+        dry_run: bool,
+        /// In a terminal, do not ask before --resend.
+        #[arg(long, short)]
+        yes: bool,
     },
 }
 
 pub fn run(settings: &Settings, args: RestoreArgs) -> Result<ExitCode> {
     match (args.action, args.file) {
-        (Some(RestoreAction::Release { target, resend }), _) => {
-            run_client(release(settings, target, resend))
-        }
+        (
+            Some(RestoreAction::Release {
+                target,
+                resend,
+                dry_run,
+                yes,
+            }),
+            _,
+        ) => run_client(release(settings, target, resend, dry_run, yes)),
+        (Some(RestoreAction::CarryOver(args)), _) => run_client(carry_over::run(settings, *args)),
         (Some(RestoreAction::Hold), _) => hold(settings),
         (None, Some(file)) => restore(settings, &file),
         (None, None) => bail!("missing argument: the backup file to restore"),
@@ -66,11 +84,12 @@ pub fn run(settings: &Settings, args: RestoreArgs) -> Result<ExitCode> {
 fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
     let config = settings.read()?;
     telemetry::start_log(&config.log);
-    embedded::restore(file, &config.data_dir, Arc::new(SystemClock::new()))?;
+    let backup_at = embedded::restore(file, &config.data_dir, Arc::new(SystemClock::new()))?;
     output::print_line(&format!(
         "restored into {}\n{ON_HOLD}",
         config.data_dir.display()
     ));
+    output::print_line(&what_is_missing(&json!(backup_at.map(|at| at.to_string()))));
     Ok(ExitCode::SUCCESS)
 }
 
@@ -87,15 +106,64 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
         store.write(restore_marks(clock.now())).await?;
         store.close().await?;
         output::print_line(&format!("the store is marked as restored\n{ON_HOLD}"));
+        output::print_line(&what_is_missing(&Value::Null));
         Ok(())
     })
 }
 
-async fn release(settings: &Settings, target: NodeOptions, resend: bool) -> Result<()> {
+async fn release(
+    settings: &Settings,
+    target: NodeOptions,
+    resend: bool,
+    dry_run: bool,
+    yes: bool,
+) -> Result<()> {
     let client = connect(settings, &target)?;
-    let answer = client
-        .operations("/restore/release", json!({ "resend": resend }))
-        .await?;
-    output::print_record(&answer["data"], &[("settled", "/settled")], target.json)?;
-    Ok(())
+    let mut state = match client.operations("/restore/preview", json!({})).await {
+        // A node of version 0.2 has no preview.
+        Err(error) if error.failure() == Failure::NotFound && !dry_run => json!({}),
+        answer => answer?["data"].take(),
+    };
+    if state["held"] == true && !target.json {
+        eprintln!("{}", what_is_missing(&state["backup_at"]));
+    }
+    if !dry_run {
+        let [messages, people] = ["messages", "people"].map(|it| &state["waiting"][it]);
+        let is_asked =
+            resend && !yes && !target.json && people.as_u64() > Some(0) && input::has_person();
+        let question =
+            format!("Send {messages} messages to {people} people? Some may have them already.");
+        ensure!(
+            !is_asked || input::confirm(&question)?,
+            "nothing was released"
+        );
+        let answer = client
+            .operations("/restore/release", json!({ "resend": resend }))
+            .await?;
+        (state["settled"], state["resend"], state["held"]) = (
+            answer["data"]["settled"].clone(),
+            resend.into(),
+            false.into(),
+        );
+        if !resend {
+            state["waiting"].take();
+        }
+    }
+    let columns = [
+        ("settled", "/settled"),
+        ("messages to send", "/waiting/messages"),
+        ("people who get them", "/waiting/people"),
+        ("on hold", "/held"),
+    ];
+    Ok(output::print_record(&state, &columns, target.json)?)
+}
+
+fn what_is_missing(backup_at: &Value) -> String {
+    let time = output::relative_time(backup_at, SystemClock::new().now());
+    let time = time.as_deref().unwrap_or("a time that it does not name");
+    format!(
+        "The backup is of {time}.\n\
+         It lacks later opt-outs and erasures: `zajil restore carry-over` repeats them.\n\
+         Keys, passwords and users that were withdrawn since then are valid again."
+    )
 }

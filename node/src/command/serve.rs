@@ -5,11 +5,13 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::Args;
+use serde_json::json;
 use zajil_model::time::Clock;
 
 use crate::cli::{Settings, environment};
 use crate::clock::SystemClock;
-use crate::config::{Config, ValueSource};
+use crate::config::{Config, LogFormat, ValueSource};
+use crate::exit::Failure;
 use crate::node::{Node, ProcessHooks};
 use crate::runtime::{build_node_runtime, build_sending_runtime};
 use crate::signals::Signals;
@@ -68,11 +70,26 @@ pub fn run_in(
             layers.set(key, value.clone(), ValueSource::Flag(flag));
         }
     }
-    let config = Config::from_layers(&mut layers)?;
-    if args.is_default {
-        output::print_line(&description(&config.data_dir));
+    let is_json = layers.text("log.format") == "json";
+    let config = Config::from_layers(&mut layers).map_err(anyhow::Error::from);
+    match config.and_then(|config| start(config, args, change)) {
+        Err(error) if is_json => {
+            eprintln!("{}", json_line("ERROR", &format!("{error:#}")));
+            Ok(Failure::of(&error).into())
+        }
+        ended => ended,
     }
-    telemetry::start_log(&config.log);
+}
+
+fn start(
+    config: Config,
+    args: &ServeArgs,
+    change: impl FnOnce(ProcessHooks) -> ProcessHooks,
+) -> Result<ExitCode> {
+    if args.is_default {
+        announce(config.log.format, &description(&config.data_dir));
+    }
+    let log_filter = telemetry::start_log(&config.log);
     let metrics = telemetry::start_metrics(SystemClock::new().now())?;
     let is_in_cluster = config.shared.is_some();
     let runtime = build_node_runtime(is_in_cluster)?;
@@ -80,8 +97,23 @@ pub fn run_in(
     let process = change(ProcessHooks::of_this_program(
         metrics,
         sending.handle().clone(),
+        log_filter,
     ));
     runtime.block_on(serve(config, process))
+}
+
+/// Prints a line whatever the log level is, because scripts wait for it.
+fn announce(format: LogFormat, text: &str) {
+    match format {
+        LogFormat::Json => output::print_line(&json_line("INFO", text)),
+        LogFormat::Auto | LogFormat::Text => output::print_line(text),
+    }
+}
+
+fn json_line(level: &str, message: &str) -> String {
+    let now = SystemClock::new().now().to_string();
+    json!({ "timestamp": now, "level": level, "message": message, "target": module_path!() })
+        .to_string()
 }
 
 fn description(data_dir: &Path) -> String {
@@ -96,17 +128,21 @@ fn description(data_dir: &Path) -> String {
 
 async fn serve(config: Config, process: ProcessHooks) -> Result<ExitCode> {
     let mut signals = Signals::take()?;
-    let data_dir = config.data_dir.clone();
+    let (data_dir, format) = (config.data_dir.clone(), config.log.format);
     let mut node = signals
         .or_second_signal(Node::start_in(config, process))
         .await?;
     if let Some(report) = node.take_first_run_report() {
-        report.print(&data_dir);
+        announce(
+            format,
+            &report.announcement(&data_dir, format != LogFormat::Json),
+        );
     }
     let (api, operations) = (node.api(), node.operations());
-    output::print_line(&format!(
-        "Zajil listens: API http://{api}, operations http://{operations}"
-    ));
+    announce(
+        format,
+        &format!("Zajil listens: API http://{api}, operations http://{operations}"),
+    );
     tokio::select! {
         () = signals.next() => {}
         () = node.drain_requested() => {}

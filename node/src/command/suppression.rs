@@ -13,19 +13,20 @@ use crate::client::{Client, encoded};
 use crate::input;
 use crate::output::{self, Column};
 
-const COLUMNS: [Column; 6] = [
+const COLUMNS: [Column; 5] = [
     ("recipient", "/phone_number"),
     ("scope", "/scope"),
     ("reason", "/reason"),
     ("source", "/source"),
     ("created", "/created_at"),
-    ("not confirmed", "/missing"),
 ];
 
 /// Subcommands of `zajil suppression`.
 #[derive(Debug, Subcommand)]
 pub enum SuppressionAction {
     /// List recipients who opted out: user ids, then phone numbers in descending order.
+    ///
+    /// A person has a row for each of their addresses. `zajil person show` names them all.
     List {
         /// Maximum number of recipients.
         #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u32).range(1..))]
@@ -129,6 +130,12 @@ async fn add(client: &Client, recipients: Vec<String>, options: &OptOut) -> Resu
             format!("stopped at {recipient}, after {done} opt-outs")
         })?;
         output::warnings(&answer);
+        let missing = output::format_value(&answer, "/data/missing");
+        if !missing.is_empty() {
+            output::warning(&format!(
+                "{missing} may still send one message to {recipient}"
+            ));
+        }
         entries.push(answer["data"].take());
     }
     Ok(entries.into())

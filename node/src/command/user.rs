@@ -1,11 +1,12 @@
-//! `zajil user`: creates and lists users of the Dashboard API.
+//! `zajil user`: manages the users of the Dashboard API.
 
 use std::io::{self, IsTerminal, Read};
 
 use anyhow::{Result, ensure};
 use clap::Subcommand;
 use console::Term;
-use serde_json::json;
+use http::Method;
+use serde_json::{Value, json};
 
 use super::{OperatorArgs, connect};
 use crate::cli::Settings;
@@ -13,13 +14,25 @@ use crate::client::{Client, NodeOptions, encoded};
 use crate::output::{self, Column};
 use crate::secret;
 
-const LIST_COLUMNS: [Column; 5] = [
+const LIST_COLUMNS: [Column; 7] = [
     ("id", "/id"),
     ("email", "/email"),
     ("name", "/name"),
     ("account", "/account_id"),
+    ("role", "/role"),
+    ("disabled", "/disabled"),
     ("created", "/created_at"),
 ];
+
+const COLUMNS: [Column; 5] = [
+    ("user", "/id"),
+    ("email", "/email"),
+    ("role", "/role"),
+    ("disabled", "/disabled"),
+    ("password", "/password"),
+];
+
+const ROLES: [&str; 3] = ["admin", "sender", "viewer"];
 
 /// Subcommands of `zajil user`.
 #[derive(Debug, Subcommand)]
@@ -33,60 +46,121 @@ pub enum UserAction {
         /// Display name [default: the name part of the email].
         #[arg(long)]
         name: Option<String>,
+        /// A viewer reads, a sender also sends, an admin manages the account [default: admin].
+        #[arg(long, value_parser = ROLES)]
+        role: Option<String>,
         /// Read the password from standard input.
         #[arg(long)]
         password_stdin: bool,
     },
     /// List the users of all accounts, or of the one that --account names.
     List,
+    /// Change the role or the name of a user.
+    Set {
+        /// Email address or id of the user.
+        user: String,
+        /// New role.
+        #[arg(long, value_parser = ROLES, required_unless_present = "name")]
+        role: Option<String>,
+        /// New display name.
+        #[arg(long)]
+        name: Option<String>,
+    },
+    /// Reset the password of a user, and end their sessions. Prompts like `create`.
+    Password {
+        /// Email address or id of the user.
+        user: String,
+        /// Read the password from standard input.
+        #[arg(long)]
+        password_stdin: bool,
+    },
+    /// End the sessions of a user, and refuse their logins.
+    Disable {
+        /// Email address or id of the user.
+        user: String,
+    },
+    /// Let a disabled user sign in again.
+    Enable {
+        /// Email address or id of the user.
+        user: String,
+    },
+    /// Remove a user, and end their sessions.
+    #[command(visible_alias = "delete")]
+    Remove {
+        /// Email address or id of the user.
+        user: String,
+    },
 }
 
 pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<()> {
     let client = connect(settings, &args.target)?;
-    match args.action {
+    let (target, mut made_up) = (&args.target, None);
+    let mut password = |from_stdin| -> Result<String> {
+        let typed = if from_stdin {
+            read_password()?
+        } else {
+            ask_password()?
+        };
+        made_up = typed.is_empty().then(secret::password);
+        Ok(made_up.clone().unwrap_or(typed))
+    };
+    let change = async |user: &str, body| call(&client, Method::PATCH, user, Some(body)).await;
+    let mut answer = match args.action {
         UserAction::Create {
             email,
             name,
+            role,
             password_stdin,
         } => {
-            let password = if password_stdin {
-                read_password()?
-            } else {
-                ask_password()?
-            };
-            create(&client, &args.target, &email, name, &password).await
+            let body = json!({
+                "name": name.as_deref().or_else(|| email.split('@').next()),
+                "email": email,
+                "password": password(password_stdin)?,
+                "role": role,
+                "account_id": target.account,
+            });
+            client.operations("/users", body).await?
         }
-        UserAction::List => list(&client, &args.target).await,
-    }
-}
-
-/// Creates a user. An empty password is replaced by a random one, which is printed.
-async fn create(
-    client: &Client,
-    target: &NodeOptions,
-    email: &str,
-    name: Option<String>,
-    password: &str,
-) -> Result<()> {
-    let made_up = password.is_empty().then(secret::password);
-    let name = name.or_else(|| email.split('@').next().map(str::to_owned));
-    let body = json!({
-        "email": email,
-        "name": name,
-        "password": made_up.as_deref().unwrap_or(password),
-        "account_id": target.account,
-    });
-    let mut answer = client.operations("/users", body).await?;
+        UserAction::List => return list(&client, target).await,
+        UserAction::Set { user, role, name } => {
+            change(&user, json!({ "role": role, "name": name })).await?
+        }
+        UserAction::Password {
+            user,
+            password_stdin,
+        } => change(&user, json!({ "password": password(password_stdin)? })).await?,
+        UserAction::Disable { user } => change(&user, json!({ "disabled": true })).await?,
+        UserAction::Enable { user } => change(&user, json!({ "disabled": false })).await?,
+        UserAction::Remove { user } => {
+            output::warnings(&call(&client, Method::DELETE, &user, None).await?);
+            return Ok(output::print_done(
+                &format!("user {user} is removed"),
+                target.json,
+            )?);
+        }
+    };
+    output::warnings(&answer);
     if let Some(password) = made_up {
         answer["data"]["password"] = password.into();
     }
-    let columns = [
-        ("user", "/id"),
-        ("email", "/email"),
-        ("password", "/password"),
-    ];
-    output::print_record(&answer["data"], &columns, target.json)?;
-    Ok(())
+    Ok(output::print_record(
+        &answer["data"],
+        &COLUMNS,
+        target.json,
+    )?)
+}
+
+async fn call(client: &Client, method: Method, user: &str, body: Option<Value>) -> Result<Value> {
+    let all = client.call_dashboard(Method::GET, "/users", None).await?;
+    let found = all["data"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .find(|it| it["email"] == user.trim().to_lowercase());
+    let id = found.map_or_else(|| encoded(user), |it| it["id"].to_string());
+    Ok(client
+        .call_dashboard(method, &format!("/users/{id}"), body)
+        .await?)
 }
 
 async fn list(client: &Client, target: &NodeOptions) -> Result<()> {

@@ -4,6 +4,7 @@ mod command_line;
 mod directory;
 mod export_import;
 mod lists;
+mod logs;
 mod media;
 mod node;
 mod offline;

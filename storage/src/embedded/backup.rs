@@ -18,7 +18,9 @@ use super::shared::StoreInner;
 use crate::StoreError;
 use crate::codec::varint;
 use crate::kv::KvSpace;
+use crate::projection::key;
 use crate::staged::{StageError, StagedFile};
+use crate::transfer::backup_time_row_key;
 
 pub(super) const MAGIC: &[u8; 8] = b"ZAJILBAK";
 
@@ -112,6 +114,7 @@ fn refused(error: StageError) -> StoreError {
 fn copy(shared: &StoreInner, file: File) -> Result<File, StoreError> {
     let mut frames = Frames::begin(file)?;
     let kv = shared.projection.kv();
+    let begun = shared.clock.now();
     let (snapshot, spaces) = shared.flusher.without_rests(|| kv.snapshot());
     for (space, keyspace) in spaces {
         let mut pairs = head_of(space);
@@ -126,6 +129,10 @@ fn copy(shared: &StoreInner, file: File) -> Result<File, StoreError> {
         })?;
         frames.put(PAIRS, &pairs)?;
     }
+    let mut time = head_of(KvSpace::Main);
+    varint::put_bytes(&mut time, &key::row(&backup_time_row_key()));
+    varint::put_bytes(&mut time, begun.as_micros().to_string().as_bytes());
+    frames.put(PAIRS, &time)?;
     copy_log(shared, &mut frames)?;
     frames.finish()
 }
@@ -144,7 +151,7 @@ fn copy_log(shared: &StoreInner, frames: &mut Frames) -> Result<(), StoreError> 
     let log = shared.log()?;
     let (size, end) = (log.segment_bytes(), log.end().0);
     frames.put(SEGMENT_SIZE, &size.to_le_bytes())?;
-    let mut buffer = vec![0; FRAME_BYTES];
+    let (mut buffer, zeros) = (vec![0; FRAME_BYTES], vec![0; FRAME_BYTES]);
     for number in log.oldest().0 / size..=end / size {
         let path = log.dir().join(segment_name(number));
         let file = File::open(&path).map_err(failed("open a segment of the log"))?;
@@ -154,14 +161,22 @@ fn copy_log(shared: &StoreInner, frames: &mut Frames) -> Result<(), StoreError> 
         } else {
             size
         };
-        let mut at = 0;
+        let (mut at, mut skipped) = (0, 0);
         while at < used {
             let piece = (used - at).min(FRAME_BYTES as u64) as usize;
             let bytes = &mut buffer[..piece];
             file.read_exact_at(bytes, at)
                 .map_err(failed("read a segment of the log"))?;
-            frames.put(BYTES, bytes)?;
             at += piece as u64;
+            // A segment that was ended early is mostly zeros, which a restore adds again.
+            if *bytes == zeros[..piece] {
+                skipped += 1;
+                continue;
+            }
+            for _ in 0..std::mem::take(&mut skipped) {
+                frames.put(BYTES, &zeros)?;
+            }
+            frames.put(BYTES, bytes)?;
         }
     }
     Ok(())

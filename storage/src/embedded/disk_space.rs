@@ -173,7 +173,7 @@ impl SpaceMonitor {
         metrics::free_space(free);
         let now = self.watermarks.level(before, free);
         self.level.store(now as u8, Ordering::Release);
-        let Watermarks { low, out } = self.watermarks;
+        let needed = self.watermarks.low;
         match now {
             _ if now == before => {}
             SpaceLevel::Normal => tracing::info!(
@@ -181,10 +181,14 @@ impl SpaceMonitor {
                 "disk space is available again: new messages are accepted"
             ),
             SpaceLevel::Low => {
-                tracing::warn!(free, low, "disk space is low: new messages are refused")
+                tracing::warn!(free, needed, "disk space is low: new messages are refused")
             }
             SpaceLevel::Critical => {
-                tracing::warn!(free, out, "disk space is almost used up: flushes wait")
+                tracing::warn!(
+                    free,
+                    needed,
+                    "disk space is almost used up: new messages are refused, and flushes wait"
+                )
             }
         }
         now
@@ -215,8 +219,8 @@ impl SpaceMonitor {
         )
     }
 
-    /// Whether the log may use this many more bytes.
-    fn has_room_for(&self, bytes: u64) -> bool {
+    /// Whether the store may use this many more bytes.
+    pub(super) fn has_room_for(&self, bytes: u64) -> bool {
         let level = self.check();
         let left = self.free.load(Ordering::Relaxed).saturating_sub(bytes);
         level < SpaceLevel::Critical && left >= self.watermarks.out

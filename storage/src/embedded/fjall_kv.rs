@@ -18,6 +18,8 @@ use crate::StoreError;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 use crate::projection::key;
 
+mod scrub;
+
 const MAIN: &str = "main";
 
 /// Memory for cached blocks of files.
@@ -124,10 +126,13 @@ impl FjallKv {
         Ok(kv)
     }
 
-    fn finish_flush(&self) -> Result<(), StoreError> {
+    fn redo_mark(&self) -> Result<Option<RedoMark>, StoreError> {
         let position = self.get(KvSpace::Main, key::PROJECTED)?;
-        let mark = position.as_deref().map(RedoMark::decode).transpose()?;
-        if let Some(mark) = mark.flatten() {
+        position.as_deref().map_or(Ok(None), RedoMark::decode)
+    }
+
+    fn finish_flush(&self) -> Result<(), StoreError> {
+        if let Some(mark) = self.redo_mark()? {
             let writes = self.redo_file.lock().read(mark)?;
             tracing::info!(writes = writes.len(), "finishing an interrupted flush");
             self.commit(writes)?;

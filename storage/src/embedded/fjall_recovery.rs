@@ -104,7 +104,7 @@ impl LastByte {
 }
 
 /// Returns the journal with the highest number.
-fn newest_journal(dir: &Path) -> io::Result<Option<PathBuf>> {
+pub(super) fn newest_journal(dir: &Path) -> io::Result<Option<PathBuf>> {
     let mut newest: Option<(u64, PathBuf)> = None;
     for entry in fs::read_dir(dir)? {
         let path = entry?.path();

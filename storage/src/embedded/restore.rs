@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use zajil_model::time::Clock;
+use zajil_model::time::{Clock, Timestamp};
 
 use super::backup::{BYTES, END, FrameReader, PAIRS, SEGMENT, SEGMENT_SIZE, VERSION, segment_name};
 use super::call::ReplyTo;
@@ -18,7 +18,7 @@ use super::{EmbeddedConfig, EmbeddedStore, projector};
 use crate::codec::{self, varint::Reader};
 use crate::kv::{Kv, KvSpace, KvWrite};
 use crate::staged::{StageError, StagedFolder};
-use crate::transfer::restore_marks;
+use crate::transfer::{backup_time_row_key, restore_marks, time_of_mark};
 use crate::{Entry, StoreError};
 
 /// The backup was not restored. The target directory is unchanged.
@@ -62,6 +62,7 @@ fn failed<'a>(
 }
 
 /// Creates a data directory from a backup. Builds it beside the target and renames it at the end.
+/// Returns the time of the backup, if it has one.
 ///
 /// The restored store has a restore hold: nothing is sent before an operator releases it. The hold
 /// is the row `Meta`/`restored`. Its value is the time in microseconds since the Unix epoch, as
@@ -70,11 +71,16 @@ fn failed<'a>(
 /// # Errors
 /// The target is not empty; the file is not a backup, has another version or is damaged; or an I/O
 /// operation fails. The target is unchanged then.
-pub fn restore(file: &Path, dir: &Path, clock: Arc<dyn Clock>) -> Result<(), RestoreError> {
+pub fn restore(
+    file: &Path,
+    dir: &Path,
+    clock: Arc<dyn Clock>,
+) -> Result<Option<Timestamp>, RestoreError> {
     let folder = StagedFolder::begin(dir, ".restoring")?;
     let size = build(file, folder.path())?;
-    hold_sending(folder.path(), size, clock)?;
-    Ok(folder.publish()?)
+    let backup_time = hold_sending(folder.path(), size, clock)?;
+    folder.publish()?;
+    Ok(backup_time)
 }
 
 /// Writes the projection and the log. Returns the size of a segment.
@@ -187,7 +193,7 @@ fn hold_sending(
     part: &Path,
     segment_bytes: u64,
     clock: Arc<dyn Clock>,
-) -> Result<(), RestoreError> {
+) -> Result<Option<Timestamp>, RestoreError> {
     let row = Entry::Rows(restore_marks(clock.now()));
     let on_failed = Arc::new(|reason: &str| tracing::error!(reason, "the restored store failed"));
     let config = EmbeddedConfig {
@@ -202,5 +208,6 @@ fn hold_sending(
     receiver.recv().map_err(|_| StoreError::Closed)??;
     store.stop();
     projector::flush_if_room(&store.shared)?;
-    Ok(())
+    let time = store.shared.projection.row(&backup_time_row_key())?;
+    Ok(time.map(|row| time_of_mark(&row.value)).transpose()?)
 }

@@ -370,6 +370,23 @@ impl Store for EmbeddedStore {
         Ok(dropped)
     }
 
+    async fn scrub(&self) -> Result<(), StoreError> {
+        let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));
+        let dir = self.dir.clone();
+        let scrubbed = tokio::task::spawn_blocking(move || {
+            let (_no_backup, kv) = (files_lock.lock(), shared.projection.kv());
+            if !projector::flush_if_room(&shared)?
+                || !shared.space_monitor.has_room_for(kv.scrub_bytes())
+            {
+                return Err(StoreError::Full);
+            }
+            kv.scrub(&dir.join(open::PROJECTION))?;
+            shared.log()?.end_segment();
+            Ok(())
+        });
+        scrubbed.await.unwrap_or(Err(StoreError::Closed))
+    }
+
     async fn backup(&self, file: &Path) -> Result<(), StoreError> {
         self.shared.check()?;
         let (shared, files_lock) = (Arc::clone(&self.shared), Arc::clone(&self.files_lock));

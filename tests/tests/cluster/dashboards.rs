@@ -22,11 +22,12 @@ use zajil_tests::{Scenario, program};
 const ERRORS_ONLY: [&str; 1] = ["Failed connections"];
 
 /// Values for the variables of Grafana.
-const VARIABLES: [(&str, &str); 4] = [
+const VARIABLES: [(&str, &str); 5] = [
     ("$__rate_interval", "30s"),
     ("$__range", "60s"),
     ("$node", ".*"),
     ("$name", ".*"),
+    ("$account", ".*"),
 ];
 
 /// A query with the title of its panel.

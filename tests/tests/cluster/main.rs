@@ -17,6 +17,7 @@ mod kills;
 mod lost_answers;
 mod metrics;
 mod network;
+mod personal_data;
 mod released_data;
 mod released_interface;
 mod replies;

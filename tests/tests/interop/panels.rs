@@ -26,7 +26,9 @@ async fn shown(prometheus: &Prometheus, dashboard: &str, title: &str) -> Result<
         let query = query
             .replace("rate(", "(")
             .replace("[$__rate_interval]", "");
-        let mut series = prometheus.query(&query.replace("$name", ".*")).await?;
+        let mut series = prometheus
+            .query(&query.replace("$name", ".*").replace("$account", ".*"))
+            .await?;
         series.sort_by_key(|series| series["metric"].to_string());
         let value = |series: &Value| series["value"][1].as_str()?.parse::<f64>().ok();
         values.extend(series.iter().filter_map(value).filter(|value| *value > 0.0));

@@ -31,6 +31,7 @@ mod newcomer;
 mod order_and_pace;
 mod overload;
 mod pairing;
+mod personal_data;
 mod released_data;
 mod released_interface;
 mod settles;

@@ -10,6 +10,7 @@ use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoreError;
 
 use super::{HASHES, KEYS};
+use crate::directory::accounts::ACCOUNTS;
 use crate::directory::records::ApiKey;
 use crate::directory::{AuthError, Directory, secret};
 use crate::runtime::cache::Cache;
@@ -44,6 +45,7 @@ struct CachedKey {
     /// End of the validity of this secret text. Only set if a rotation has replaced the text.
     expires_at: Option<Timestamp>,
     cached_until: Mono,
+    is_suspended: bool,
     /// Last use that was written to the store, in microseconds.
     use_written: AtomicI64,
 }
@@ -55,6 +57,11 @@ impl KeyCache {
             unknown: Cache::new(UNKNOWN_CACHE_CAPACITY),
             writing: Arc::new(Semaphore::new(MAX_CONCURRENT_USE_WRITES)),
         }
+    }
+
+    /// Cached keys contain settings of their accounts.
+    pub(in crate::directory) fn forget_all(&self) {
+        self.known.clear();
     }
 
     pub(super) fn forget(&self, key: &ApiKey) {
@@ -105,6 +112,9 @@ impl Directory {
         if !key.allows_address(address) {
             return Err(AuthError::AddressNotAllowed(Arc::clone(key)));
         }
+        if cached.is_suspended {
+            return Err(AuthError::Suspended);
+        }
         self.note_use(&cached, now);
         Ok(Arc::clone(key))
     }
@@ -120,7 +130,7 @@ impl Directory {
             return Ok(None);
         }
         let (version, unknown_version) = (keys.known.version(), keys.unknown.version());
-        let Some(key) = self.key_of_hash(hash).await? else {
+        let Some(mut key) = self.key_of_hash(hash).await? else {
             keys.unknown
                 .insert_read(unknown_version, *hash, mono + CACHE_TTL);
             return Ok(None);
@@ -131,7 +141,11 @@ impl Directory {
             return Ok(None);
         }
         let use_written = key.last_used_at.map_or(i64::MIN, Timestamp::as_micros);
+        let account = ACCOUNTS.row((), key.account).get(self.store()).await?;
+        let cap = account.as_ref().and_then(|account| account.max_rate_limit);
+        key.rate_limit = key.rate_limit.min(cap.unwrap_or(u64::MAX));
         let cached = Arc::new(CachedKey {
+            is_suspended: account.is_some_and(|account| account.suspended),
             key: Arc::new(key),
             expires_at,
             cached_until: mono + CACHE_TTL,

@@ -45,6 +45,13 @@ impl OptOuts {
             .is_none_or(|set| set.suppresses(&ready.recipient, purpose))
     }
 
+    pub(super) fn is_erased(&self, ready: &WindowEntry<QueuedMessage>) -> bool {
+        let accepted_at = ready.item.message.chunk().created_at;
+        self.set
+            .as_ref()
+            .is_some_and(|set| set.is_erased(&ready.recipient, accepted_at))
+    }
+
     /// Creates the [`Outbound`] of a message, or returns `None` if the recipient has opted out. No
     /// other code creates an [`Outbound`].
     pub(super) fn clear(&self, prepared: &PreparedMessage, wa_id: WaId) -> Option<Outbound> {

@@ -70,6 +70,10 @@ impl InstanceState {
         }
         let ready = self.decide_deferred(ready, now)?;
         let mut ready = self.unless_held(ready, now)?;
+        if self.opt_outs.is_erased(&ready) {
+            self.settle(&ready, MessageEvent::Cancelled, now);
+            return None;
+        }
         if self.opt_outs.has_opted_out(&ready) {
             self.settle(&ready, MessageEvent::Suppressed, now);
             return None;

@@ -105,6 +105,7 @@ impl InstanceState {
     pub(super) fn figures(&self) -> InstanceFigures {
         InstanceFigures {
             instance: self.me.id(),
+            account: self.me.instance.account,
             name: self.me.instance.name.clone(),
             session: self.me.handle.status().session,
             is_asleep: false,

@@ -48,6 +48,10 @@ impl InstanceState {
             self.settle_unsent(prepared, MessageEvent::Unknown, now);
             return None;
         }
+        if self.opt_outs.is_erased(&prepared.ready) {
+            self.settle_unsent(prepared, MessageEvent::Cancelled, now);
+            return None;
+        }
         let wa_id = self.me.context.node.wa_key.wa_id(prepared.ready.id);
         let frame = self.opt_outs.clear(prepared, wa_id);
         if frame.is_none() {

@@ -119,7 +119,11 @@ impl MediaLibrary {
             Ok(None) => vec![row.delete()],
             Ok(Some(record)) => {
                 let changed = inbound::replace(self.store(), pending.account, &record).await?;
-                vec![changed, row.delete()]
+                // The person may have been erased during the download.
+                if changed.is_none() {
+                    self.delete_inbound(pending.account, &record).await?;
+                }
+                changed.into_iter().chain([row.delete()]).collect()
             }
             Err(error) => {
                 self.0.metrics.download_failed();

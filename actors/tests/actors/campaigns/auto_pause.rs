@@ -29,7 +29,7 @@ async fn late_failures_pause_a_batch_until_it_is_resumed() {
     let (audit, _) = world
         .engine
         .audit_log()
-        .page(world.account, None, 9)
+        .page(world.account, &Default::default(), None, 9)
         .await
         .unwrap();
     assert_eq!(

@@ -48,7 +48,7 @@ async fn fresh(keys: &Idempotency, key: &str) -> Ticket {
 
 async fn replay(keys: &Idempotency, key: &str) -> (u16, Vec<u8>) {
     match keys.begin(scope(key), BODY).await.unwrap() {
-        IdempotencyStatus::Replay { status, body } => (status, body),
+        IdempotencyStatus::Replay { status, body, .. } => (status, body),
         other => panic!("not a repetition: {other:?}"),
     }
 }

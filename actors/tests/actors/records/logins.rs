@@ -1,6 +1,6 @@
 //! Tests of dashboard users: logins, sessions, and delays after wrong passwords.
 
-use zajil_actors::directory::{DirectoryError, LoginError};
+use zajil_actors::directory::{DirectoryError, LoginError, Role};
 
 use crate::records::support::{ELSEWHERE, HOME, Node, seconds};
 
@@ -10,7 +10,13 @@ async fn user_signs_in_and_out() {
     let account = node.account("acme").await;
     let directory = &node.directory;
     directory
-        .create_user(account.id, "Ann@Example.com", "Ann", "correct horse")
+        .create_user(
+            account.id,
+            "Ann@Example.com",
+            "Ann",
+            "correct horse",
+            Role::Admin,
+        )
         .await
         .unwrap();
 
@@ -33,7 +39,7 @@ async fn login_session_survives_a_restart_until_it_expires() {
     let node = Node::new();
     let account = node.account("acme").await;
     node.directory
-        .create_user(account.id, "a@b.c", "Ann", "correct horse")
+        .create_user(account.id, "a@b.c", "Ann", "correct horse", Role::Admin)
         .await
         .unwrap();
     let login = node
@@ -68,7 +74,7 @@ async fn failed_logins_delay_further_ones_from_the_same_address() {
     let account = node.account("acme").await;
     let directory = &node.directory;
     directory
-        .create_user(account.id, "a@b.c", "Ann", "correct horse")
+        .create_user(account.id, "a@b.c", "Ann", "correct horse", Role::Admin)
         .await
         .unwrap();
 
@@ -130,15 +136,15 @@ async fn email_address_belongs_to_one_user() {
     let (one, other) = (node.account("one").await, node.account("other").await);
     let directory = &node.directory;
     directory
-        .create_user(one.id, "a@b.c", "Ann", "correct horse")
+        .create_user(one.id, "a@b.c", "Ann", "correct horse", Role::Admin)
         .await
         .unwrap();
 
     let taken = directory
-        .create_user(other.id, "A@B.C", "Bob", "correct horse")
+        .create_user(other.id, "A@B.C", "Bob", "correct horse", Role::Admin)
         .await;
     let short = directory
-        .create_user(other.id, "b@b.c", "Bob", "short")
+        .create_user(other.id, "b@b.c", "Bob", "short", Role::Admin)
         .await;
 
     assert!(

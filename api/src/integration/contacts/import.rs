@@ -70,6 +70,14 @@ pub(crate) async fn import_contacts(
         imported.existing += count - added;
     }
     imported.hidden = list.hidden();
+    caller
+        .audit(
+            &api,
+            "contact.imported",
+            format!("{} contacts", imported.added),
+            None,
+        )
+        .await;
     envelope::data(imported)
         .status(StatusCode::CREATED)
         .message("Contacts imported")

@@ -73,7 +73,7 @@ impl InboundFile {
 }
 
 /// Returns the file of each message, or `None` if it has none.
-pub(super) async fn files_of(
+pub(crate) async fn files_of(
     api: &ApiState,
     account: AccountId,
     url: &RequestUrl,

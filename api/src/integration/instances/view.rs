@@ -84,6 +84,10 @@ pub(crate) struct InstanceSummary {
     /// Each `kind` among the `channel_warnings` of the instance. Earlier versions do not return it.
     #[schema(required = false)]
     warning_kinds: Vec<&'static str>,
+    /// What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of
+    /// each hold. Earlier versions do not return it.
+    #[schema(required = false)]
+    problems: Vec<&'static str>,
     /// Time at which the instance was created.
     #[schema(value_type = String, format = DateTime)]
     created_at: ApiTime,
@@ -116,7 +120,7 @@ pub(crate) struct InstanceDetail {
     queue_while_disconnected: bool,
     /// Whether the instance is paused and sends nothing.
     paused: bool,
-    /// `true` after a restore, until an operator releases the node. Until then, nothing is sent.
+    /// Whether nothing is sent because the account is suspended.
     held: bool,
     /// Number of messages without a final status, by priority.
     depth: QueueDepth,
@@ -251,7 +255,18 @@ fn phone(instance: &Instance, current: Option<Phone>) -> Option<String> {
 
 impl InstanceSummary {
     pub(super) fn new(instance: &Instance, status: &SessionStatus, warned: &[WarningKind]) -> Self {
+        let closed = match status.session {
+            SessionState::Closed { reason } => Some(reason.label()),
+            SessionState::Open | SessionState::Connecting => None,
+        };
+        let states = [
+            instance.paused.then_some("paused"),
+            instance.held.then_some("suspended"),
+            closed,
+        ];
+        let holds = status.holds.iter().map(|hold| hold.failure.reason.label());
         Self {
+            problems: states.into_iter().flatten().chain(holds).collect(),
             id: instance.id.get(),
             instance_name: instance.name.clone(),
             connection_status: status.session.label(),

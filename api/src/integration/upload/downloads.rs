@@ -60,17 +60,23 @@ impl MessageStream {
     /// Returns the next messages, and where to continue.
     async fn step(
         &self,
-        before: Option<MessageId>,
+        mut before: Option<MessageId>,
     ) -> Result<(Vec<MessageRecord>, StreamPosition), StreamError> {
         let batches = self.api.engine.batches();
-        let page = batches
-            .messages(self.account, self.batch, self.status, before, STEP)
-            .await
-            .map_err(|error| StreamError(error.to_string()))?;
-        Ok((
-            page.messages,
-            page.next.map_or(StreamPosition::End, StreamPosition::Below),
-        ))
+        loop {
+            let page = batches
+                .messages(self.account, self.batch, self.status, before, STEP)
+                .await
+                .map_err(|error| StreamError(error.to_string()))?;
+            before = page.next;
+            // A page is empty if all its recipients are erased.
+            if !page.messages.is_empty() || before.is_none() {
+                return Ok((
+                    page.messages,
+                    before.map_or(StreamPosition::End, StreamPosition::Below),
+                ));
+            }
+        }
     }
 }
 
@@ -97,6 +103,14 @@ pub(crate) async fn list_batch_messages(
         )
     })?;
     let (download, names) = begin(&api, &caller, &id, status, cursor).await?;
+    caller
+        .audit(
+            &api,
+            "batch.downloaded",
+            download.batch,
+            Some("messages".to_owned()),
+        )
+        .await;
     let names = Arc::new(names);
     let stream = stream::try_unfold(download, move |mut download| {
         let names = Arc::clone(&names);
@@ -149,6 +163,14 @@ pub(crate) async fn get_batch_report(
     let csv = CsvText::from_query(url.uri())?;
     let status = ReportQuery::status(url.uri())?;
     let (download, names) = begin(&api, &caller, &id, status, None).await?;
+    caller
+        .audit(
+            &api,
+            "batch.downloaded",
+            download.batch,
+            Some("report.csv".to_owned()),
+        )
+        .await;
     let file_name = format!("batch-{}-report.csv", download.batch);
     let begin = (download, csv, names);
     let stream = stream::try_unfold(begin, |(mut download, mut csv, names)| async move {

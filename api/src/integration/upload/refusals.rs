@@ -103,6 +103,14 @@ pub(crate) async fn get_batch_refusals(
 ) -> HandlerResult {
     let csv = CsvText::from_query(url.uri())?;
     let batch = batches::find(&api, &caller, &id).await?;
+    caller
+        .audit(
+            &api,
+            "batch.downloaded",
+            batch,
+            Some("refused.csv".to_owned()),
+        )
+        .await;
     let rows = RefusedRows {
         api,
         account: caller.account,

@@ -8,6 +8,7 @@ from zajil.errors import NoResponseError as NoResponseError
 from zajil.errors import ZajilError as ZajilError
 from zajil.generated import *
 from zajil.webhooks import WebhookEvent as WebhookEvent
+from zajil.webhooks import verify_event as verify_event
 from zajil.webhooks import verify_webhook as verify_webhook
 
 __version__ = "0.3.0"

@@ -1,9 +1,11 @@
 """Verifies webhooks, which Zajil signs as Standard Webhooks 1.0.0 specifies."""
 
 from collections.abc import Mapping
-from typing import Any, TypedDict
+from typing import Any, TypedDict, cast
 
 from standardwebhooks import Webhook
+
+from zajil.generated.events import Event
 
 
 class WebhookEvent(TypedDict):
@@ -25,3 +27,8 @@ def verify_webhook(
     """
     event: WebhookEvent = Webhook(secret).verify(body, dict(headers))
     return event
+
+
+def verify_event(body: bytes, headers: Mapping[str, str], secret: str) -> Event:
+    """Like `verify_webhook`, but type checkers know the `data` of each `type`."""
+    return cast(Event, verify_webhook(body, headers, secret))

@@ -1,14 +1,12 @@
 //! Shows a large batch to the person at the terminal, and asks before it is started.
 
-use std::io::{self, IsTerminal};
-
 use anyhow::Result;
 use serde_json::Value;
 
 use super::send::SendArgs;
 use super::{preview, screen};
 use crate::client::Client;
-use crate::output;
+use crate::input;
 
 /// Number of messages from which a mistake is costly.
 const ASK_FROM: u64 = 100;
@@ -21,9 +19,7 @@ pub(super) async fn is_wanted(
     json: bool,
 ) -> Result<bool> {
     let rows = batch["taken"].as_u64().unwrap_or(0);
-    let has_person =
-        io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal();
-    if args.yes || json || !has_person || rows < ASK_FROM {
+    if args.yes || json || !input::has_person() || rows < ASK_FROM {
         return Ok(true);
     }
     // A pipe cannot be read again, and a list may be too large for a preview.
@@ -40,9 +36,5 @@ pub(super) async fn is_wanted(
         Some(preview) => preview::print(preview)?,
         None => screen::print(batch, false)?,
     }
-    output::print(&format!("\nSend {rows} messages? [y/N] "))?;
-    io::Write::flush(&mut io::stdout())?;
-    let mut answer = String::new();
-    io::stdin().read_line(&mut answer)?;
-    Ok(["y", "yes"].contains(&answer.trim().to_lowercase().as_str()))
+    input::confirm(&format!("\nSend {rows} messages?"))
 }

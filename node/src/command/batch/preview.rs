@@ -115,8 +115,7 @@ fn rows(preview: &Value) -> String {
     };
     let samples = preview["samples"].as_array().into_iter().flatten();
     let mut text: String = samples.map(sample).collect();
-    let refused = preview["refused"].as_array().into_iter().flatten();
-    let refused: String = refused.map(send::refusal).collect();
+    let refused = send::refusals(preview["refused"].as_array().map_or(&[], Vec::as_slice));
     if !refused.is_empty() {
         text.push_str(&format!("\nRows that would be refused:\n{refused}"));
     }

@@ -12,6 +12,7 @@ use crate::clock::SystemClock;
 use crate::command::UNSETTLED;
 use crate::output;
 use crate::progress::Progress;
+use crate::signals::EXIT_AT_ONCE;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -23,6 +24,17 @@ const MAX_FAILURES: u32 = 60;
 /// # Errors
 /// Also if the batch has paused by itself, or if all its messages have failed.
 pub(super) async fn follow(client: &Client, id: u64, json: bool) -> Result<()> {
+    tokio::select! {
+        ended = watch(client, id, json) => ended,
+        Ok(()) = tokio::signal::ctrl_c() => {
+            eprintln!("\nBatch {id} goes on.\n  To pause it: zajil batch pause {id}");
+            eprintln!("  To follow it: zajil batch show {id} --follow");
+            std::process::exit(EXIT_AT_ONCE)
+        }
+    }
+}
+
+async fn watch(client: &Client, id: u64, json: bool) -> Result<()> {
     let mut progress = Progress::new(Some(0), "messages settled");
     let mut silent = 0;
     let batch = loop {

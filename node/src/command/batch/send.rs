@@ -12,14 +12,14 @@ use zajil_lists::{ListOptions, NATIONAL_NUMBERS, empty_values_warning};
 
 use super::rules::{RuleOptions, TimeOptions};
 use super::{audience, confirm, post, preview, progress, read, screen};
-use crate::client::Client;
+use crate::client::{Client, with_options};
 use crate::command::contact::group;
 use crate::command::instance::pair;
 use crate::command::list_file::upload::upload_block;
 use crate::command::list_file::{HiddenRows, RecipientFile};
 use crate::command::media::choice::{Choice, KINDS};
 use crate::command::{duration, explain_instances};
-use crate::exit::UsageError;
+use crate::exit::{Failure, UsageError};
 use crate::progress::Progress;
 use crate::{input, output};
 
@@ -178,7 +178,18 @@ async fn fill(client: &Client, args: &SendArgs) -> Result<(u64, Option<Value>)> 
         }
     };
     let refusals = match list {
-        Some((rows, path)) => upload(client, &format!("/batches/{id}/{path}"), rows).await?,
+        Some((rows, path)) => {
+            let uploaded = upload(client, &format!("/batches/{id}/{path}"), rows).await;
+            // A list that does not fit the text leaves no empty draft behind.
+            let is_refused = uploaded
+                .as_ref()
+                .is_err_and(|it| Failure::of(it) == Failure::Refused);
+            if is_refused && request.is_some() && read(client, id).await?["rows_received"] == 0 {
+                post(client, id, "cancel").await?;
+                eprintln!("cancelled the empty batch {id}");
+            }
+            uploaded?
+        }
         None => audience::copy(client, id, group.context("name a file or a group")?).await?,
     };
     print_refused_rows(id, &read(client, id).await?, &refusals);
@@ -314,19 +325,33 @@ fn print_refused_rows(id: u64, batch: &Value, first: &[Value]) {
         return;
     };
     eprintln!("warning: {refused} of {rows} rows are refused:");
-    eprint!("{}", first.iter().map(refusal).collect::<String>());
+    eprint!("{}", refusals(first));
     eprintln!("All of them: zajil batch report {id} --refused");
 }
 
-/// Formats the reasons why a row was refused, one line each.
-pub(super) fn refusal(row: &Value) -> String {
-    let line = match &row["line"] {
-        Value::Null => format!("row {} (counted from 0)", row["row"]),
-        line => format!("line {line}"),
-    };
-    let faults = row["errors"].as_object().into_iter().flatten();
-    faults
-        .map(|(_, faults)| format!("  {line}: {}\n", output::format_value(faults, "")))
+/// Formats each reason for refusals once, with the lines and phone numbers of its rows.
+pub(super) fn refusals(rows: &[Value]) -> String {
+    let mut causes: Vec<(String, Vec<String>)> = Vec::new();
+    for row in rows {
+        let mut place = match &row["line"] {
+            Value::Null => format!("row {} (counted from 0)", row["row"]),
+            line => format!("line {line}"),
+        };
+        let value = output::format_value(row, "/recipient");
+        if !value.is_empty() {
+            place.push_str(&format!(" ({value})"));
+        }
+        for (_, faults) in row["errors"].as_object().into_iter().flatten() {
+            let cause = with_options(&output::format_value(faults, ""));
+            match causes.iter_mut().find(|(known, _)| *known == cause) {
+                Some((_, places)) => places.push(place.clone()),
+                None => causes.push((cause, vec![place.clone()])),
+            }
+        }
+    }
+    causes
+        .iter()
+        .map(|(cause, places)| format!("  {cause}\n    {}\n", places.join(", ")))
         .collect()
 }
 

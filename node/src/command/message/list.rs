@@ -12,13 +12,14 @@ use crate::clock::SystemClock;
 use crate::command::{duration, explain_instances, id, utc_day};
 use crate::output::{self, Column};
 
-const COLUMNS: [Column; 6] = [
+const COLUMNS: [Column; 7] = [
     ("id", "/id"),
     ("recipient", "/recipient_number"),
     ("type", "/message_type"),
     ("status", "/status"),
     ("instance", "/instance/name"),
     ("created", "/created_at"),
+    ("reason", "/error/message"),
 ];
 
 /// Options of `zajil message list`.

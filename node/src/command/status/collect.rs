@@ -195,8 +195,8 @@ fn problems(instance: &Value) -> Vec<String> {
     if !reason.is_empty() {
         problems.push(reason);
     }
-    for state in ["paused", "held"] {
-        if instance[state] == true {
+    for (field, state) in [("paused", "paused"), ("held", "account suspended")] {
+        if instance[field] == true {
             problems.push(state.to_owned());
         }
     }

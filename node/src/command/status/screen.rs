@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::{InstanceLine, Overview};
 use crate::command::webhook;
-use crate::output::{self, Column};
+use crate::output::{self, Column, pace};
 
 const SUMMARY: [Column; 5] = [
     ("ready", "/ready"),
@@ -75,16 +75,6 @@ fn row(line: &InstanceLine) -> serde_json::Result<Value> {
     let mut row = serde_json::to_value(line)?;
     row["pace"] = json!(line.rate_now.map(pace));
     Ok(row)
-}
-
-/// Formats a rate in the unit in which it is at least one.
-fn pace(per_second: f64) -> String {
-    let (rate, unit) = match per_second {
-        rate if rate >= 1.0 || rate <= 0.0 => (rate, "s"),
-        rate if rate * 60.0 >= 1.0 => (rate * 60.0, "min"),
-        rate => (rate * 3_600.0, "h"),
-    };
-    format!("{}/{unit}", (rate * 10.0).round() / 10.0)
 }
 
 #[cfg(test)]

@@ -337,7 +337,15 @@ pub const SETTINGS: &[Setting] = &[
         "log.format",
         ValueKind::Choice(&["auto", "text", "json"]),
         "auto",
-        "Format of log lines. `auto` writes text to a terminal and JSON elsewhere.",
+        "Format of log lines. `auto` writes text to a terminal and JSON elsewhere. With `json`, \
+         a node writes nothing but JSON, also to standard output.",
+    ),
+    setting(
+        "log.access",
+        ValueKind::Choice(&["off", "on"]),
+        "off",
+        "Whether each request gets a log line, with its id, route, status and duration, and without \
+         personal data.",
     ),
     setting(
         "client.url",

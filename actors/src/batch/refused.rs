@@ -1,0 +1,116 @@
+//! Reads and deletes the rows that uploads have refused. They have the cells of the list, so they are
+//! personal data, and live as long as messages.
+
+use zajil_model::address::Address;
+use zajil_model::id::{AccountId, BatchId};
+use zajil_model::time::Timestamp;
+use zajil_storage::{StoreError, Table};
+
+use super::store::{BATCHES, REFUSED};
+use super::{BatchError, BatchRecord, Batches, RefusedRow};
+use crate::rows::{SCAN_ROWS, Scan, TypedTable};
+
+/// The newest batch of an account whose refused rows are deleted.
+const EXPIRED: TypedTable<AccountId, (), BatchId> =
+    TypedTable::plain(Table::Meta, "last batch without refused rows").prefixed("refused");
+
+impl Batches {
+    /// Returns refused rows in order, starting after the row `after`, and none only at their end.
+    pub async fn refused(
+        &self,
+        account: AccountId,
+        id: BatchId,
+        after: Option<u64>,
+        limit: usize,
+    ) -> Result<Vec<RefusedRow>, BatchError> {
+        Ok(self
+            .refused_in(&self.record(account, id).await?, after, limit)
+            .await?)
+    }
+
+    /// Returns the refused rows that name a person. They have no index, so this reads all.
+    pub async fn refused_of(
+        &self,
+        account: AccountId,
+        person: &[Address],
+    ) -> Result<Vec<(BatchId, RefusedRow)>, StoreError> {
+        let keys: Vec<_> = person.iter().map(Address::opt_out_key).collect();
+        let (mut scan, mut found) = (self.unexpired(account).await?, Vec::new());
+        while let Some(batches) = scan.next(self.store(), SCAN_ROWS).await? {
+            for batch in batches {
+                let (batch, mut after) = (batch.value()?, None);
+                while let rows = self.refused_in(&batch, after, SCAN_ROWS).await?
+                    && let Some(last) = rows.last()
+                {
+                    after = Some(last.row);
+                    let own = rows
+                        .into_iter()
+                        .filter(|row| names(&batch, row, |it| keys.contains(&it.opt_out_key())));
+                    found.extend(own.map(|row| (batch.id, row)));
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    pub(crate) async fn delete_refused_before(
+        &self,
+        account: AccountId,
+        oldest_kept: Timestamp,
+    ) -> Result<(), StoreError> {
+        let mut scan = self.unexpired(account).await?;
+        while let Some(row) = scan
+            .next(self.store(), 1)
+            .await?
+            .and_then(|mut rows| rows.pop())
+            && let batch = row.value()?
+            && batch.life.created_at < oldest_kept
+        {
+            REFUSED.delete_partition(self.store(), batch.id).await?;
+            EXPIRED
+                .row(account, ())
+                .set(self.store(), &batch.id)
+                .await?;
+        }
+        Ok(())
+    }
+
+    async fn unexpired(
+        &self,
+        account: AccountId,
+    ) -> Result<Scan<BatchId, BatchRecord>, StoreError> {
+        let last = EXPIRED.row(account, ()).get(self.store()).await?;
+        Ok(BATCHES.scan(account).after(last))
+    }
+
+    async fn refused_in(
+        &self,
+        batch: &BatchRecord,
+        after: Option<u64>,
+        limit: usize,
+    ) -> Result<Vec<RefusedRow>, StoreError> {
+        let (set, at) = (
+            self.0.ports.opt_outs.suppressions(batch.account).await?,
+            batch.life.created_at,
+        );
+        let (mut scan, mut found) = (REFUSED.scan(batch.id).after(after), Vec::new());
+        while found.is_empty()
+            && let Some(rows) = scan.next(self.store(), limit).await?
+        {
+            found = rows
+                .iter()
+                .map(|row| row.value())
+                .collect::<Result<_, _>>()?;
+            if set.has_erasure_since(at) {
+                found.retain(|row| !names(batch, row, |it| set.is_erased(it, at)));
+            }
+        }
+        Ok(found)
+    }
+}
+
+/// Looks at all cells, because a row is often refused for being shifted by a column.
+fn names(batch: &BatchRecord, row: &RefusedRow, is_person: impl Fn(&Address) -> bool) -> bool {
+    let mut cells = row.source.fields.iter().chain(&row.source.cells);
+    cells.any(|(_, text)| Address::read_chat(text, batch.country).is_ok_and(|it| is_person(&it)))
+}

@@ -1,0 +1,240 @@
+//! Users of an account: creation, changes, and hashing of passwords.
+
+use argon2::Argon2;
+use argon2::password_hash::phc::PasswordHash;
+use argon2::password_hash::{PasswordHasher, PasswordVerifier};
+use zajil_model::id::{AccountId, UserId};
+use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
+
+use super::accounts::MAX_NAME;
+use super::records::User;
+use super::{Directory, DirectoryError, Role, check_length};
+use crate::rows::{Change, TypedTable};
+
+pub(super) const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(Table::Users, "user");
+pub(super) const EMAILS: TypedTable<String, (), (AccountId, UserId)> =
+    TypedTable::plain(Table::UniqueNames, "email").prefixed("email\0");
+
+/// Minimum length of a password, in characters.
+pub(super) const MIN_PASSWORD: usize = 8;
+
+/// Maximum length of a password, in characters, because hashing reads all of it.
+pub(super) const MAX_PASSWORD: usize = 1_024;
+
+/// Maximum length of an email address, in characters (RFC 5321).
+pub(super) const MAX_EMAIL: usize = 254;
+
+/// Maximum number of users of an account, because one page lists all of them.
+const MAX_USERS: usize = 1_000;
+
+/// `None` keeps a value.
+#[derive(Clone, Copy, Default)]
+pub struct UserChange<'a> {
+    pub name: Option<&'a str>,
+    pub role: Option<Role>,
+    pub disabled: Option<bool>,
+    pub password: Option<&'a str>,
+}
+
+impl std::fmt::Debug for UserChange<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("UserChange").finish_non_exhaustive()
+    }
+}
+
+pub(super) fn user_rows(user: &User) -> [RowWrite; 2] {
+    let email = EMAILS.row(user.email.clone(), ());
+    [
+        email.insert(&(user.account, user.id)),
+        USERS.row(user.account, user.id).insert(user),
+    ]
+}
+
+/// Normalizes an email address for comparisons: lower case, without surrounding spaces.
+pub(super) fn normal_email(email: &str) -> String {
+    email.trim().to_lowercase()
+}
+
+/// Checks the fields of a new user, and returns an error for each invalid field. `name` is `None`
+/// if the caller gave none. Does not check whether the email is already in use.
+pub fn check_user(email: &str, name: Option<&str>, password: &str) -> Vec<DirectoryError> {
+    let checks = [
+        check_email(&normal_email(email)),
+        name.map_or(Ok(()), |name| check_length("name", name, 1, MAX_NAME)),
+        check_length("password", password, MIN_PASSWORD, MAX_PASSWORD),
+    ];
+    checks.into_iter().filter_map(Result::err).collect()
+}
+
+fn check_email(email: &str) -> Result<(), DirectoryError> {
+    check_length("email", email, 3, MAX_EMAIL)?;
+    if email.contains('@') && !email.contains(char::is_whitespace) {
+        return Ok(());
+    }
+    Err(DirectoryError::Field {
+        field: "email",
+        message: "The email field must be a valid email address.".to_owned(),
+    })
+}
+
+impl Directory {
+    /// Creates a user. The email is unique in the whole store.
+    ///
+    /// # Errors
+    /// `Field` if a value is invalid or the email is taken, `NotFound` if the account does not
+    /// exist.
+    pub async fn create_user(
+        &self,
+        account: AccountId,
+        email: &str,
+        name: &str,
+        password: &str,
+        role: Role,
+    ) -> Result<User, DirectoryError> {
+        if let Some(error) = check_user(email, Some(name), password).into_iter().next() {
+            return Err(error);
+        }
+        if self.account(account).await?.is_none() {
+            return Err(DirectoryError::NotFound("account"));
+        }
+        if self.users(account).await?.len() >= MAX_USERS {
+            let message = format!("An account has at most {MAX_USERS} users. Remove some first.");
+            return Err(DirectoryError::Field {
+                field: "email",
+                message,
+            });
+        }
+        let user = User {
+            id: self.inner.ids.allocate().await?,
+            account,
+            email: normal_email(email),
+            name: name.to_owned(),
+            password_hash: self.hash_password(password).await?,
+            created_at: self.now(),
+            role,
+            disabled: false,
+            generation: 0,
+        };
+        match self.store().write(user_rows(&user).into()).await? {
+            WriteResult::Applied => Ok(user),
+            WriteResult::Conflict { .. } => Err(DirectoryError::taken("email")),
+        }
+    }
+
+    /// # Errors
+    /// An error of the store.
+    pub async fn user(
+        &self,
+        account: AccountId,
+        id: UserId,
+    ) -> Result<Option<User>, DirectoryError> {
+        Ok(USERS.row(account, id).get(self.store()).await?)
+    }
+
+    /// Returns the users of an account, oldest first.
+    ///
+    /// # Errors
+    /// An error of the store.
+    pub async fn users(&self, account: AccountId) -> Result<Vec<User>, DirectoryError> {
+        Ok(USERS.scan(account).all(self.store()).await?)
+    }
+
+    /// Changes a user. A new password and a disabling end their sessions.
+    pub async fn change_user(
+        &self,
+        account: AccountId,
+        id: UserId,
+        change: UserChange<'_>,
+    ) -> Result<User, DirectoryError> {
+        if let Some(name) = change.name {
+            check_length("name", name, 1, MAX_NAME)?;
+        }
+        let mut hash = None;
+        if let Some(password) = change.password {
+            check_length("password", password, MIN_PASSWORD, MAX_PASSWORD)?;
+            hash = Some(self.hash_password(password).await?);
+        }
+        let put = |user: &mut User| {
+            if let Some(name) = change.name {
+                name.clone_into(&mut user.name);
+            }
+            if let Some(hash) = &hash {
+                user.password_hash.clone_from(hash);
+            }
+            user.role = change.role.unwrap_or(user.role);
+            user.disabled = change.disabled.unwrap_or(user.disabled);
+            user.generation += u64::from(hash.is_some() || user.disabled);
+            Ok::<_, DirectoryError>(Change::Put(Vec::new()))
+        };
+        Ok(USERS.row(account, id).update(self.store(), put).await?.1)
+    }
+
+    /// Removes a user with their sessions, and frees their email address.
+    pub async fn remove_user(
+        &self,
+        account: AccountId,
+        id: UserId,
+    ) -> Result<User, DirectoryError> {
+        let delete = |user: &mut User| {
+            Ok::<_, DirectoryError>(Change::Delete(vec![
+                EMAILS.row(user.email.clone(), ()).delete(),
+            ]))
+        };
+        let (user, _) = USERS.row(account, id).update(self.store(), delete).await?;
+        let sessions = self.ended_sessions(id, 0).await?;
+        if !sessions.is_empty() {
+            self.store().write(sessions).await?;
+        }
+        Ok(user)
+    }
+
+    /// Returns the argon2id hash of a password. Runs on a thread for blocking work.
+    pub(super) async fn hash_password(&self, password: &str) -> Result<String, DirectoryError> {
+        let password = password.to_owned();
+        self.hashing(move || {
+            let hash = Argon2::default()
+                .hash_password(password.as_bytes())
+                .map_err(|error| failed("hash a password", &error))?;
+            Ok(hash.to_string())
+        })
+        .await
+    }
+
+    /// Whether a password matches a hash. Runs on a thread for blocking work.
+    pub(super) async fn verify_password(
+        &self,
+        password: &str,
+        hash: String,
+    ) -> Result<bool, DirectoryError> {
+        let password = password.to_owned();
+        self.hashing(move || {
+            let hash =
+                PasswordHash::new(&hash).map_err(|error| failed("read a password hash", &error))?;
+            Ok(Argon2::default()
+                .verify_password(password.as_bytes(), &hash)
+                .is_ok())
+        })
+        .await
+    }
+
+    async fn hashing<T: Send + 'static>(
+        &self,
+        work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
+    ) -> Result<T, DirectoryError> {
+        let _turn = self
+            .inner
+            .logins
+            .acquire_hash_slot()
+            .await
+            .ok_or(DirectoryError::Busy)?;
+        let done = self.inner.tracker.spawn_blocking(work).await;
+        Ok(done.map_err(|error| failed("hash a password", &error))??)
+    }
+}
+
+fn failed(operation: &'static str, error: &dyn std::fmt::Display) -> StoreError {
+    StoreError::Io {
+        operation,
+        reason: error.to_string(),
+    }
+}

@@ -1,0 +1,29 @@
+//! Erases people, and protects them after a restore.
+//!
+//! An erasure is stored and told to all nodes like an opt-out. From then on, it hides and stops the
+//! messages to the person. What is stored in rows is deleted afterwards.
+
+mod erase;
+mod messages;
+mod restore;
+mod scrub;
+
+use std::sync::Arc;
+
+pub use erase::Erased;
+pub use restore::{CarriedOver, Waiting};
+
+use crate::directory::Directory;
+use crate::instance::Instances;
+use crate::media::MediaLibrary;
+use crate::opt_outs::OptOuts;
+use crate::runtime::context::NodeContext;
+
+#[derive(Clone, Debug)]
+pub struct People {
+    pub(crate) node: Arc<NodeContext>,
+    pub(crate) directory: Directory,
+    pub(crate) instances: Instances,
+    pub(crate) media: MediaLibrary,
+    pub(crate) opt_outs: OptOuts,
+}

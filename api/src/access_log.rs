@@ -1,0 +1,39 @@
+//! The access log: one line for each request. It names the route and not the URL, which may contain a
+//! phone number, and it leaves out the address of the client.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::Response;
+use http::Method;
+use tracing::Level;
+
+use crate::auth::Caller;
+use crate::middleware::{REQUEST_ID, error_code};
+
+/// Target of the lines, by which the filter of the log turns them on.
+pub const ACCESS_LOG: &str = "access";
+
+/// Lets the line of a response name its caller.
+pub(crate) fn naming(mut response: Response, caller: Arc<Caller>) -> Response {
+    if tracing::enabled!(target: ACCESS_LOG, Level::INFO) {
+        response.extensions_mut().insert(caller);
+    }
+    response
+}
+
+pub(crate) fn write(method: &Method, route: &str, response: &Response, took: Duration) {
+    let caller = || response.extensions().get::<Arc<Caller>>();
+    tracing::info!(
+        target: ACCESS_LOG,
+        request_id = response.headers().get(REQUEST_ID).and_then(|id| id.to_str().ok()),
+        method = crate::metrics::method_label(method),
+        route,
+        status = response.status().as_u16(),
+        error_code = error_code(response),
+        duration_ms = took.as_micros() as f64 / 1e3,
+        account = caller().map(|caller| caller.account.get()),
+        actor = caller().map(|caller| caller.actor()),
+        "request"
+    );
+}

@@ -44,7 +44,7 @@ impl World {
 
     async fn store_secrets(&self) {
         let sent = self.send(vec![text(SARA, SECRETS[0])]).await;
-        self.wait_for_status(sent.first, Status::Read).await;
+        self.wait_for_status(sent.first, Status::Sent).await;
         self.sara_writes(SECRETS[1]).await;
         let contact = NewContact {
             phone: phone(SARA),
@@ -113,7 +113,7 @@ async fn later_messages_are_sent_and_kept_also_after_a_restart() {
         .unwrap();
     let new = world.send(vec![text(SARA, "new")]).await.first;
 
-    world.wait_for_status(new, Status::Read).await;
+    world.wait_for_status(new, Status::Sent).await;
     let shown = world.engine.queries().messages(&[old, new]).await.unwrap();
     assert_eq!((shown[0].is_some(), shown[1].is_some()), (false, true));
     assert_eq!(
@@ -177,7 +177,7 @@ async fn no_file_has_the_person_after_the_stated_time() {
     for seconds in (0..=(RETENTION + GONE_AFTER_RETENTION).as_secs()).step_by(86_400) {
         clock.set_ahead_by(seconds.cast_signed());
         let id = *other.insert(world.send(vec![text("+966509999999", "Hi")]).await.first);
-        world.wait_for_status(id, Status::Read).await;
+        world.wait_for_status(id, Status::Sent).await;
         world
             .engine
             .delete_old_events(world.clock.now(), RETENTION)

@@ -142,7 +142,7 @@ pub(crate) async fn create(
         .message("User created successfully"))
 }
 
-/// Changes, disables or enables a user, or resets their password.
+/// Changes or disables a user, or resets their password.
 ///
 /// Of yourself, you can change only the name here.
 #[utoipa::path(

@@ -150,10 +150,14 @@ fn examples<'d>(document: &'d Value, operation: &'d Value) -> Vec<(&'d String, S
     examples.collect()
 }
 
-/// Operations whose examples are not sent. `login` needs the password that the first start of a
-/// node shows. The others would post events to the URL of the example webhook, which belongs to
-/// somebody else.
-const NOT_SENT: [&str; 3] = ["login", "resend_webhook_events", "test_webhook"];
+/// Operations whose examples are not sent. The first two need the password of a user. The others
+/// would post events to the URL of the example webhook, which belongs to somebody else.
+const NOT_SENT: [&str; 4] = [
+    "login",
+    "change_password",
+    "resend_webhook_events",
+    "test_webhook",
+];
 
 /// Id of a file in the example of a message. The test replaces it by the id of an uploaded file.
 const EXAMPLE_FILE: &str = "\"media_id\":12345";

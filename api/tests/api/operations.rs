@@ -122,10 +122,11 @@ async fn progress_of_batches_has_its_own_page() {
 
     let id = batch.trim_start_matches("/batches/");
     let labels = format!("id=\"{id}\",name=\"Eid\"");
+    let account = format!("account=\"{}\"", server.account);
     for line in [
-        format!("zajil_batch_state{{{labels},state=\"draft\"}} 1"),
-        format!("zajil_batch_messages{{{labels},status=\"pending\"}} 1"),
-        format!("zajil_batch_rate{{{labels}}} 0"),
+        format!("zajil_batch_state{{{labels},state=\"draft\",{account}}} 1"),
+        format!("zajil_batch_messages{{{labels},status=\"pending\",{account}}} 1"),
+        format!("zajil_batch_rate{{{labels},{account}}} 0"),
     ] {
         assert!(page.text.contains(&line), "{line}: {}", page.text);
     }
@@ -143,9 +144,9 @@ async fn requests_are_counted_by_key() {
     }
     let page = ask(&server, "GET", "/metrics/keys", "", Value::Null).await;
 
-    let labels = format!("id=\"{}\",name=\"small\",account=", small["id"]);
+    let labels = format!("id=\"{}\",name=\"small\"", small["id"]);
     let line = |outcome: &str| {
-        let end = format!(",outcome=\"{outcome}\"}} ");
+        let end = format!(",outcome=\"{outcome}\",account=\"{}\"}} ", server.account);
         let mut lines = page.text.lines().filter(|line| line.contains(&labels));
         let found = lines.find_map(|line| line.split_once(&end));
         found.map(|(_, count)| count.to_owned())

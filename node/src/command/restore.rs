@@ -151,8 +151,8 @@ async fn release(
     }
     let columns = [
         ("settled", "/settled"),
-        ("messages to send", "/waiting/messages"),
-        ("people who get them", "/waiting/people"),
+        ("to send", "/waiting/messages"),
+        ("people", "/waiting/people"),
         ("on hold", "/held"),
     ];
     Ok(output::print_record(&state, &columns, target.json)?)

@@ -134,7 +134,7 @@ mod tests {
         });
 
         let expected = "\nTo +966501234567:\nHi Sara\n\nRows that would be refused:\n  \
-                        line 3: It is too short.\n";
+                        It is too short.\n    line 3\n";
         assert_eq!(rows(&preview), expected);
     }
 

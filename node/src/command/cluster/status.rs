@@ -88,14 +88,17 @@ mod tests {
         });
 
         assert!(notes(&well).is_empty());
+        let mut notes = notes(&ill);
+        let trouble = notes.pop().unwrap();
+        assert!(trouble.starts_with("problem at 2027-01-15 08:00:00 UTC ("));
+        assert!(trouble.ends_with("): a take failed"));
         assert_eq!(
-            notes(&ill),
+            notes,
             [
                 "12 shards are moving",
                 "3 shards have no owner",
                 "1 nodes seem dead; waiting one more lease, because this node may itself be cut off",
                 "not ready: the clock is off",
-                "problem at 2027-01-15T08:00:00.000000Z: a take failed",
             ]
         );
     }

@@ -286,11 +286,8 @@ mod tests {
             "holds": [{ "scope": "marketing", "until": "2027-01-15T08:00:00.000000Z" }],
         });
 
-        let expected = [
-            "logged out",
-            "paused",
-            "restricted (marketing) until 2027-01-15T08:00:00.000000Z",
-        ];
-        assert_eq!(problems(&instance), expected);
+        let problems = problems(&instance);
+        assert_eq!(problems[..2], ["logged out", "paused"]);
+        assert!(problems[2].starts_with("restricted (marketing) until 2027-01-15 08:00:00 UTC ("));
     }
 }

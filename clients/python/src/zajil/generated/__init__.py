@@ -85,6 +85,8 @@ __all__ = [
     "Done",
     "Duplicates",
     "EditChannelTemplate",
+    "Erasure",
+    "ErasureResponse",
     "ErrorCode",
     "EventType",
     "FailedRows",
@@ -161,7 +163,11 @@ __all__ = [
     "Permission",
     "PersonDetail",
     "PersonDetailResponse",
+    "PersonExport",
+    "PersonExportResponse",
     "PersonMessage",
+    "PersonRequest",
+    "PersonRow",
     "Poll",
     "Pong",
     "Preview",
@@ -326,6 +332,8 @@ from zajil.generated.models.disabled_reason import DisabledReason as DisabledRea
 from zajil.generated.models.done import Done as Done
 from zajil.generated.models.duplicates import Duplicates as Duplicates
 from zajil.generated.models.edit_channel_template import EditChannelTemplate as EditChannelTemplate
+from zajil.generated.models.erasure import Erasure as Erasure
+from zajil.generated.models.erasure_response import ErasureResponse as ErasureResponse
 from zajil.generated.models.error_code import ErrorCode as ErrorCode
 from zajil.generated.models.event_type import EventType as EventType
 from zajil.generated.models.failed_rows import FailedRows as FailedRows
@@ -402,7 +410,11 @@ from zajil.generated.models.paused_by import PausedBy as PausedBy
 from zajil.generated.models.permission import Permission as Permission
 from zajil.generated.models.person_detail import PersonDetail as PersonDetail
 from zajil.generated.models.person_detail_response import PersonDetailResponse as PersonDetailResponse
+from zajil.generated.models.person_export import PersonExport as PersonExport
+from zajil.generated.models.person_export_response import PersonExportResponse as PersonExportResponse
 from zajil.generated.models.person_message import PersonMessage as PersonMessage
+from zajil.generated.models.person_request import PersonRequest as PersonRequest
+from zajil.generated.models.person_row import PersonRow as PersonRow
 from zajil.generated.models.poll import Poll as Poll
 from zajil.generated.models.pong import Pong as Pong
 from zajil.generated.models.preview import Preview as Preview

@@ -2662,6 +2662,32 @@ class AsyncPeopleResource:
         self._resource = resource
         self._threads = threads
 
+    async def erase_person(
+        self,
+        address: str,
+        country: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ErasureResponse:
+        'Erases a person.'
+        return await self._threads.wrap(self._resource.erase_person)(address=address, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    async def export_person(
+        self,
+        address: str,
+        country: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PersonExportResponse:
+        'Exports all that the account holds about a person.'
+        return await self._threads.wrap(self._resource.export_person)(address=address, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
     async def get_person(
         self,
         address: str,

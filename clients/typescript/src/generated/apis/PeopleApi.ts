@@ -4,9 +4,33 @@
 
 import * as runtime from '../runtime.js';
 import type {
+    ErasureResponse,
     Failure,
     PersonDetailResponse,
+    PersonExportResponse,
 } from '../models/index.js';
+
+export interface ErasePersonRequest {
+    /**
+     * Phone number, with or without its +, or user id
+     */
+    address: string;
+    /**
+     * Country (ISO 3166) of a phone number without a country code. Default: the account's country
+     */
+    country?: string;
+}
+
+export interface ExportPersonRequest {
+    /**
+     * Phone number, with or without its +, or user id
+     */
+    address: string;
+    /**
+     * Country (ISO 3166) of a phone number without a country code. Default: the account's country
+     */
+    country?: string;
+}
 
 export interface GetPersonRequest {
     /**
@@ -31,6 +55,116 @@ export interface GetPersonRequest {
  * 
  */
 export class PeopleApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for erasePerson without sending the request
+     */
+    async erasePersonRequestOpts(requestParameters: ErasePersonRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['address'] == null) {
+            throw new runtime.RequiredError(
+                'address',
+                'Required parameter "address" was null or undefined when calling erasePerson().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        if (requestParameters['country'] != null) {
+            queryParameters['country'] = requestParameters['country'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/people/{address}`;
+        urlPath = urlPath.replace('{address}', encodeURIComponent(String(requestParameters['address'])));
+
+        return {
+            path: urlPath,
+            method: 'DELETE',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.
+     * Erases a person.
+     */
+    async erasePersonRaw(requestParameters: ErasePersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ErasureResponse>> {
+        const requestOptions = await this.erasePersonRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Cancels their waiting messages, and removes their messages, files, contact and rows from all responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.
+     * Erases a person.
+     */
+    async erasePerson(requestParameters: ErasePersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ErasureResponse> {
+        const response = await this.erasePersonRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for exportPerson without sending the request
+     */
+    async exportPersonRequestOpts(requestParameters: ExportPersonRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['address'] == null) {
+            throw new runtime.RequiredError(
+                'address',
+                'Required parameter "address" was null or undefined when calling exportPerson().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        if (requestParameters['country'] != null) {
+            queryParameters['country'] = requestParameters['country'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/people/{address}/export`;
+        urlPath = urlPath.replace('{address}', encodeURIComponent(String(requestParameters['address'])));
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * An API key needs `manage_contacts` and `read_messages`, for all instances.
+     * Exports all that the account holds about a person.
+     */
+    async exportPersonRaw(requestParameters: ExportPersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<PersonExportResponse>> {
+        const requestOptions = await this.exportPersonRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * An API key needs `manage_contacts` and `read_messages`, for all instances.
+     * Exports all that the account holds about a person.
+     */
+    async exportPerson(requestParameters: ExportPersonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<PersonExportResponse> {
+        const response = await this.exportPersonRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for getPerson without sending the request

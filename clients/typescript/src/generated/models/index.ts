@@ -840,7 +840,7 @@ export interface Change {
      */
     reason?: ChangeReason | null;
     /**
-     * Phone number or user id of the recipient who opted out.
+     * Phone number or user id of the recipient who opted out, unless they were erased since.
      */
     recipient?: string | null;
     /**
@@ -1698,6 +1698,64 @@ export interface EditChannelTemplate {
 }
 
 
+/**
+ * What an erasure has removed.
+ * @export
+ * @interface Erasure
+ */
+export interface Erasure {
+    /**
+     * Those of them that were waiting.
+     */
+    cancelled: number;
+    /**
+     * Contacts with their phone number.
+     */
+    contacts: number;
+    /**
+     * Everything up to this time is erased.
+     */
+    erased_at: string;
+    /**
+     * Messages from the person.
+     */
+    inbound: number;
+    /**
+     * With status 202: the instances and nodes that have not confirmed the erasure yet.
+     */
+    missing: Array<string>;
+    /**
+     * Whether an opt-out is in force. Without one, new messages reach the person.
+     */
+    opted_out: boolean;
+    /**
+     * Messages to the person.
+     */
+    outbound: number;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface ErasureResponse
+ */
+export interface ErasureResponse {
+    /**
+     * 
+     */
+    data: Erasure;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
 
 /**
  * 
@@ -2380,6 +2438,11 @@ export interface Instance {
      */
     phone_number?: string | null;
     /**
+     * What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of
+     * each hold. Earlier versions do not return it.
+     */
+    problems?: Array<string>;
+    /**
      * Each `kind` among the `channel_warnings` of the instance. Earlier versions do not return it.
      */
     warning_kinds?: Array<string>;
@@ -2417,7 +2480,7 @@ export interface InstanceDetail {
      */
     first_contacts?: FirstContacts | null;
     /**
-     * `true` after a restore, until an operator releases the node. Until then, nothing is sent.
+     * Whether nothing is sent because the account is suspended.
      */
     held: boolean;
     /**
@@ -2848,6 +2911,10 @@ export interface Message {
      * Time at which the message was accepted.
      */
     created_at: string;
+    /**
+     * Why the message has failed.
+     */
+    error?: MessageFailure | null;
     /**
      * Id of the message.
      */
@@ -3859,6 +3926,60 @@ export interface PersonDetailResponse {
     warnings?: Array<string> | null;
 }
 /**
+ * All that the account holds about a person.
+ * @export
+ * @interface PersonExport
+ */
+export interface PersonExport {
+    /**
+     * The address that you asked for, and those that WhatsApp has reported together with it.
+     */
+    addresses: Array<string>;
+    /**
+     * Contacts with their phone number.
+     */
+    contacts: Array<Contact>;
+    /**
+     * Messages from the person, newest first. Their files are at `media.url`.
+     */
+    inbound: Array<Inbound>;
+    /**
+     * Messages to each address, newest first.
+     */
+    outbound: Array<MessageDetail>;
+    /**
+     * Rows of lists that became no message.
+     */
+    refused_rows: Array<PersonRow>;
+    /**
+     * Opt-outs, opt-ins and erasures.
+     */
+    requests: Array<PersonRequest>;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface PersonExportResponse
+ */
+export interface PersonExportResponse {
+    /**
+     * 
+     */
+    data: PersonExport;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
  * A message to or from a person.
  * @export
  * @interface PersonMessage
@@ -3907,6 +4028,54 @@ export interface PersonMessage {
 }
 
 
+/**
+ * An opt-out, opt-in or erasure.
+ * @export
+ * @interface PersonRequest
+ */
+export interface PersonRequest {
+    /**
+     * Phone number or user id.
+     */
+    address: string;
+    /**
+     * Time of the request.
+     */
+    at: string;
+    /**
+     * `opt_out`, `opt_in` or `erasure`.
+     */
+    kind: string;
+    /**
+     * The reason that you gave.
+     */
+    reason?: string | null;
+    /**
+     * The messages that it concerns.
+     */
+    scope?: OptOutScope | null;
+    /**
+     * Who asked for it.
+     */
+    source: OptOutSource;
+}
+
+
+/**
+ * A refused row of a list.
+ * @export
+ * @interface PersonRow
+ */
+export interface PersonRow {
+    /**
+     * Id of the batch.
+     */
+    batch_id: number;
+    /**
+     * Texts by their column.
+     */
+    cells: { [key: string]: string; };
+}
 /**
  * The accepted poll.
  * @export
@@ -4207,6 +4376,10 @@ export interface RefusedRow {
      * Line of the list on which the row begins, from 1. In a workbook, the row of the worksheet.
      */
     line?: number | null;
+    /**
+     * The cell with the phone number.
+     */
+    recipient?: string | null;
     /**
      * Number of the row, from 0.
      */

@@ -61,6 +61,8 @@ from zajil.generated.models.disabled_reason import DisabledReason
 from zajil.generated.models.done import Done
 from zajil.generated.models.duplicates import Duplicates
 from zajil.generated.models.edit_channel_template import EditChannelTemplate
+from zajil.generated.models.erasure import Erasure
+from zajil.generated.models.erasure_response import ErasureResponse
 from zajil.generated.models.error_code import ErrorCode
 from zajil.generated.models.event_type import EventType
 from zajil.generated.models.failed_rows import FailedRows
@@ -137,7 +139,11 @@ from zajil.generated.models.paused_by import PausedBy
 from zajil.generated.models.permission import Permission
 from zajil.generated.models.person_detail import PersonDetail
 from zajil.generated.models.person_detail_response import PersonDetailResponse
+from zajil.generated.models.person_export import PersonExport
+from zajil.generated.models.person_export_response import PersonExportResponse
 from zajil.generated.models.person_message import PersonMessage
+from zajil.generated.models.person_request import PersonRequest
+from zajil.generated.models.person_row import PersonRow
 from zajil.generated.models.poll import Poll
 from zajil.generated.models.pong import Pong
 from zajil.generated.models.preview import Preview

@@ -26,9 +26,10 @@ class Instance(BaseModel):
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the instance.")
     instance_name: StrictStr = Field(description="Name of the instance.")
     phone_number: Optional[StrictStr] = Field(default=None, description="Phone number in E.164 format, once it is known.")
+    problems: Optional[List[StrictStr]] = Field(default=None, description="What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of each hold. Earlier versions do not return it.")
     warning_kinds: Optional[List[StrictStr]] = Field(default=None, description="Each `kind` among the `channel_warnings` of the instance. Earlier versions do not return it.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["connection_status", "created_at", "id", "instance_name", "phone_number", "warning_kinds"]
+    __properties: ClassVar[List[str]] = ["connection_status", "created_at", "id", "instance_name", "phone_number", "problems", "warning_kinds"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -99,6 +100,7 @@ class Instance(BaseModel):
             "id": obj.get("id"),
             "instance_name": obj.get("instance_name"),
             "phone_number": obj.get("phone_number"),
+            "problems": obj.get("problems"),
             "warning_kinds": obj.get("warning_kinds")
         })
         # store additional fields in additional_properties

@@ -36,7 +36,7 @@ class InstanceDetail(BaseModel):
     created_at: datetime = Field(description="Time at which the instance was created.")
     depth: QueueDepth = Field(description="Number of messages without a final status, by priority.")
     first_contacts: Optional[FirstContacts] = Field(default=None, description="People to whom the instance has written first, if there is a limit for them.")
-    held: StrictBool = Field(description="`true` after a restore, until an operator releases the node. Until then, nothing is sent.")
+    held: StrictBool = Field(description="Whether nothing is sent because the account is suspended.")
     holds: List[Hold] = Field(description="Restrictions: messages that the channel does not accept for a while.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the instance.")
     in_flight: Annotated[int, Field(strict=True, ge=0)] = Field(description="Messages that were passed to the channel, which has not confirmed or refused them yet.")

@@ -13,6 +13,7 @@ from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.instance_name import InstanceName
+from zajil.generated.models.message_failure import MessageFailure
 from zajil.generated.models.message_type import MessageType
 from zajil.generated.models.status import Status
 from typing import Optional, Set
@@ -27,13 +28,14 @@ class Message(BaseModel):
     client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for the message.")
     content: StrictStr = Field(description="Text of the message. For other types, the question, title or emoji.")
     created_at: datetime = Field(description="Time at which the message was accepted.")
+    error: Optional[MessageFailure] = Field(default=None, description="Why the message has failed.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the message.")
     instance: InstanceName = Field(description="Instance that sends the message.")
     message_type: MessageType = Field(description="Type of the message.")
     recipient_number: StrictStr = Field(description="Phone number in E.164 format, or user id.")
     status: Status = Field(description="Status of the message.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["batch_id", "client_ref", "content", "created_at", "id", "instance", "message_type", "recipient_number", "status"]
+    __properties: ClassVar[List[str]] = ["batch_id", "client_ref", "content", "created_at", "error", "id", "instance", "message_type", "recipient_number", "status"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -77,6 +79,9 @@ class Message(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of error
+        if self.error:
+            _dict['error'] = self.error.to_dict()
         # override the default output from pydantic by calling `to_dict()` of instance
         if self.instance:
             _dict['instance'] = self.instance.to_dict()
@@ -95,6 +100,11 @@ class Message(BaseModel):
         if self.client_ref is None and "client_ref" in self.model_fields_set:
             _dict['client_ref'] = None
 
+        # set to None if error (nullable) is None
+        # and model_fields_set contains the field
+        if self.error is None and "error" in self.model_fields_set:
+            _dict['error'] = None
+
         return _dict
 
     @classmethod
@@ -111,6 +121,7 @@ class Message(BaseModel):
             "client_ref": obj.get("client_ref"),
             "content": obj.get("content"),
             "created_at": obj.get("created_at"),
+            "error": MessageFailure.from_dict(obj["error"]) if obj.get("error") is not None else None,
             "id": obj.get("id"),
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "message_type": obj.get("message_type"),

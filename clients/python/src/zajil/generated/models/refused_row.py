@@ -21,9 +21,10 @@ class RefusedRow(BaseModel):
     """ # noqa: E501
     errors: Dict[str, List[StrictStr]] = Field(description="Error messages by field.")
     line: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Line of the list on which the row begins, from 1. In a workbook, the row of the worksheet.")
+    recipient: Optional[StrictStr] = Field(default=None, description="The cell with the phone number.")
     row: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of the row, from 0.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["errors", "line", "row"]
+    __properties: ClassVar[List[str]] = ["errors", "line", "recipient", "row"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -77,6 +78,11 @@ class RefusedRow(BaseModel):
         if self.line is None and "line" in self.model_fields_set:
             _dict['line'] = None
 
+        # set to None if recipient (nullable) is None
+        # and model_fields_set contains the field
+        if self.recipient is None and "recipient" in self.model_fields_set:
+            _dict['recipient'] = None
+
         return _dict
 
     @classmethod
@@ -91,6 +97,7 @@ class RefusedRow(BaseModel):
         _obj = cls.model_validate({
             "errors": obj.get("errors"),
             "line": obj.get("line"),
+            "recipient": obj.get("recipient"),
             "row": obj.get("row")
         })
         # store additional fields in additional_properties

@@ -136,7 +136,7 @@ async fn fill(customer: &Customer, cloud_api: &CloudApi, instance: u64) -> Resul
         .create_batch(&json!({ "name": "b", "instance": instance, "content": "{{name}}" }))
         .await;
     let rows = [
-        json!({ "recipient": NUMBER, "variables": { "other": MARK } }),
+        json!({ "recipient": NUMBER, "variables": { "name": "", "other": MARK } }),
         json!({ "recipient": NUMBER, "content": MARK }),
         json!({ "recipient": "+966577700000", "content": "Hi" }),
     ];

@@ -158,7 +158,15 @@ impl StoredData {
         copy_secret(&self.files.join("secrets.key"), &key)?;
         self.options = self.options.with("secrets.keys", key.to_string_lossy());
         let names = serde_json::from_str(&read_text(&self.files.join("names.json"))?)?;
-        Ok(self.run(scripts, names).await?.0)
+        let mut responses = self.run(scripts, names).await?.0;
+        // Reading the reports adds entries to the audit log.
+        for lines in responses
+            .iter_mut()
+            .filter_map(|it| it.pointer_mut("/content/lines")?.as_array_mut())
+        {
+            lines.retain(|line| line["action"] != "batch.downloaded");
+        }
+        Ok(responses)
     }
 
     fn at(now: i64, version: &str, of: &'static Program, options: NodeOptions) -> Result<Self> {

@@ -160,10 +160,11 @@ async fn id_of_another_account_is_treated_as_unknown() -> Result<()> {
     assert!(routes.len() > 30, "only {} routes take an id", routes.len());
 
     // An address is no id: every account may ask about it. `api/tests/api/people.rs` checks that it
-    // sees only its own data. Each account chooses the ids of its groups.
+    // sees only its own data. Each account chooses the ids of its groups. `users.rs` there has the users.
+    let elsewhere = ["/people/", "/contact-groups/", "/users/"];
     for (method, path) in routes
         .iter()
-        .filter(|(_, path)| !path.contains("/people/") && !path.contains("/contact-groups/"))
+        .filter(|(_, path)| !elsewhere.iter().any(|it| path.contains(it)))
     {
         let kind = theirs
             .keys()

@@ -83,7 +83,7 @@ async fn restore_by_the_runbook(carry_over: &str) -> Result<()> {
     scenario.customer.await_settled(seconds(30)).await;
 
     assert!(
-        before.contains("people   3") && after.contains("people who get them  1"),
+        before.contains("people   3") && after.contains("people   1"),
         "{before}{after}"
     );
     let frames = scenario.cloud_api.frames();

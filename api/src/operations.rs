@@ -119,6 +119,7 @@ pub(crate) fn routes() -> [(&'static str, RouteClass, MethodRouter<OpsState>); 1
         ("/users", Ordinary, users),
         ("/backup", NoTimeout, post(restore::backup)),
         ("/restore/preview", NoTimeout, post(restore::preview)),
+        ("/restore/source", Ordinary, post(restore::note_source)),
         ("/restore/carry-over", NoTimeout, post(restore::carry_over)),
         ("/restore/release", NoTimeout, post(restore::release)),
         (

@@ -163,6 +163,16 @@ impl fmt::Display for Masked {
     }
 }
 
+/// Masks what may be a phone number in a text of the channel. Its ids have 15 digits or more.
+pub(crate) fn mask_numbers(text: &str) -> String {
+    let parts = text.split_inclusive(|it: char| !it.is_ascii_digit());
+    let mask = |part: &str| match part.bytes().take_while(u8::is_ascii_digit).count() {
+        digits @ 8..=14 => format!("…{}", &part[digits - 4..]),
+        _ => part.to_owned(),
+    };
+    parts.map(mask).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;
@@ -227,6 +237,12 @@ mod tests {
             fault.contains("spreadsheet") && fault.contains("as text"),
             "{fault}"
         );
+    }
+
+    #[test]
+    fn numbers_in_a_text_are_masked_but_not_codes_and_ids() {
+        let masked = mask_numbers("(#131009) +966507654321، 106540352242922: 4915112345678");
+        assert_eq!(masked, "(#131009) +…4321، 106540352242922: …5678");
     }
 
     #[test]

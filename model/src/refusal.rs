@@ -172,7 +172,7 @@ impl ChannelError {
         let cut = |text: &str| text.chars().take(Self::MAX_CHARS).collect();
         Self {
             code,
-            text: cut(text),
+            text: cut(&crate::phone::mask_numbers(text)),
             trace_id: trace_id.map(cut),
         }
     }

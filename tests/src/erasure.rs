@@ -37,7 +37,7 @@ pub async fn assert_leaves_nothing(
     let count = |name: &str| export[name].as_array().map(Vec::len);
     assert_eq!(
         ["contacts", "refused_rows", "inbound", "outbound"].map(count),
-        [1, 1, 3, 2].map(Some),
+        [1, 3, 3, 2].map(Some),
         "{export}"
     );
     let (paths, total) = (
@@ -108,7 +108,7 @@ fn is_personal(text: &str) -> bool {
     text.contains(&NUMBER[4..]) || text.contains(MARK)
 }
 
-/// Returns the path of a draft with a row and a refused row of the person.
+/// Returns the path of a draft with a row and refused rows of the person.
 async fn fill(customer: &Customer, cloud_api: &CloudApi, instance: u64) -> Result<String> {
     customer
         .post(
@@ -146,6 +146,15 @@ async fn fill(customer: &Customer, cloud_api: &CloudApi, instance: u64) -> Resul
     );
     customer
         .call(Method::POST, &format!("{batch}/recipients"), rows)
+        .await?
+        .expect_status(200);
+    let broken = format!("phone,name\n{NUMBER},{MARK}, jr\n{NUMBER} / +966577700001,{MARK}\n");
+    customer
+        .call(
+            Method::POST,
+            &format!("{batch}/recipients?from_row=3"),
+            RequestOptions::bytes("text/csv", broken),
+        )
         .await?
         .expect_status(200);
     cloud_api.receive_text(NUMBER, "STOP").await;

@@ -109,8 +109,15 @@ impl Batches {
     }
 }
 
-/// Looks at all cells, because a row is often refused for being shifted by a column.
+/// Looks at all cells and their parts, because a refused row is often shifted, kept as one text, or
+/// lacks its `+`.
 fn names(batch: &BatchRecord, row: &RefusedRow, is_person: impl Fn(&Address) -> bool) -> bool {
-    let mut cells = row.source.fields.iter().chain(&row.source.cells);
-    cells.any(|(_, text)| Address::read_chat(text, batch.country).is_ok_and(|it| is_person(&it)))
+    let cells = row.source.fields.iter().chain(&row.source.cells);
+    let mut parts = cells.flat_map(|(_, text)| {
+        text.split(['|', ',', ';', ':', '/', '"', '\t', '\n'])
+            .chain([text.as_str()])
+    });
+    let is_named =
+        |text: &str| Address::read_chat(text, batch.country).is_ok_and(|it| is_person(&it));
+    parts.any(|part| is_named(part.trim()) || is_named(&format!("+{}", part.trim())))
 }

@@ -1,5 +1,6 @@
 //! Hold on sending after a restore or import.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
 use zajil_cluster::ShardLocation;
@@ -9,10 +10,11 @@ use zajil_model::time::Timestamp;
 use zajil_storage::transfer::{
     backup_time_row_key, held_row_key, time_of_mark, unfinished_row_key,
 };
-use zajil_storage::{RowKey, RowStore, RowWrite, StoreError};
+use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table};
 
 use crate::instance::Instances;
 use crate::instance::actor::InstanceMsg;
+use crate::rows::TypedTable;
 use crate::runtime::EngineError;
 
 const NOT_ALL: &str =
@@ -33,7 +35,30 @@ pub(crate) async fn is_restored(store: &dyn RowStore) -> Result<bool, StoreError
     Ok(store.row(&held_row_key()).await?.is_some())
 }
 
+/// The sources of a carry-over, and whether each was read completely.
+type Sources = BTreeMap<String, bool>;
+
+/// Has the start of the hold, because a backup may contain the row of an earlier restore.
+const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> =
+    TypedTable::new(Table::Meta, "sources of a carry-over").prefixed("carried");
+
 impl Instances {
+    /// Returns the sources of opt-outs and erasures that were read during this hold.
+    pub async fn carried_over(&self) -> Result<Sources, StoreError> {
+        let store = self.node.store.as_ref();
+        let held = read_time(store, held_row_key()).await?;
+        let noted = CARRIED_OVER.row((), ()).get(store).await?;
+        Ok(noted.filter(|it| it.0 == held).unwrap_or_default().1)
+    }
+
+    /// Notes that the reading of a source has begun or ended.
+    pub async fn note_carry_over(&self, source: &str, is_complete: bool) -> Result<(), StoreError> {
+        let (store, mut sources) = (self.node.store.as_ref(), self.carried_over().await?);
+        sources.insert(source.to_owned(), is_complete);
+        let held = read_time(store, held_row_key()).await?;
+        CARRIED_OVER.row((), ()).set(store, &(held, sources)).await
+    }
+
     /// Returns the time of the backup from which a held store comes, if it is known.
     pub async fn backup_time(&self) -> Result<Option<Timestamp>, StoreError> {
         read_time(self.node.store.as_ref(), backup_time_row_key()).await

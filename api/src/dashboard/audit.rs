@@ -4,6 +4,7 @@ use axum::extract::State;
 use serde::Serialize;
 use utoipa::ToSchema;
 use zajil_actors::audit;
+use zajil_model::address::Address;
 use zajil_model::time::{Day, Timestamp};
 
 use crate::api_time::{self, ApiTime};
@@ -94,7 +95,9 @@ pub(crate) async fn list_audit(
         let filter = audit::AuditFilter {
             action: form.optional("action", field::text(1, MAX_FILTER)),
             actor: form.optional("actor", field::text(1, MAX_FILTER)),
-            subject: form.optional("subject", field::text(1, MAX_FILTER)),
+            subject: form
+                .optional("subject", field::text(1, MAX_FILTER))
+                .map(as_logged),
             from: form.optional("from", day_or_time),
             to: form.optional("to", day_or_time),
         };
@@ -120,4 +123,12 @@ fn day_or_time(value: JsonValue<'_>) -> Result<Timestamp, FieldError> {
         .map(Day::start)
         .or_else(|| api_time::parse(&text));
     time.ok_or_else(|| "must be like 2025-12-23 or 2025-12-23T16:05:00Z.".into())
+}
+
+/// The log has phone numbers only in their masked form.
+fn as_logged(subject: String) -> String {
+    match Address::read_chat(&subject, None) {
+        Ok(address) if subject.starts_with('+') => address.masked(),
+        _ => subject,
+    }
 }

@@ -19,6 +19,7 @@ use crate::validate::typed::request_body;
 use crate::validate::values::Text;
 
 const MAX_FILE_NAME: usize = 4_096;
+const MAX_SOURCE: usize = "opt-outs".len();
 
 request_body! {
     struct NewBackup {
@@ -99,8 +100,39 @@ pub(super) async fn preview(State(ops): State<OpsState>, _operator: OperatorAuth
         Waiting::default()
     };
     let backup_at = optional_time(engine.instances().backup_time().await?);
-    envelope::data(json!({ "held": engine.is_held(), "backup_at": backup_at, "waiting": waiting }))
-        .answer()
+    envelope::data(json!({
+        "held": engine.is_held(),
+        "backup_at": backup_at,
+        "waiting": waiting,
+        "carried_over": engine.instances().carried_over().await?,
+    }))
+    .answer()
+}
+
+request_body! {
+    struct Source {
+        /// `folder`, `opt-outs` or `erasures`.
+        name: Text<1, MAX_SOURCE>,
+        /// Whether all of it is carried over.
+        complete: bool,
+    }
+}
+
+/// Notes how far a carry-over has got, for the preview.
+pub(super) async fn note_source(
+    State(ops): State<OpsState>,
+    _operator: OperatorAuth,
+    request: Request,
+) -> HandlerResult {
+    let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
+    let (source, report) = request.parse::<Source>()?;
+    let warnings = report.into_warnings()?;
+    ops.api
+        .engine
+        .instances()
+        .note_carry_over(&source.name.0, source.complete)
+        .await?;
+    envelope::data(json!({})).warnings(warnings).answer()
 }
 
 /// Written by `zajil restore carry-over`, in the stored form of the requests.

@@ -42,9 +42,9 @@ pub enum KeyAction {
         /// Permissions of the API key [default: all].
         #[arg(long, value_delimiter = ',', value_parser = PERMISSIONS, value_name = "PERMISSION,…")]
         permissions: Vec<String>,
-        /// Maximum number of requests per hour.
-        #[arg(long, default_value_t = 1_000)]
-        limit: u64,
+        /// Maximum number of requests per hour [default: 1000, or a lower cap of the account].
+        #[arg(long)]
+        limit: Option<u64>,
         /// Time when the API key expires (RFC 3339) [default: never].
         #[arg(long, value_name = "TIME")]
         expires_at: Option<String>,

@@ -57,7 +57,7 @@ pub enum RestoreAction {
         /// Only show the time of the backup, and how many people --resend would write to.
         #[arg(long)]
         dry_run: bool,
-        /// In a terminal, do not ask before --resend.
+        /// Do not ask before --resend, and release even if a carry-over is incomplete.
         #[arg(long, short)]
         yes: bool,
     },
@@ -89,7 +89,10 @@ fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
         "restored into {}\n{ON_HOLD}",
         config.data_dir.display()
     ));
-    output::print_line(&what_is_missing(&json!(backup_at.map(|at| at.to_string()))));
+    output::print_line(&what_is_missing(
+        &json!(backup_at.map(|at| at.to_string())),
+        &[],
+    ));
     Ok(ExitCode::SUCCESS)
 }
 
@@ -106,7 +109,7 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
         store.write(restore_marks(clock.now())).await?;
         store.close().await?;
         output::print_line(&format!("the store is marked as restored\n{ON_HOLD}"));
-        output::print_line(&what_is_missing(&Value::Null));
+        output::print_line(&what_is_missing(&Value::Null, &[]));
         Ok(())
     })
 }
@@ -124,9 +127,19 @@ async fn release(
         Err(error) if error.failure() == Failure::NotFound && !dry_run => json!({}),
         answer => answer?["data"].take(),
     };
-    if state["held"] == true && !target.json {
-        eprintln!("{}", what_is_missing(&state["backup_at"]));
+    let is_held = state["held"] == true;
+    let [complete, incomplete] = [true, false].map(|wanted| {
+        let sources = state["carried_over"].as_object().into_iter().flatten();
+        Vec::from_iter(sources.filter(|it| *it.1 == wanted).map(|it| it.0.as_str()))
+    });
+    if is_held && !target.json {
+        eprintln!("{}", what_is_missing(&state["backup_at"], &complete));
     }
+    ensure!(
+        !is_held || yes || incomplete.is_empty() || complete.contains(&"folder"),
+        "the carry-over of the {} is incomplete: repeat it, or release without it with --yes",
+        incomplete.join(" and ")
+    );
     if !dry_run {
         let [messages, people] = ["messages", "people"].map(|it| &state["waiting"][it]);
         let is_asked =
@@ -158,12 +171,17 @@ async fn release(
     Ok(output::print_record(&state, &columns, target.json)?)
 }
 
-fn what_is_missing(backup_at: &Value) -> String {
+fn what_is_missing(backup_at: &Value, carried_over: &[&str]) -> String {
+    let later = match carried_over {
+        [] => "It lacks later opt-outs and erasures: `zajil restore carry-over` repeats them."
+            .to_owned(),
+        sources => format!("Carried over: {}.", sources.join(", ")),
+    };
     let time = output::relative_time(backup_at, SystemClock::new().now());
     let time = time.as_deref().unwrap_or("a time that it does not name");
     format!(
         "The backup is of {time}.\n\
-         It lacks later opt-outs and erasures: `zajil restore carry-over` repeats them.\n\
+         {later}\n\
          Keys, passwords and users that were withdrawn since then are valid again."
     )
 }

@@ -75,6 +75,16 @@ async fn restore_by_the_runbook(carry_over: &str) -> Result<()> {
     let before = scenario
         .run_command("restore release --dry-run", &[])
         .await?;
+    std::fs::write(folder.join("wrong.csv"), "phone\n12\n")?;
+    scenario
+        .run_command("restore carry-over --opt-outs wrong.csv", &[])
+        .await
+        .unwrap_err();
+    let refused = scenario
+        .run_command("restore release --resend", &[])
+        .await
+        .unwrap_err();
+    assert!(format!("{refused:#}").contains("opt-outs is incomplete"));
     scenario.run_command(carry_over, &[]).await?;
     let after = scenario
         .run_command("restore release --resend", &[])

@@ -66,10 +66,10 @@ impl InstanceState {
         if self.notes.error(error.code).is_none() {
             tracing::info!(
                 instance = %self.me.id(),
-                message = %id,
+                %id,
                 code = error.code,
-                text = ?error.text,
-                trace_id = ?error.trace_id,
+                text = &*error.text,
+                trace_id = error.trace_id.as_deref(),
                 "the channel refuses a message with a new code"
             );
         }

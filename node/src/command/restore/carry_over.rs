@@ -55,6 +55,20 @@ pub struct CarryOverArgs {
 
 pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> {
     let (client, json) = (connect(settings, &args.target)?, args.target.json);
+    let note = async |name: &str, complete: bool| {
+        client
+            .operations(
+                "/restore/source",
+                json!({ "name": name, "complete": complete }),
+            )
+            .await
+    };
+    // Both count as begun, because a fault in the first list keeps the second from being read.
+    for (name, file) in [("opt-outs", &args.opt_outs), ("erasures", &args.erasures)] {
+        if file.is_some() {
+            note(name, false).await?;
+        }
+    }
     if let Some(data_dir) = args.folder {
         let old = open_folder(
             &Config {
@@ -63,7 +77,9 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
             },
             Arc::new(SystemClock::new()),
         )?;
+        note("folder", false).await?;
         output::print_record(&from_store(&client, Arc::new(old)).await?, &COLUMNS, json)?;
+        note("folder", true).await?;
     }
     if let Some(file) = args.opt_outs {
         let list = ImportFile {
@@ -78,10 +94,12 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
         ];
         list.import(&client, ("/suppressions/import", &query), json)
             .await?;
+        note("opt-outs", true).await?;
     }
     if let Some(file) = args.erasures {
         let erasures = erase_all(&client, &file, args.country).await?;
         output::print_record(&json!({ "erasures": erasures }), &COLUMNS, json)?;
+        note("erasures", true).await?;
     }
     Ok(())
 }
@@ -155,12 +173,21 @@ async fn erase_all(client: &Client, file: &Path, country: Option<String>) -> Res
             let answer = client
                 .call_shared(Method::DELETE, &person.path(""), None)
                 .await;
-            answer.with_context(|| {
+            let answer = answer.with_context(|| {
                 format!(
                     "stopped at \"{}\", after {done} people; the command can be repeated",
                     person.address
                 )
             })?;
+            if ["outbound", "inbound", "contacts"]
+                .iter()
+                .all(|it| answer["data"][it] == 0)
+            {
+                output::warning(&format!(
+                    "nothing was found for {}: list the other addresses of this person, too",
+                    person.address
+                ));
+            }
             done += 1;
             progress.set(done, "");
         }

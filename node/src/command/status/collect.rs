@@ -65,7 +65,7 @@ async fn node(client: &Client) -> Result<Overview, RequestError> {
         ..Overview::default()
     };
     if readiness["checks"]["held"]["detail"] == "held" {
-        let problem = "nothing is sent after a restore: see `zajil restore release`";
+        let problem = "nothing is sent after a restore: run `zajil restore carry-over`, then `zajil restore release`";
         overview.problems.push(problem.to_owned());
     }
     overview.problems.extend(cluster::notes(&cluster));

@@ -1,0 +1,32 @@
+// Keeps the parts with `data-live` current. Polling lets any node answer, so a lost node breaks nothing.
+
+import { all, update } from "./dom.js";
+import { request } from "./request.js";
+
+/** As often as the API computes the overview. */
+const INTERVAL_MS = 2_000;
+
+/** For pages that read from every number of the account. */
+const SLOW_INTERVAL_MS = 10_000;
+
+export async function keepLive() {
+  const toggle = document.getElementById("live");
+  if (!(toggle instanceof HTMLInputElement) || !all("[data-live]").length) return;
+  toggle.parentElement?.removeAttribute("hidden");
+  const interval = all("[data-live=slow]").length ? SLOW_INTERVAL_MS : INTERVAL_MS;
+  const [stale, time] = all("#stale, #stale time");
+  for (;;) {
+    if (stale.hidden) time.textContent = new Date().toLocaleTimeString("en-GB");
+    do await new Promise((resolve) => setTimeout(resolve, interval));
+    while (document.hidden || !toggle.checked || isSending());
+    const { status, page } = await request(location.href);
+    if (isSending()) continue;
+    if (status === 403 || status === 404) return location.reload();
+    stale.hidden = status === 200;
+    if (stale.hidden && page) update(all("[data-live]", page));
+  }
+}
+
+function isSending() {
+  return all("form[aria-busy=true], #notice[open]").length > 0;
+}

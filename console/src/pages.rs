@@ -1,0 +1,21 @@
+//! Handlers of the pages and their forms, each with the fields that it reads from the API.
+//!
+//! The console calls a batch a *campaign*, and an instance a *number*.
+
+pub(crate) mod audit;
+pub(crate) mod campaigns;
+pub(crate) mod cluster;
+pub(crate) mod composer;
+pub(crate) mod contacts;
+pub(crate) mod keys;
+pub(crate) mod messages;
+pub(crate) mod numbers;
+pub(crate) mod opt_outs;
+pub(crate) mod overview;
+pub(crate) mod people;
+pub(crate) mod rules;
+pub(crate) mod search;
+pub(crate) mod session;
+pub(crate) mod templates;
+pub(crate) mod users;
+pub(crate) mod webhooks;

@@ -1,0 +1,155 @@
+//! The parts of a template as fields of the editor, and in Meta's format.
+
+use serde_json::{Value, json};
+
+use crate::form::Form;
+use crate::pages::composer::StoredFile;
+use crate::view::preview::{items, text, variables};
+
+/// Meta's limit.
+const MAX_BUTTONS: usize = 10;
+
+#[derive(Default)]
+pub(super) struct Parts {
+    pub(super) header: String,
+    pub(super) body: String,
+    pub(super) footer: String,
+    /// Labels with their link or phone number. A quick reply has neither.
+    pub(super) buttons: Vec<(String, String)>,
+}
+
+impl Parts {
+    /// `None` if the editor would lose a part.
+    pub(super) fn of(components: &Value) -> Option<Self> {
+        let mut parts = Self::default();
+        for part in items(components) {
+            match part["type"].as_str()? {
+                "HEADER" if part["format"] == "TEXT" => parts.header = text(&part["text"]),
+                "BODY" => parts.body = text(&part["text"]),
+                "FOOTER" => parts.footer = text(&part["text"]),
+                "BUTTONS" => {
+                    parts.buttons = items(&part["buttons"])
+                        .map(button_fields)
+                        .collect::<Option<_>>()?
+                }
+                _ => return None,
+            }
+        }
+        Some(parts)
+    }
+
+    pub(super) fn entered(form: &Form) -> Self {
+        let field = |name: &str| form.text(name).trim().to_owned();
+        let mut buttons = Vec::from_iter((0..MAX_BUTTONS).map(|index| {
+            (
+                field(&format!("label.{index}")),
+                field(&format!("target.{index}")),
+            )
+        }));
+        buttons.truncate(
+            buttons
+                .iter()
+                .rposition(|it| !it.0.is_empty())
+                .map_or(0, |last| last + 1),
+        );
+        Self {
+            header: field("header"),
+            body: field("body"),
+            footer: field("footer"),
+            buttons,
+        }
+    }
+
+    /// The buttons, and an empty row for one more.
+    pub(super) fn button_rows(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.buttons
+            .iter()
+            .map(|it| (&*it.0, &*it.1))
+            .chain([("", "")])
+            .take(MAX_BUTTONS)
+    }
+
+    /// The names of the examples that Meta wants.
+    pub(super) fn variables(&self) -> std::collections::BTreeSet<String> {
+        let texts = variables(&self.header)
+            .map(|_| "header")
+            .chain(variables(&self.body));
+        let links = self
+            .labelled()
+            .enumerate()
+            .filter(|(_, it)| it.1.contains("{{"));
+        texts
+            .map(str::to_owned)
+            .chain(links.map(|(index, _)| format!("button.{index}")))
+            .collect()
+    }
+
+    pub(super) fn components(&self, file: Option<&StoredFile>) -> Value {
+        let header = match file {
+            Some(file) => {
+                json!({ "type": "HEADER", "format": file.kind().to_uppercase(), "media_id": file.id })
+            }
+            None => json!({ "type": "HEADER", "format": "TEXT", "text": self.header }),
+        };
+        let buttons = Vec::from_iter(self.labelled().map(button));
+        let parts = [
+            header,
+            json!({ "type": "BODY", "text": self.body }),
+            json!({ "type": "FOOTER", "text": self.footer }),
+        ];
+        let buttons =
+            (!buttons.is_empty()).then(|| json!({ "type": "BUTTONS", "buttons": buttons }));
+        parts
+            .into_iter()
+            .filter(|part| part["text"] != "")
+            .chain(buttons)
+            .collect()
+    }
+
+    fn labelled(&self) -> impl Iterator<Item = &(String, String)> {
+        self.buttons.iter().filter(|it| !it.0.is_empty())
+    }
+}
+
+fn button((label, target): &(String, String)) -> Value {
+    match target.chars().next() {
+        None => json!({ "type": "QUICK_REPLY", "text": label }),
+        Some('+' | '0'..='9') => {
+            json!({ "type": "PHONE_NUMBER", "text": label, "phone_number": target })
+        }
+        Some(_) => json!({ "type": "URL", "text": label, "url": target }),
+    }
+}
+
+fn button_fields(button: &Value) -> Option<(String, String)> {
+    let is_known = matches!(
+        button["type"].as_str()?,
+        "QUICK_REPLY" | "URL" | "PHONE_NUMBER"
+    );
+    is_known.then(|| {
+        (
+            text(&button["text"]),
+            text(&button["url"]) + &text(&button["phone_number"]),
+        )
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn editor_keeps_all_parts_or_declines() {
+        let components = json!([
+            {"type": "BODY", "text": "Hi {{name}}!"},
+            {"type": "BUTTONS", "buttons": [
+                {"type": "QUICK_REPLY", "text": "Stop"},
+                {"type": "URL", "text": "Open", "url": "https://shop.example/{{1}}"},
+            ]},
+        ]);
+        let parts = Parts::of(&components).unwrap();
+        assert_eq!(parts.components(None), components);
+        assert_eq!(Vec::from_iter(parts.variables()), ["button.1", "name"]);
+        assert!(Parts::of(&json!([{"type": "CAROUSEL"}])).is_none());
+    }
+}

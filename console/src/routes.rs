@@ -1,0 +1,172 @@
+//! The routes of the console. GET changes nothing.
+//!
+//! The API decides what a user may do. A role here spares them a form that they cannot send.
+
+use futures_util::future::BoxFuture;
+use http::Method;
+
+use crate::failure::Outcome;
+use crate::pages::{
+    audit, campaigns, cluster, composer, contacts, keys, messages, numbers, opt_outs, overview,
+    people, rules, search, session, templates, users, webhooks,
+};
+use crate::visit::{Role, Visit};
+
+#[derive(Debug)]
+pub(crate) struct Route {
+    method: &'static str,
+    path: &'static str,
+    /// `None` needs no session.
+    pub(crate) role: Option<Role>,
+    pub(crate) handler: fn(&Visit) -> BoxFuture<'_, Outcome>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Router(matchit::Router<&'static Route>);
+
+const ANYONE: Option<Role> = None;
+const VIEWER: Option<Role> = Some(Role::Viewer);
+const SENDER: Option<Role> = Some(Role::Sender);
+const ADMIN: Option<Role> = Some(Role::Admin);
+
+macro_rules! routes {
+    ($($role:ident $method:ident $path:literal $handler:path;)*) => {
+        &[$(Route {
+            method: stringify!($method),
+            path: concat!("/console", $path),
+            role: $role,
+            handler: |v| Box::pin($handler(v)),
+        }),*]
+    };
+}
+
+const ROUTES: &[Route] = routes! {
+    ANYONE GET  "/login" session::login_page;
+    ANYONE POST "/login" session::login;
+    ANYONE POST "/preferences" session::set_preference;
+    VIEWER POST "/logout" session::logout;
+    VIEWER GET  "/" overview::show;
+    VIEWER GET  "/search" search::lead;
+    SENDER POST "/compose" composer::refresh;
+    VIEWER GET  "/media/{id}" people::file;
+
+    VIEWER GET  "/campaigns" campaigns::list;
+    SENDER GET  "/campaigns/new" campaigns::create::form;
+    SENDER POST "/campaigns/new" campaigns::create::draft;
+    SENDER POST "/campaigns/check" campaigns::recipients::check;
+    SENDER POST "/campaigns/sample" campaigns::create::sample;
+    VIEWER GET  "/campaigns/{id}" campaigns::detail::show;
+    VIEWER GET  "/campaigns/{id}/report.csv" campaigns::download;
+    VIEWER GET  "/campaigns/{id}/refused.csv" campaigns::download;
+    SENDER POST "/campaigns/{id}/change" campaigns::change;
+    SENDER POST "/campaigns/{id}/test" campaigns::test;
+    SENDER POST "/campaigns/{id}/start" campaigns::start;
+    SENDER POST "/campaigns/{id}/pause" campaigns::command;
+    SENDER POST "/campaigns/{id}/resume" campaigns::command;
+    SENDER POST "/campaigns/{id}/cancel" campaigns::command;
+    SENDER POST "/campaigns/{id}/retry" campaigns::command;
+
+    VIEWER GET  "/messages" messages::sent;
+    VIEWER GET  "/messages/received" messages::received;
+    SENDER GET  "/messages/new" messages::form;
+    SENDER POST "/messages/new" messages::send;
+    VIEWER GET  "/messages/{id}" messages::show;
+    SENDER POST "/messages/{id}/cancel" messages::cancel;
+    VIEWER GET  "/people/{address}" people::show;
+    SENDER POST "/people/{address}/answer" people::answer;
+    ADMIN  POST "/people/{address}/export" people::export;
+    ADMIN  POST "/people/{address}/erase" people::erase;
+
+    VIEWER GET  "/numbers" numbers::list;
+    ADMIN  GET  "/numbers/new" numbers::setup::form;
+    ADMIN  POST "/numbers/new" numbers::setup::create;
+    VIEWER GET  "/numbers/{id}" numbers::detail::show;
+    ADMIN  POST "/numbers/{id}/check" numbers::setup::check;
+    ADMIN  POST "/numbers/{id}/secrets" numbers::setup::replace_secrets;
+    ADMIN  POST "/numbers/{id}/change" numbers::setup::change;
+    ADMIN  POST "/numbers/{id}/pairing" numbers::setup::pair;
+    ADMIN  POST "/numbers/{id}/register" numbers::command;
+    ADMIN  POST "/numbers/{id}/pause" numbers::command;
+    ADMIN  POST "/numbers/{id}/resume" numbers::command;
+    ADMIN  POST "/numbers/{id}/connect" numbers::command;
+    ADMIN  POST "/numbers/{id}/logout" numbers::command;
+    ADMIN  POST "/numbers/{id}/purge" numbers::command;
+    ADMIN  POST "/numbers/{id}/delete" numbers::delete;
+
+    VIEWER GET  "/templates" templates::list;
+    SENDER GET  "/templates/editor" templates::editor::form;
+    SENDER POST "/templates/editor" templates::editor::submit;
+    SENDER POST "/templates/preview" templates::editor::refresh;
+    SENDER POST "/templates/sync" templates::command;
+    SENDER POST "/templates/unpause" templates::command;
+    ADMIN  POST "/templates/delete" templates::command;
+
+    VIEWER GET  "/contacts" contacts::list;
+    SENDER POST "/contacts" contacts::create;
+    SENDER POST "/contacts/groups" contacts::create_group;
+    SENDER POST "/contacts/import" contacts::import;
+    SENDER GET  "/contacts/{id}" contacts::form;
+    SENDER POST "/contacts/{id}" contacts::change;
+    SENDER POST "/contacts/{id}/delete" contacts::delete;
+    VIEWER GET  "/opt-outs" opt_outs::list;
+    SENDER POST "/opt-outs" opt_outs::create;
+    SENDER POST "/opt-outs/import" opt_outs::import;
+    ADMIN  POST "/opt-outs/{address}/delete" opt_outs::delete;
+
+    ADMIN  GET  "/webhooks" webhooks::list;
+    ADMIN  POST "/webhooks" webhooks::create;
+    ADMIN  GET  "/webhooks/{id}" webhooks::show;
+    ADMIN  POST "/webhooks/{id}/change" webhooks::change;
+    ADMIN  POST "/webhooks/{id}/test" webhooks::test;
+    ADMIN  POST "/webhooks/{id}/resend" webhooks::resend;
+    ADMIN  POST "/webhooks/{id}/rotate" webhooks::rotate;
+    ADMIN  POST "/webhooks/{id}/delete" webhooks::delete;
+
+    VIEWER GET  "/settings" session::profile;
+    VIEWER POST "/settings/password" session::change_password;
+    VIEWER GET  "/settings/rules" rules::show;
+    ADMIN  POST "/settings/rules" rules::change;
+    ADMIN  GET  "/settings/keys" keys::list;
+    ADMIN  POST "/settings/keys" keys::create;
+    ADMIN  POST "/settings/keys/{id}/revoke" keys::revoke;
+    ADMIN  GET  "/settings/users" users::list;
+    ADMIN  POST "/settings/users" users::create;
+    ADMIN  GET  "/settings/users/{id}" users::form;
+    ADMIN  POST "/settings/users/{id}" users::change;
+    ADMIN  POST "/settings/users/{id}/delete" users::delete;
+    ADMIN  GET  "/settings/audit" audit::list;
+    VIEWER GET  "/cluster" cluster::show;
+};
+
+/// Returns the method and the path of every route.
+pub fn routes() -> impl Iterator<Item = (&'static str, &'static str)> {
+    ROUTES.iter().map(|route| (route.method, route.path))
+}
+
+impl Router {
+    pub(crate) fn new() -> Self {
+        let mut router = matchit::Router::new();
+        for route in ROUTES {
+            router
+                .insert(format!("/{}{}", route.method, route.path), route)
+                .expect("no two routes have the same method and path");
+        }
+        Self(router)
+    }
+
+    /// Returns a route and its variable segment. An id is a number, so it cannot name another route
+    /// of the API.
+    pub(crate) fn find(&self, method: &Method, path: &str) -> Option<(&'static Route, String)> {
+        let key = format!(
+            "/{}{path}",
+            if method == Method::HEAD {
+                "GET"
+            } else {
+                method.as_str()
+            }
+        );
+        let found = self.0.at(&key).ok()?;
+        let (name, value) = found.params.iter().next().unwrap_or_default();
+        (name != "id" || value.parse::<u64>().is_ok()).then(|| (*found.value, value.to_owned()))
+    }
+}

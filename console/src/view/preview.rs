@@ -1,0 +1,177 @@
+//! A message as its recipient sees it.
+
+use serde_json::Value;
+
+use super::formatting;
+
+#[derive(Clone, Default)]
+pub(crate) struct Preview {
+    /// The kind of its file, such as `image`. A linked file is never loaded.
+    pub(crate) media: String,
+    /// The id of a stored picture.
+    pub(crate) picture: Option<u64>,
+    pub(crate) header: String,
+    pub(crate) body: String,
+    pub(crate) footer: String,
+    pub(crate) buttons: Vec<String>,
+}
+
+impl Preview {
+    pub(crate) fn of_text(text: &str) -> Self {
+        Self {
+            body: text.to_owned(),
+            ..Self::default()
+        }
+    }
+
+    /// Reads the parts of a template in Meta's format.
+    pub(crate) fn of_template(components: &Value) -> Self {
+        let mut preview = Self::default();
+        for part in items(components) {
+            let (words, format) = (text(&part["text"]), text(&part["format"]).to_lowercase());
+            match &*text(&part["type"]).to_lowercase() {
+                "header" if format == "text" => preview.header = words,
+                "header" => preview.media = format,
+                "body" => preview.body = words,
+                "footer" => preview.footer = words,
+                "buttons" => {
+                    preview.buttons = items(&part["buttons"])
+                        .map(|it| text(&it["text"]))
+                        .collect()
+                }
+                "carousel" => "carousel".clone_into(&mut preview.media),
+                _ => {}
+            }
+        }
+        preview
+    }
+
+    /// Reads the `payload` of a message. `components` are those of its template, if it has one.
+    pub(crate) fn of_message(kind: &str, payload: &Value, components: &Value) -> Self {
+        if components.is_array() {
+            return Self::of_template(components).with_parameters(&payload["components"]);
+        }
+        let first = |names: &[&str]| {
+            names
+                .iter()
+                .find_map(|name| payload[*name].as_str())
+                .unwrap_or_default()
+                .to_owned()
+        };
+        let buttons = items(&payload["buttons"]).map(|button| &button["title"]);
+        Self {
+            media: crate::texts::word("media", kind)
+                .map(|_| kind.to_owned())
+                .unwrap_or_default(),
+            picture: None,
+            header: first(&["header", "title"]),
+            body: first(&[
+                "content",
+                "body",
+                "caption",
+                "description",
+                "name",
+                "reaction",
+                "filename",
+            ]),
+            footer: first(&["footer", "footer_text", "address"]),
+            buttons: buttons
+                .chain(items(&payload["values"]))
+                .chain(payload.get("button_text"))
+                .map(text)
+                .collect(),
+        }
+    }
+
+    /// Fills in a variable, by the name that it has in the `parameters` of the API.
+    pub(crate) fn fill(&mut self, name: &str, value: &str) {
+        let (part, name) = match name {
+            "header" => {
+                let name = variables(&self.header)
+                    .next()
+                    .unwrap_or_default()
+                    .to_owned();
+                (&mut self.header, name)
+            }
+            _ => (&mut self.body, name.to_owned()),
+        };
+        *part = part.replace(&format!("{{{{{name}}}}}"), value);
+    }
+
+    /// Takes the texts of a sample of the API, in which header, body and footer are paragraphs.
+    pub(crate) fn with_sample(&self, sample: &str) -> Self {
+        let (header, rest) = sample
+            .split_once("\n\n")
+            .filter(|_| !self.header.is_empty())
+            .unwrap_or(("", sample));
+        let body = rest.strip_suffix(&self.footer).unwrap_or(rest).trim_end();
+        Self {
+            header: header.to_owned(),
+            body: body.to_owned(),
+            ..self.clone()
+        }
+    }
+
+    fn with_parameters(mut self, components: &Value) -> Self {
+        for part in items(components) {
+            for (index, parameter) in items(&part["parameters"]).enumerate() {
+                let name = match part["type"].as_str() {
+                    Some("header") => "header".to_owned(),
+                    Some("body") => parameter
+                        .get("parameter_name")
+                        .map_or_else(|| (index + 1).to_string(), text),
+                    _ => continue,
+                };
+                self.fill(&name, &text(&parameter["text"]));
+            }
+        }
+        self
+    }
+}
+
+/// The only way in which a text of a user becomes markup.
+pub(crate) fn formatted(text: &str) -> askama::filters::Safe<String> {
+    askama::filters::Safe(formatting::html(text))
+}
+
+/// Whether a file is shown in a page. Other types could have scripts.
+pub(crate) fn is_picture(mime_type: &str) -> bool {
+    matches!(mime_type, "image/jpeg" | "image/png" | "image/webp")
+}
+
+/// The names between `{{` and `}}`.
+pub(crate) fn variables(text: &str) -> impl Iterator<Item = &str> {
+    text.split("{{")
+        .skip(1)
+        .filter_map(|rest| Some(rest.split_once("}}")?.0))
+}
+
+pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+pub(crate) fn text(value: &Value) -> String {
+    value.as_str().unwrap_or_default().to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn header_and_body_take_their_own_values() {
+        let template = serde_json::json!([
+            {"type": "HEADER", "format": "TEXT", "text": "Order {{1}}"},
+            {"type": "BODY", "text": "Hi {{1}}, {{2}}"},
+        ]);
+        let payload = serde_json::json!({"components": [
+            {"type": "body", "parameters": [{"text": "Sara"}]},
+            {"type": "header", "parameters": [{"text": "17"}]},
+        ]});
+        let preview = Preview::of_message("template", &payload, &template);
+        assert_eq!(
+            [preview.header, preview.body],
+            ["Order 17", "Hi Sara, {{2}}"]
+        );
+    }
+}

@@ -1,0 +1,56 @@
+//! Times in the zone of the viewer.
+
+use jiff::Timestamp;
+
+use crate::visit::Visit;
+
+impl Visit {
+    /// Leaves out the date of today, and this year.
+    pub(crate) fn time(&self, at: &Timestamp) -> String {
+        self.dated(*at, "%H:%M")
+    }
+
+    pub(crate) fn exact_time(&self, at: &Timestamp) -> String {
+        self.dated(*at, "%H:%M:%S")
+    }
+
+    pub(crate) fn zone_name(&self) -> &str {
+        self.zone.iana_name().unwrap_or("UTC")
+    }
+
+    /// The value of an input of the type `datetime-local`.
+    pub(crate) fn time_input(&self, at: &Option<Timestamp>) -> String {
+        at.map(|at| {
+            self.zone
+                .to_datetime(at)
+                .strftime("%Y-%m-%dT%H:%M")
+                .to_string()
+        })
+        .unwrap_or_default()
+    }
+
+    /// Reads such an input. What is no time stays text, so that the API refuses it.
+    pub(crate) fn entered_time(&self, name: &str) -> Option<String> {
+        let text = self.form.optional(name)?;
+        let time = text.parse().and_then(|local| self.zone.to_timestamp(local));
+        Some(time.map_or_else(|_| text.to_owned(), |at| at.to_string()))
+    }
+
+    fn dated(&self, at: Timestamp, clock: &str) -> String {
+        let (at, now) = (self.zone.to_datetime(at), self.zone.to_datetime(self.now()));
+        let clock = at.strftime(clock);
+        if at.date() == now.date() {
+            return clock.to_string();
+        }
+        let year = if at.year() == now.year() {
+            String::new()
+        } else {
+            format!(" {}", at.year())
+        };
+        format!(
+            "{} {}{year} {clock}",
+            at.day(),
+            self.word("month", &at.month().to_string())
+        )
+    }
+}

@@ -1,0 +1,178 @@
+//! One request of a browser: who asks, in which language and zone, and with which fields.
+
+use std::sync::Arc;
+
+use askama::Template;
+use axum::body::Body;
+use axum::response::{Html, IntoResponse, Response};
+use http::StatusCode;
+use http::request::Parts;
+use jiff::Timestamp;
+use jiff::tz::TimeZone;
+use serde::Deserialize;
+
+use crate::failure::{Failure, Outcome};
+use crate::form::Form;
+use crate::site::Site;
+use crate::texts::Language;
+
+/// Handlers and templates call it `v`.
+pub(crate) struct Visit {
+    pub(crate) site: Arc<Site>,
+    pub(crate) head: Parts,
+    /// The variable segment of the path, still percent-encoded.
+    pub(crate) id: String,
+    /// The query of a GET, or the body of a POST.
+    pub(crate) form: Form,
+    pub(crate) language: Language,
+    pub(crate) zone: TimeZone,
+    pub(crate) session: Option<Session>,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Session {
+    pub(crate) user: Option<SessionUser>,
+    pub(crate) role: Role,
+    pub(crate) operator: bool,
+    pub(crate) now: Timestamp,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct SessionUser {
+    pub(crate) id: u64,
+    pub(crate) name: String,
+    pub(crate) email: String,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Role {
+    Viewer,
+    Sender,
+    Admin,
+}
+
+impl Visit {
+    pub(crate) fn new(site: Arc<Site>, head: Parts) -> Self {
+        let form = Form::parse(head.uri.query().unwrap_or_default().as_bytes());
+        let mut v = Self {
+            site,
+            head,
+            id: String::new(),
+            form,
+            language: Language::English,
+            zone: TimeZone::UTC,
+            session: None,
+        };
+        v.language = Language::preferred(
+            v.cookie("zajil_language")
+                .unwrap_or(v.header("accept-language")),
+        );
+        if let Some(Ok(zone)) = v.cookie("zajil_zone").map(TimeZone::get) {
+            v.zone = zone;
+        }
+        v
+    }
+
+    /// The operator's token has no user, so it does not work as a cookie.
+    pub(crate) async fn authenticate(&mut self) -> Result<(), Failure> {
+        self.token().ok_or_else(Failure::signed_out)?;
+        let session: Session = self.get("/auth/me").await?;
+        session.user.as_ref().ok_or_else(Failure::signed_out)?;
+        self.session = Some(session);
+        Ok(())
+    }
+
+    pub(crate) fn user(&self) -> Option<&SessionUser> {
+        self.session.as_ref()?.user.as_ref()
+    }
+
+    pub(crate) fn has(&self, role: Role) -> bool {
+        self.session.as_ref().is_some_and(|it| it.role >= role)
+    }
+
+    pub(crate) fn may_send(&self) -> bool {
+        self.has(Role::Sender)
+    }
+
+    pub(crate) fn is_admin(&self) -> bool {
+        self.has(Role::Admin)
+    }
+
+    pub(crate) fn is_operator(&self) -> bool {
+        self.session.as_ref().is_some_and(|it| it.operator)
+    }
+
+    pub(crate) fn now(&self) -> Timestamp {
+        self.session.as_ref().map(|it| it.now).unwrap_or_default()
+    }
+
+    pub(crate) fn theme(&self) -> &str {
+        self.cookie("zajil_theme").unwrap_or("system")
+    }
+
+    pub(crate) fn header(&self, name: &str) -> &str {
+        self.head
+            .headers
+            .get(name)
+            .and_then(|value| value.to_str().ok())
+            .unwrap_or_default()
+    }
+
+    pub(crate) fn path(&self) -> &str {
+        self.head.uri.path()
+    }
+
+    /// The last segment of the path, for handlers of several routes.
+    pub(crate) fn action(&self) -> &str {
+        self.path().rsplit('/').next().unwrap_or_default()
+    }
+
+    /// The entry of the menu to which the page belongs.
+    pub(crate) fn section(&self) -> &str {
+        match self.path().split('/').nth(2).unwrap_or_default() {
+            "people" => "messages",
+            "opt-outs" => "contacts",
+            section => section,
+        }
+    }
+
+    /// The page to which a login or a change of the language returns.
+    pub(crate) fn page(&self) -> &str {
+        if self.head.method == http::Method::POST {
+            return self
+                .header("referer")
+                .strip_prefix(&self.origin())
+                .unwrap_or("/console/");
+        }
+        self.head.uri.path_and_query().map_or("", |it| it.as_str())
+    }
+
+    /// Whether a script asks, which puts the response into the page that is open.
+    pub(crate) fn is_scripted(&self) -> bool {
+        !self.header("x-console").is_empty()
+    }
+
+    /// Whether only the parts with `data-live` will be used.
+    pub(crate) fn is_poll(&self) -> bool {
+        self.header("x-console") == "poll"
+    }
+
+    pub(crate) fn render(&self, template: &impl Template) -> Outcome {
+        let html = template.render().map_err(Failure::defect)?;
+        Ok(([("content-language", self.language.code())], Html(html)).into_response())
+    }
+
+    /// Scripts cannot see a 303, so they get the target with a 204.
+    pub(crate) fn redirect(&self, target: &str) -> Outcome {
+        let status = if self.is_scripted() {
+            StatusCode::NO_CONTENT
+        } else {
+            StatusCode::SEE_OTHER
+        };
+        let response = Response::builder()
+            .status(status)
+            .header("location", crate::security::own_page(target));
+        response.body(Body::empty()).map_err(Failure::defect)
+    }
+}

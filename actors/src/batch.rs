@@ -37,6 +37,7 @@ mod figures;
 pub(crate) mod get;
 mod job;
 mod kind;
+mod listing;
 mod notify;
 mod outlook;
 pub(crate) mod part_append;

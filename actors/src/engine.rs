@@ -10,7 +10,7 @@ pub use zajil_cluster::{ClusterStatus, PeerStatus, Problem, ShardsStatus};
 use zajil_model::time::Clock;
 pub use zajil_storage::{
     Cursor, Health, ListFilter, ListRequest, MessageRecord, StatusChange, StatusCounts, StoreError,
-    TotalsFilter,
+    Totals, TotalsFilter,
 };
 use zajil_storage::{MessageQueries, RowStore, Store};
 use zajil_transport::TransportFactory;

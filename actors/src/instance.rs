@@ -38,6 +38,7 @@ pub(crate) mod restore_hold;
 mod settle;
 mod shard_moves;
 mod templates;
+pub mod timeline;
 pub mod totals;
 mod views;
 pub(crate) mod wake;

@@ -65,6 +65,15 @@ impl Caller {
         }
     }
 
+    /// Whether the caller may see what concerns all accounts.
+    pub(crate) fn is_operator(&self) -> bool {
+        match &self.identity {
+            Identity::Key(..) => false,
+            Identity::User(signed_in, _) => signed_in.user.operator,
+            Identity::Operator => true,
+        }
+    }
+
     /// Whether the API key is limited to some instances.
     fn is_restricted(&self) -> bool {
         matches!(&self.identity, Identity::Key(key, _) if !key.allowed_instances.is_empty())

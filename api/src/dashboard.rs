@@ -6,7 +6,10 @@
 pub(crate) mod account;
 pub(crate) mod api_keys;
 pub(crate) mod audit;
+pub(crate) mod batch_content;
+pub(crate) mod cluster;
 pub(crate) mod instances;
 pub(crate) mod login;
+pub(crate) mod overview;
 pub(crate) mod pacing;
 pub(crate) mod users;

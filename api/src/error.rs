@@ -70,6 +70,7 @@ pub(crate) enum ApiError {
     MissingPermission(&'static str),
     /// The role of the user, and the lowest one that the route allows.
     MissingRole(Role, Role),
+    NoOperator,
     Suspended,
     IpNotAllowed,
     RecipientSuppressed,
@@ -140,6 +141,7 @@ impl ApiError {
             Self::MissingPermission(_)
             | Self::IpNotAllowed
             | Self::MissingRole(..)
+            | Self::NoOperator
             | Self::Suspended
             | Self::RecipientSuppressed
             | Self::CallbackRefused => StatusCode::FORBIDDEN,
@@ -168,9 +170,10 @@ impl ApiError {
             Self::Malformed(_) => "malformed",
             Self::InvalidKey | Self::InvalidSession => "invalid_key",
             Self::InvalidCredentials => "invalid_credentials",
-            Self::MissingPermission(_) | Self::MissingRole(..) | Self::Suspended => {
-                "missing_permission"
-            }
+            Self::MissingPermission(_)
+            | Self::MissingRole(..)
+            | Self::NoOperator
+            | Self::Suspended => "missing_permission",
             Self::IpNotAllowed => "ip_not_allowed",
             Self::RecipientSuppressed => "recipient_suppressed",
             Self::UnsupportedByChannel(_) => "unsupported_by_channel",
@@ -211,7 +214,8 @@ impl ApiError {
             Self::MissingPermission(name) => {
                 format!("The API key lacks the permission {name}.").into()
             }
-            Self::MissingRole(own, needed) => format!("This needs the role {}, and yours is {}. Ask an admin of the account.", needed.label(), own.label()).into(),
+            Self::NoOperator => "This is for operators: see `zajil user set --operator`.".into(),
+Self::MissingRole(own, needed) => format!("This needs the role {}, and yours is {}. Ask an admin of the account.", needed.label(), own.label()).into(),
 Self::Suspended => "The account is suspended. Ask the operator of this service.".into(), Self::IpNotAllowed => "The API key may not be used from this address.".into(),
             Self::RecipientSuppressed => "The recipient opted out.".into(),
             Self::CallbackRefused => {

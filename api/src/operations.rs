@@ -24,7 +24,7 @@ use crate::validate::{self, field};
 
 mod accounts;
 mod batch_metrics;
-mod cluster;
+pub(crate) mod cluster;
 mod cpu_time;
 mod exposition;
 mod histogram;
@@ -259,15 +259,7 @@ async fn keys(State(ops): State<OpsState>) -> HandlerResult {
 }
 
 async fn cluster(State(ops): State<OpsState>) -> HandlerResult {
-    let engine = &ops.api.engine;
-    let status = match engine.cluster() {
-        Some(cluster) => cluster::multi_node(
-            &cluster.status(),
-            engine.instances().running(),
-            ops.is_draining(),
-        ),
-        None => cluster::single_node(engine.instances().running(), ops.is_draining()),
-    };
+    let status = cluster::status(&ops.api.engine, ops.is_draining());
     envelope::data(status).answer()
 }
 

@@ -8,7 +8,8 @@ use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 use crate::auth::AuthScheme;
 use crate::dashboard::instances::{channel as instance_channel, pairing};
 use crate::dashboard::{
-    account, api_keys, audit, instances as own_instances, login, pacing, users,
+    account, api_keys, audit, batch_content, cluster, instances as own_instances, login, overview,
+    pacing, users,
 };
 use crate::integration::batches::{create, preview, retry};
 use crate::integration::contacts::import as contact_import;
@@ -126,6 +127,11 @@ fn dashboard_routes(classes: &mut RouteClasses) -> OpenApiRouter<ApiState> {
         ),
         route!(pacing::get_pacing, pacing::set_pacing),
         route!(audit::list_audit),
+        route!(overview::get_overview),
+        route!(overview::batches::list_batch_progress),
+        route!(overview::instances::list_instance_states),
+        route!(batch_content::get_batch_content),
+        route!(cluster::get_cluster),
         route!(account::get_account, account::update_account),
     ];
     let mut routes = collected(DASHBOARD, own, classes).merge(shared);

@@ -12,6 +12,7 @@ use zajil_actors::runtime::time_limit::TimeLimit;
 use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
+use crate::dashboard::overview::recent::RecentOverviews;
 use crate::error::ApiError;
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
 use crate::metrics::HttpMetrics;
@@ -33,6 +34,7 @@ pub struct ApiStateInner {
     pub(crate) auth_failures: AuthFailureLimiter,
     pub(crate) refusals: RefusalDelayer,
     pub(crate) callbacks: Semaphore,
+    pub(crate) overviews: RecentOverviews,
     whole_files: Arc<Semaphore>,
 }
 
@@ -47,6 +49,7 @@ impl ApiState {
             engine,
             metrics: HttpMetrics::new(),
             keys: KeyMetrics::default(),
+            overviews: RecentOverviews::default(),
             in_flight: RequestLimit::new(config.max_in_flight),
             request_timeout: TimeLimit::new(config.request_timeout),
             bodies: BodyBudget::new(config.max_body_bytes),

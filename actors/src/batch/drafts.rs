@@ -44,7 +44,7 @@ impl Batches {
         Ok(messages)
     }
 
-    async fn unfinished(&self, account: AccountId) -> Result<Vec<BatchId>, StoreError> {
+    pub(super) async fn unfinished(&self, account: AccountId) -> Result<Vec<BatchId>, StoreError> {
         // The scan returns the oldest batches first.
         let (mut batches, mut scan) = (Vec::new(), store::ACTIVE.scan(()));
         while let Some(active) = store::next_active(self.store(), &mut scan).await? {

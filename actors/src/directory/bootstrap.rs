@@ -93,6 +93,7 @@ impl Directory {
             password_hash: self.hash_password(&password).await?,
             role: Role::Admin,
             disabled: false,
+            operator: false,
             generation: 0,
             created_at: now,
         };

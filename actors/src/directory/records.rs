@@ -73,6 +73,9 @@ pub struct User {
     pub role: Role,
     #[serde(default)]
     pub disabled: bool,
+    /// Whether the user may see the cluster, which concerns all accounts.
+    #[serde(default)]
+    pub operator: bool,
     /// Only sessions that began with this number count. So raising it also ends a login under way.
     #[serde(default)]
     pub generation: u64,

@@ -33,6 +33,7 @@ pub struct UserChange<'a> {
     pub name: Option<&'a str>,
     pub role: Option<Role>,
     pub disabled: Option<bool>,
+    pub operator: Option<bool>,
     pub password: Option<&'a str>,
 }
 
@@ -113,6 +114,7 @@ impl Directory {
             created_at: self.now(),
             role,
             disabled: false,
+            operator: false,
             generation: 0,
         };
         match self.store().write(user_rows(&user).into()).await? {
@@ -163,6 +165,7 @@ impl Directory {
             }
             user.role = change.role.unwrap_or(user.role);
             user.disabled = change.disabled.unwrap_or(user.disabled);
+            user.operator = change.operator.unwrap_or(user.operator);
             user.generation += u64::from(hash.is_some() || user.disabled);
             Ok::<_, DirectoryError>(Change::Put(Vec::new()))
         };

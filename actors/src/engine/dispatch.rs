@@ -67,6 +67,7 @@ requests! {
     instance::commands::unlink::UnlinkDevice,
     instance::commands::view::GetInstanceView,
     instance::commands::wait_reason::GetWaitReason,
+    instance::timeline::GetTimeline,
     key_quota::check::CheckQuota,
     media::upload_ahead::UploadAhead,
     opt_outs::apply::ApplyConsents,

@@ -13,6 +13,7 @@ use zajil_transport::TransportEvent;
 
 use super::actor::handover::ReceivedHandovers;
 use super::actor::status_reports::StatusReports;
+use super::timeline::Timelines;
 use super::totals::TotalsByInstance;
 use crate::channel::Channels;
 use crate::devices::Devices;
@@ -56,6 +57,7 @@ pub struct InstanceContext {
     pub callback_brake: Mutex<CallbackBrake>,
     pub(crate) status_reports: StatusReports,
     pub totals: TotalsByInstance,
+    pub(crate) timelines: Timelines,
     pub counted_reports: Mutex<CountedReports>,
 }
 
@@ -93,6 +95,7 @@ impl InstanceContext {
             callback_brake: Mutex::default(),
             status_reports: StatusReports::default(),
             totals: TotalsByInstance::default(),
+            timelines: Timelines::default(),
             counted_reports: Mutex::default(),
             node,
         }

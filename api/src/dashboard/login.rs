@@ -180,6 +180,11 @@ pub(crate) struct SignedIn {
     /// What the caller may do. An operator counts as `admin`.
     #[schema(format = "Role")]
     role: &'static str,
+    /// Whether the caller may see the cluster.
+    operator: bool,
+    /// Time of the node.
+    #[schema(value_type = String, format = DateTime)]
+    now: ApiTime,
     /// Time at which the session ends. `null` for an operator.
     #[schema(value_type = Option<String>, format = DateTime)]
     expires_at: Option<ApiTime>,
@@ -190,7 +195,10 @@ pub(crate) struct SignedIn {
     get, path = "/auth/me", operation_id = "get_signed_in", tag = "Session",
     responses((status = 200, body = Data<SignedIn>, description = "The signed-in user."))
 )]
-pub(crate) async fn signed_in(caller: Authorized<AnyKeyGrant>) -> HandlerResult {
+pub(crate) async fn signed_in(
+    State(api): State<ApiState>,
+    caller: Authorized<AnyKeyGrant>,
+) -> HandlerResult {
     let (user, expires_at) = match &caller.identity {
         Identity::User(signed_in, _) => (
             Some(UserSummary::new(&signed_in.user)),
@@ -201,6 +209,8 @@ pub(crate) async fn signed_in(caller: Authorized<AnyKeyGrant>) -> HandlerResult 
     envelope::data(SignedIn {
         user,
         account_id: caller.account.get(),
+        operator: caller.is_operator(),
+        now: ApiTime(api.now()),
         role: match &caller.identity {
             Identity::User(own, _) => own.user.role.label(),
             Identity::Key(..) | Identity::Operator => Role::Admin.label(),

@@ -36,6 +36,8 @@ pub(crate) struct AccountUser {
     role: &'static str,
     /// Whether the user cannot sign in.
     disabled: bool,
+    /// Whether the user may see the cluster.
+    operator: bool,
     /// Time at which the user was created.
     #[schema(value_type = String, format = DateTime)]
     created_at: ApiTime,
@@ -74,6 +76,9 @@ request_body! {
         role: Option<Role>,
         /// `true` ends the sessions of the user, and refuses their logins.
         disabled: Option<bool>,
+        /// Whether the user may see the cluster. This needs the operator's token. A password that an
+        /// admin resets sets it to `false`.
+        operator: Option<bool>,
         /// Resets the password, and ends the sessions of the user.
         #[schema(value_type = Option<String>)]
         password: Option<Text<1, MAX_CREDENTIAL>>,
@@ -165,7 +170,14 @@ pub(crate) async fn update_user(
         refuse_self(&caller, id)?;
         api.ensure_upgraded()?;
     }
+    let operator = match (&caller.identity, body.operator) {
+        (Identity::Operator, mark) => mark,
+        (_, Some(_)) => return Err(ApiError::NoOperator),
+        // Otherwise, an admin could sign in as an operator.
+        (_, None) => body.password.as_ref().map(|_| false),
+    };
     let change = directory::UserChange {
+        operator,
         name: body.name.as_ref().map(|it| it.0.as_str()),
         role: body.role,
         disabled: body.disabled,
@@ -177,6 +189,8 @@ pub(crate) async fn update_user(
         .change_user(caller.account, id, change)
         .await?;
     let lines = [
+        body.operator
+            .map(|is| ("user.updated", Some(format!("operator {is}")))),
         change
             .name
             .map(|name| ("user.updated", Some(format!("name {name}")))),
@@ -260,6 +274,7 @@ impl From<User> for AccountUser {
             name: user.name,
             role: user.role.label(),
             disabled: user.disabled,
+            operator: user.operator,
             created_at: ApiTime(user.created_at),
         }
     }

@@ -104,7 +104,7 @@ pub(crate) struct BatchSummary {
 }
 
 impl BatchSummary {
-    fn new(record: &BatchRecord) -> Self {
+    pub(crate) fn new(record: &BatchRecord) -> Self {
         let name = |sender: &zajil_actors::batch::record::Sender| InstanceName {
             id: sender.instance.get(),
             name: sender.name.clone(),

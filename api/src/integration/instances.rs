@@ -22,7 +22,7 @@ use crate::validate::values::IdOrName;
 
 pub(crate) mod commands;
 pub(crate) mod pacing;
-mod view;
+pub(crate) mod view;
 mod warnings;
 
 pub(crate) use view::{HoldShown, InstanceDetail, InstanceName, TransportSettings};

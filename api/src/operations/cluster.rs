@@ -1,13 +1,21 @@
 //! Response of `/cluster`: nodes, shards and problems, as this node knows them.
 
 use serde_json::{Value, json};
-use zajil_actors::engine::{ClusterStatus, PeerStatus};
+use zajil_actors::engine::{ClusterStatus, Engine, PeerStatus};
 use zajil_model::id::SHARDS;
 use zajil_model::lease::{LeaseState, NodeState};
 
 use crate::api_time::ApiTime;
 
-pub(super) fn single_node(running: usize, is_draining: bool) -> Value {
+pub(crate) fn status(engine: &Engine, is_draining: bool) -> Value {
+    let running = engine.instances().running();
+    match engine.cluster() {
+        Some(cluster) => multi_node(&cluster.status(), running, is_draining),
+        None => single_node(running, is_draining),
+    }
+}
+
+fn single_node(running: usize, is_draining: bool) -> Value {
     json!({
         "store": "embedded",
         "shards": SHARDS,
@@ -22,7 +30,7 @@ pub(super) fn single_node(running: usize, is_draining: bool) -> Value {
     })
 }
 
-pub(super) fn multi_node(status: &ClusterStatus, running: usize, is_draining: bool) -> Value {
+fn multi_node(status: &ClusterStatus, running: usize, is_draining: bool) -> Value {
     let here = json!({
         "node": status.node,
         "here": true,

@@ -21,6 +21,9 @@ impl InstanceState {
         for event in news {
             context.node.metrics.outcome(&event);
             totals.count(&event);
+            context
+                .timelines
+                .count(self.me.instance.account, self.me.now, &event);
         }
         let stays = matches!(
             event,

@@ -39,7 +39,7 @@ pub(crate) struct BatchPause {
 }
 
 impl BatchPause {
-    pub(super) fn of(record: &BatchRecord, advice: impl Fn(Failure) -> Advice) -> Option<Self> {
+    pub(crate) fn of(record: &BatchRecord, advice: impl Fn(Failure) -> Advice) -> Option<Self> {
         let cause = record.pause_cause;
         let failure = cause.and_then(|cause| cause.failure);
         let counted = cause.filter(|cause| cause.of > 0);

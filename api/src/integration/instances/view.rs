@@ -254,7 +254,15 @@ fn phone(instance: &Instance, current: Option<Phone>) -> Option<String> {
 }
 
 impl InstanceSummary {
-    pub(super) fn new(instance: &Instance, status: &SessionStatus, warned: &[WarningKind]) -> Self {
+    /// The first of its problems, or else of its warnings.
+    pub(crate) fn trouble(&self) -> Option<&'static str> {
+        self.problems
+            .first()
+            .or(self.warning_kinds.first())
+            .copied()
+    }
+
+    pub(crate) fn new(instance: &Instance, status: &SessionStatus, warned: &[WarningKind]) -> Self {
         let closed = match status.session {
             SessionState::Closed { reason } => Some(reason.label()),
             SessionState::Open | SessionState::Connecting => None,

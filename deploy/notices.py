@@ -1,4 +1,4 @@
-"""Prints the licences of the crates that the program contains: packages have to include them.
+"""Prints the licences of the crates, fonts and icons in the program: packages have to include them.
 
 Needs the sources of the crates, which `cargo build` unpacks. Usage: notices.py CARGO_LOCK
 """
@@ -43,5 +43,7 @@ for folder in crates(pathlib.Path(sys.argv[1])):
         users[text].append(folder.name)
 if not users:
     sys.exit("notices.py: the sources of the crates are missing; run `cargo fetch` first")
+for licence in sorted(pathlib.Path(sys.argv[1]).parent.glob("console/assets/vendor/*/LICENSE")):
+    users[licence.read_text().strip()].append(licence.parent.name)
 for text, names in users.items():
     print(f"{'=' * 80}\n{', '.join(names)}\n{'=' * 80}\n\n{text}\n")

@@ -12,6 +12,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_actors::engine::Engine;
 use zajil_api::{ApiConfig, ApiState, OperatorToken, OpsState, ServerReport};
+use zajil_console::Console;
 use zajil_model::time::Clock;
 use zajil_storage::Store;
 use zajil_storage::cql::Credentials;
@@ -147,14 +148,28 @@ impl BoundListeners {
             drain_requested.clone(),
         )
         .with_log_filter(process.log_filter.clone());
-        let serve = |listener, router| {
-            let limits = config.connections.clone();
-            let stopped = stop.clone().cancelled_owned();
-            tasks.spawn(zajil_api::serve(listener, router, limits, stopped))
+        let (limits, stopped) = (
+            || config.connections.clone(),
+            || stop.clone().cancelled_owned(),
+        );
+        let (api, operations) = (
+            zajil_api::integration_router(state),
+            zajil_api::operations_router(operations),
+        );
+        let public = if config.has_console {
+            let console = Console::new(api, config.api.public_url.as_deref());
+            tasks.spawn(zajil_api::serve(self.api, console, limits(), stopped()))
+        } else {
+            tasks.spawn(zajil_api::serve(self.api, api, limits(), stopped()))
         };
         let servers = vec![
-            serve(self.api, zajil_api::integration_router(state)),
-            serve(self.operations, zajil_api::operations_router(operations)),
+            public,
+            tasks.spawn(zajil_api::serve(
+                self.operations,
+                operations,
+                limits(),
+                stopped(),
+            )),
         ];
         RunningListeners {
             servers,

@@ -61,6 +61,7 @@ pub struct ClientConfig {
 pub struct Config {
     pub data_dir: PathBuf,
     pub first_run: FirstRun,
+    pub has_console: bool,
     /// Time that a stopping node waits for messages in flight.
     pub drain_timeout: Duration,
     /// Address of the Integration and Dashboard APIs.
@@ -123,6 +124,7 @@ impl Config {
             drain_timeout: time(layers, "node.drain_timeout"),
             api_listen: address(layers, "api.listen"),
             api: api(layers),
+            has_console: text("console.enabled") == "true",
             connections: ServerLimits {
                 max_connections: count(layers, "api.max_connections"),
                 ..ServerLimits::default()

@@ -31,13 +31,15 @@ pub async fn log_missing_account(directory: &Directory) {
 pub struct FirstRunReport {
     bootstrap: Bootstrap,
     api: SocketAddr,
+    has_console: bool,
 }
 
 impl FirstRunReport {
-    pub fn new(bootstrap: Bootstrap, api: SocketAddr) -> Self {
+    pub fn new(bootstrap: Bootstrap, api: SocketAddr, has_console: bool) -> Self {
         Self {
             bootstrap,
             api: data_dir::reachable(api),
+            has_console,
         }
     }
 
@@ -66,6 +68,11 @@ impl FirstRunReport {
     }
 
     pub fn text(&self) -> String {
+        let console = if self.has_console {
+            format!("Sign in with a browser: http://{}/console/\n\n", self.api)
+        } else {
+            String::new()
+        };
         format!(
             "The store was empty, so Zajil created a first account (shown only once):\n\n\
              \x20 account   {}\n\
@@ -73,7 +80,7 @@ impl FirstRunReport {
              \x20 password  {}\n\
              \x20 API key   {}\n\
              \x20 instance  {} (a simulated WhatsApp)\n\n\
-             Send a first message:\n\n{}\n",
+             {console}Send a first message:\n\n{}\n",
             self.bootstrap.account.name,
             self.bootstrap.user.email,
             self.bootstrap.password,

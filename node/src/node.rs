@@ -388,7 +388,7 @@ async fn first_run(
     let Some(planned) = directory.plan_bootstrap().await.context(failed)? else {
         return Ok(None);
     };
-    let report = FirstRunReport::new(planned.clone(), api);
+    let report = FirstRunReport::new(planned.clone(), api, config.has_console);
     let path = FirstRunReport::path(&config.data_dir);
     let kept = report.save(&config.data_dir);
     kept.with_context(|| format!("cannot write {}", path.display()))?;

@@ -14,20 +14,22 @@ use crate::client::{Client, NodeOptions, encoded};
 use crate::output::{self, Column};
 use crate::secret;
 
-const LIST_COLUMNS: [Column; 7] = [
+const LIST_COLUMNS: [Column; 8] = [
     ("id", "/id"),
     ("email", "/email"),
     ("name", "/name"),
     ("account", "/account_id"),
     ("role", "/role"),
+    ("operator", "/operator"),
     ("disabled", "/disabled"),
     ("created", "/created_at"),
 ];
 
-const COLUMNS: [Column; 5] = [
+const COLUMNS: [Column; 6] = [
     ("user", "/id"),
     ("email", "/email"),
     ("role", "/role"),
+    ("operator", "/operator"),
     ("disabled", "/disabled"),
     ("password", "/password"),
 ];
@@ -55,13 +57,16 @@ pub enum UserAction {
     },
     /// List the users of all accounts, or of the one that --account names.
     List,
-    /// Change the role or the name of a user.
+    /// Change the role or the name of a user, or mark them as an operator.
     Set {
         /// Email address or id of the user.
         user: String,
         /// New role.
-        #[arg(long, value_parser = ROLES, required_unless_present = "name")]
+        #[arg(long, value_parser = ROLES, required_unless_present_any = ["name", "operator"])]
         role: Option<String>,
+        /// Whether the user may see the cluster in the console.
+        #[arg(long, value_name = "true|false")]
+        operator: Option<bool>,
         /// New display name.
         #[arg(long)]
         name: Option<String>,
@@ -122,8 +127,17 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
             client.operations("/users", body).await?
         }
         UserAction::List => return list(&client, target).await,
-        UserAction::Set { user, role, name } => {
-            change(&user, json!({ "role": role, "name": name })).await?
+        UserAction::Set {
+            user,
+            role,
+            operator,
+            name,
+        } => {
+            change(
+                &user,
+                json!({ "role": role, "name": name, "operator": operator }),
+            )
+            .await?
         }
         UserAction::Password {
             user,

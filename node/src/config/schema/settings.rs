@@ -110,6 +110,12 @@ pub const SETTINGS: &[Setting] = &[
          is 503, and a write may still have taken effect.",
     ),
     setting(
+        "console.enabled",
+        ValueKind::Choice(&["true", "false"]),
+        "true",
+        "Whether `api.listen` serves the web console at `/console`.",
+    ),
+    setting(
         "operations.listen",
         ValueKind::Address,
         "127.0.0.1:8081",

@@ -76,10 +76,17 @@ install_cluster_tools() {
   ) || [ -z "${ZAJIL_TEST_REQUIRE_CQL:-}" ] || fail "no CQL server can be installed here"
 }
 
-# Installs Baileys into its folder: FOLDER
-install_web_tools() {
+# Installs Node, and the npm packages of a folder: FOLDER
+install_npm_packages() {
   install_missing node=nodejs npm=npm
   node -e 'process.exit(Number(parseInt(process.versions.node) < 20))' ||
-    fail "Baileys needs Node 20 or later"
+    fail "$1 needs Node 20 or later"
   [ "$1/node_modules" -nt "$1/package-lock.json" ] || npm ci --ignore-scripts --silent --prefix "$1"
+}
+
+# CHROMIUM names a browser that is installed elsewhere.
+install_console_tools() {
+  install_npm_packages tests/console
+  [ -n "${CHROMIUM:-}" ] || install_missing chromium=chromium
+  export CHROMIUM=${CHROMIUM:-$(command -v chromium)}
 }

@@ -107,6 +107,10 @@ impl Operator {
             .expect("a running node responds")
     }
 
+    pub fn token(&self) -> &str {
+        &self.token
+    }
+
     fn bearer(&self) -> String {
         format!("Bearer {}", self.token)
     }

@@ -21,6 +21,7 @@ mod cloud_template_changes;
 mod cloud_templates;
 mod cloud_trouble;
 mod cloud_warnings;
+mod console;
 mod disk_trouble;
 mod idempotency;
 mod isolation;

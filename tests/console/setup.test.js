@@ -1,0 +1,70 @@
+// From the first start to a connected number.
+
+import assert from "node:assert/strict";
+import { META } from "./support/site.js";
+import { scenario } from "./support/user.js";
+
+scenario("newcomer sends, runs the sample, and pairs a phone", async (user, site) => {
+  await user.inspect("first-steps");
+  await user.follow("New message");
+  await user.fill({ recipient: "12", content: "Hello *Lina*" });
+  await user.sees("Lina", "#preview strong");
+  await user.press("Send");
+  await user.page.locator("[name=recipient][aria-invalid]:focus").waitFor();
+  await user.inspect("message-refused");
+  await user.fill({ recipient: "+٩٦٦٥٠١٢٣٤٥٦٧" });
+  await user.follow("Send");
+  await user.sees("status:read", "#state");
+
+  await user.open("/");
+  await user.follow("Prepare the sample");
+  await user.follow("css=[action$=start] button");
+  const sample = user.page.url();
+
+  await user.open("/numbers/new?transport=simulator");
+  await user.fill({ instance_name: "phone" });
+  await user.press("css=[name=pairing]");
+  await user.follow("Add number");
+  await user.follow("Show QR code");
+  await user.page.locator(".qr svg").waitFor();
+  await user.inspect("pairing");
+  await user.sees("number:open", "#state");
+
+  await user.page.goto(sample);
+  await user.sees("campaign:finished", "#state");
+  assert.equal((await site.api("GET", "/stats")).total, 101);
+});
+
+scenario("wrong token is explained and replaced", async (user, site) => {
+  await user.follow("Add number");
+  await user.fill({
+    instance_name: "shop",
+    ...META.settings,
+    ...META.secrets,
+    access_token: "wrong",
+  });
+  await user.press("Add number");
+  await user.follow("Close");
+  await user.sees("step:missing", "li[data-key=access_token]");
+  await user.inspect("number-refused");
+
+  await user.press("Replace secrets");
+  await user.fill({ access_token: META.secrets.access_token });
+  await user.follow("Save");
+  await user.sees("step:done", "li[data-key=access_token]");
+  await user.sees(`${site.url}/webhooks/cloud/${META.settings.app_id}`);
+  assert.doesNotMatch(await user.page.content(), /simulated-(access|app|verify)/);
+
+  await user.open("/templates");
+  await user.follow("New template");
+  await user.fill({
+    name: "book_fair",
+    body: "Hello {{name}}, the fair opens today.",
+    "label.0": "Stop",
+    "examples.name": "Lina",
+  });
+  await user.sees("Hello Lina, the fair opens today.", "#preview");
+  await user.inspect("template-editor");
+  await user.follow("Submit for review");
+  await user.sees("book_fair");
+});

@@ -1,0 +1,56 @@
+// Texts of strangers, and pages that lose their node or their session.
+
+import assert from "node:assert/strict";
+import { until } from "./support/site.js";
+import { scenario } from "./support/user.js";
+
+const MARKUP = "<img src=x onerror=alert(1)><i>x</i>";
+const PERSON = "+966501234567";
+
+scenario("markup stays text, and polling survives until the session ends", async (user, site) => {
+  await site.addShop();
+  await site.api("POST", "/contact-groups", { name: "Regulars" });
+  await site.graph("POST", "/inbound", { from: PERSON, text: `*${MARKUP}*` });
+  await until("the reply", async () => (await site.api("GET", "/messages/inbound")).total);
+  await user.open("/contacts");
+  await user.press("Import");
+  await user.upload(`phone,name\n${PERSON},${MARKUP}\n`);
+  await user.fill({ group_id: "Regulars" });
+  await user.press("Import");
+  await user.follow("Close");
+  await user.sees(MARKUP, "table");
+
+  await user.follow(PERSON);
+  await user.sees(MARKUP, ".inbound strong");
+  await user.fill({ content: "Thank you" });
+  await user.follow("Send");
+  await user.sees("Thank you", ".outbound");
+
+  await user.open("/campaigns/new");
+  await user.fill({ name: MARKUP, content: "Hello {{name}}" });
+  await user.continueTo("Recipients");
+  await user.fill({ group_id: "Regulars" });
+  await user.continueTo("Schedule");
+  await user.continueTo("Review");
+  await user.open("/campaigns");
+  await user.follow(MARKUP);
+  await user.sees(`Hello ${MARKUP}`, ".bubble");
+  assert.equal(await user.page.locator("main img, main i").count(), 0);
+
+  await user.fill({ recipients: "+9665" });
+  const nodes = site.nodes.splice(0);
+  await user.page.locator("#stale").waitFor();
+  await user.inspect("unreachable");
+  site.nodes = nodes;
+  await user.page.locator("#stale").waitFor({ state: "hidden" });
+  assert.equal(await user.page.inputValue("[name=recipients]:focus"), "+9665");
+
+  await Promise.all([
+    user.page.waitForURL(/login/),
+    site.command("user", "disable", site.login.email),
+  ]);
+  await user.inspect("login");
+  await site.command("user", "enable", site.login.email);
+  await user.signIn();
+  await user.sees(MARKUP, "h1");
+});

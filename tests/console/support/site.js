@@ -1,0 +1,253 @@
+// Real nodes and the Graph API simulator, behind a proxy on loopback. PROGRAM names the program.
+
+import assert from "node:assert/strict";
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import http from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+
+/** Only a failure waits this long. It covers a takeover on a busy machine. */
+export const PATIENCE_MS = Number(process.env.ZAJIL_TEST_PATIENCE_MS ?? 90_000);
+
+export const META = {
+  settings: {
+    phone_number_id: "200000000000001",
+    waba_id: "300000000000001",
+    app_id: "700000000000001",
+  },
+  secrets: {
+    access_token: "simulated-access-token",
+    app_secret: "simulated-app-secret",
+    verify_token: "simulated-verify-token",
+  },
+};
+
+const PROGRAM = process.env.PROGRAM ?? "zajil";
+const TOKEN = "the-operator-token-of-the-browser-tests";
+
+/**
+ * @template T
+ * @param {string} what
+ * @param {() => T | Promise<T>} check
+ */
+export async function until(what, check) {
+  for (const end = Date.now() + PATIENCE_MS; Date.now() < end; await sleep(100)) {
+    const found = await check();
+    if (found) return found;
+  }
+  assert.fail(`waited in vain for ${what}`);
+}
+
+export class Site {
+  folder = mkdtempSync(join(tmpdir(), "zajil-console-"));
+  url = "";
+  graphUrl = "";
+  login = { email: "", password: "" };
+  /**
+   * The proxy passes requests to the first of these.
+   * @type {{url: string, operations: string, kill: () => Promise<void>}[]}
+   */
+  nodes = [];
+  /** @type {(() => unknown)[]} */
+  #cleanups = [];
+
+  /**
+   * Starts the proxy and the simulator.
+   * @param {import("node:test").TestContext} test
+   */
+  static async empty(test) {
+    const site = new Site();
+    test.after(async () => {
+      for (const cleanup of site.#cleanups.reverse()) await cleanup();
+      rmSync(site.folder, { recursive: true });
+    });
+    site.url = await site.listen((request, response) => {
+      if (!site.nodes.length) return void response.writeHead(502).end();
+      const { method, headers } = request;
+      const passed = http.request(
+        site.nodes[0].url + request.url,
+        { method, headers },
+        (answer) => {
+          answer
+            .on("error", () => response.destroy())
+            .pipe(response.writeHead(answer.statusCode ?? 502, answer.headers));
+        },
+      );
+      request.pipe(passed.on("error", () => response.destroy()));
+    });
+    const graph = await site.#spawn(
+      ["simulator", "--graph", "127.0.0.1:0", "--numbers", "2", "--webhook", site.url],
+      /listens at (\S+)/,
+    );
+    site.graphUrl = graph.found[1];
+    return site;
+  }
+
+  /**
+   * Also starts a node, and takes the login of its first start.
+   * @param {import("node:test").TestContext} test
+   */
+  static async start(test) {
+    const site = await Site.empty(test);
+    await site.addNode("zajil-data");
+    const report = site.read("zajil-data/first-run.txt");
+    assert.ok(report.includes(`${site.nodes[0].url}/console/`), report);
+    const [, email, password] = report.match(/login +(\S+)\s+password +(\S+)/) ?? [];
+    site.login = { email, password };
+    return site;
+  }
+
+  /**
+   * @param {string} folder
+   * @param {string[]} settings
+   */
+  async addNode(folder, settings = []) {
+    const all = [
+      "api.listen=127.0.0.1:0",
+      "operations.listen=127.0.0.1:0",
+      "webhooks.allow_networks=127.0.0.1",
+      `api.public_url=${this.url}`,
+      `cloud.base_url=${this.graphUrl}`,
+      ...settings,
+    ];
+    const words = ["serve", "--data-dir", folder, ...all.flatMap((it) => ["--set", it])];
+    const { found, kill } = await this.#spawn(words, /listens: API (\S+), operations (\S+)/);
+    await until("a ready node", async () => (await fetch(`${found[2]}/readyz`)).ok);
+    this.nodes.push({ url: found[1], operations: found[2], kill });
+  }
+
+  /** @param {http.RequestListener} answer */
+  async listen(answer) {
+    const server = http.createServer({ keepAliveTimeout: 0 }, answer).listen(0, "127.0.0.1");
+    await once(server, "listening");
+    this.#cleanups.push(() => server.close().closeAllConnections());
+    return `http://127.0.0.1:${/** @type {import("node:net").AddressInfo} */ (server.address()).port}`;
+  }
+
+  /** @param {string} name */
+  read(name) {
+    return readFileSync(join(this.folder, name), "utf8");
+  }
+
+  /** The recipient of each message that a simulated person has got. */
+  reached() {
+    const lines = this.read("ledger.ndjson")
+      .split("\n")
+      .slice(0, -1)
+      .map((line) => JSON.parse(line));
+    return lines
+      .filter((line) => line.shown)
+      .map((line) => line.recipient)
+      .sort();
+  }
+
+  /** @param {string[]} words */
+  async command(...words) {
+    return (await promisify(execFile)(PROGRAM, words, this.#options())).stdout;
+  }
+
+  /**
+   * Calls the Dashboard API as the operator. A text is sent as CSV.
+   * @param {string} method
+   * @param {string} path
+   * @param {unknown} [body]
+   */
+  async api(method, path, body) {
+    return JSON.parse(await call(method, `${this.url}/api/v1/dashboard${path}`, body)).data;
+  }
+
+  /**
+   * @param {string} method
+   * @param {string} path
+   * @param {unknown} body
+   */
+  graph(method, path, body) {
+    return call(method, `${this.graphUrl}/simulator${path}`, body);
+  }
+
+  /** Connects the number `shop` to the simulator. */
+  async addShop() {
+    const shop = await this.api("POST", "/instances", {
+      instance_name: "shop",
+      transport: "cloud",
+      transport_settings: META.settings,
+      secrets: META.secrets,
+    });
+    await this.api("POST", "/channel-templates/sync", { instance: "shop" });
+    return shop;
+  }
+
+  /**
+   * Returns the id of a sealed draft.
+   * @param {object} batch
+   * @param {number} rows
+   */
+  async draft(batch, rows) {
+    const { id } = await this.api("POST", "/batches", batch);
+    await this.api(
+      "POST",
+      `/batches/${id}/recipients`,
+      `phone,name\n${phones(rows).join(",Sara\n")},Sara\n`,
+    );
+    await this.api("POST", `/batches/${id}/seal`);
+    return id;
+  }
+
+  #options() {
+    return { cwd: this.folder, env: { ZAJIL__OPERATIONS__TOKEN: TOKEN } };
+  }
+
+  /**
+   * @param {string[]} words
+   * @param {RegExp} ready
+   */
+  async #spawn(words, ready) {
+    const child = spawn(PROGRAM, words, this.#options());
+    const ended = once(child, "close");
+    const kill = async () => {
+      child.kill("SIGKILL");
+      await ended;
+    };
+    this.#cleanups.push(kill);
+    let output = "";
+    for (const stream of [child.stdout, child.stderr])
+      stream.on("data", (text) => {
+        output += text;
+      });
+    const found = await until(words[0], () => {
+      assert.equal(child.exitCode, null, output);
+      return output.match(ready);
+    });
+    return { found, kill };
+  }
+}
+
+/** @param {number} count */
+export function phones(count) {
+  return Array.from({ length: count }, (_, row) => `+${966501110000 + row}`);
+}
+
+/**
+ * @param {string} method
+ * @param {string} url
+ * @param {unknown} body
+ */
+async function call(method, url, body) {
+  const isList = typeof body === "string";
+  const headers = {
+    authorization: `Bearer ${TOKEN}`,
+    "content-type": isList ? "text/csv" : "application/json",
+  };
+  const response = await fetch(url, {
+    method,
+    headers,
+    body: isList ? body : JSON.stringify(body),
+  });
+  const text = await response.text();
+  assert.ok(response.ok, `${method} ${url}: ${text}`);
+  return text;
+}

@@ -1,0 +1,175 @@
+//! What the forms of the console do, and the words that it has for the codes of the API.
+
+use anyhow::Result;
+use serde_json::{Value, json};
+use zajil_tests::scenario::Scenario;
+
+use super::browser::{Browser, api};
+
+#[tokio::test(flavor = "multi_thread")]
+async fn repeated_forms_send_once() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let form = "key=1&name=Autumn&instance=number-0&content=Hi&recipient=00966501234567";
+
+    for _ in 0..2 {
+        user.post("/console/messages/new", form)
+            .await
+            .expect_status(303);
+        user.post(
+            "/console/campaigns/new",
+            &format!("{form}\nphone\n+966501110000\n"),
+        )
+        .await
+        .expect_status(200);
+    }
+
+    let stats = api(&scenario, "GET", "/stats", json!({})).await;
+    assert_eq!([&stats["total"], &stats["draft"]], [2, 1]);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn forms_change_what_they_name() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let admin = Browser::signed_in(&scenario, scenario.account.id, "admin").await;
+    let number = format!("/numbers/{}", scenario.instance());
+    let hours = "sending_hours=on&windows.0.days=sun&windows.0.from=09:00&windows.0.to=00:00";
+    let person = "phone_number=00966501234567";
+
+    for (page, form, route, field, value) in [
+        (
+            &*format!("{number}/change"),
+            "instance_name=shop&rate=5&per=minute&daily_cap=70",
+            "/instances/shop",
+            "/pacing/daily_cap",
+            json!(70),
+        ),
+        (
+            &format!("{number}/pause"),
+            "",
+            "/instances/shop",
+            "/paused",
+            json!(true),
+        ),
+        (
+            "/settings/rules",
+            hours,
+            "/account",
+            "/sending_hours/windows/0/to",
+            json!("24:00"),
+        ),
+        (
+            "/settings/rules",
+            "",
+            "/account",
+            "/sending_hours",
+            Value::Null,
+        ),
+        (
+            "/settings/users",
+            "email=a@b&password=long-enough&role=sender",
+            "/users",
+            "/1/role",
+            json!("sender"),
+        ),
+        ("/opt-outs", person, "/suppressions", "/total", json!(1)),
+        (
+            "/opt-outs/%2B966501234567/delete",
+            "",
+            "/suppressions",
+            "/total",
+            json!(0),
+        ),
+        ("/contacts", person, "/contacts", "/total", json!(1)),
+        (
+            "/people/%2B966501234567/erase",
+            "",
+            "/contacts",
+            "/total",
+            json!(0),
+        ),
+        (&format!("{number}/delete"), "", "/instances", "", json!([])),
+    ] {
+        admin
+            .post(&format!("/console{page}"), form)
+            .await
+            .expect_status(303);
+        assert_eq!(
+            api(&scenario, "GET", route, json!({})).await.pointer(field),
+            Some(&value),
+            "{page}"
+        );
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn uploaded_file_goes_with_a_message() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+
+    let parts = user
+        .post("/console/compose", "filename=menu.txt\nSoup")
+        .await
+        .expect_status(200)
+        .text();
+    let id = parts
+        .split(r#"name="media_id" value=""#)
+        .nth(1)
+        .unwrap()
+        .split('"')
+        .next()
+        .unwrap();
+    let sent = user
+        .post(
+            "/console/messages/new",
+            &format!("instance=number-0&recipient=00966501234567&media_id={id}"),
+        )
+        .await
+        .expect_status(303);
+
+    assert!(
+        user.get(sent.header("location").unwrap())
+            .await
+            .text()
+            .contains("menu.txt")
+    );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_state_and_reason_has_words() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let document = Browser::at(&scenario)
+        .get("/openapi/dashboard.json")
+        .await
+        .json();
+    let words: Value = serde_json::from_str(include_str!("../../../../console/texts/words.json"))?;
+
+    for (schema, list) in [
+        ("BatchState", "campaign"),
+        ("CloseReason", "cause"),
+        ("ConnectionStatus", "number"),
+        ("DeliveryResult", "delivery"),
+        ("FailureReason", "cause"),
+        ("MediaKind", "media"),
+        ("OptOutSource", "source"),
+        ("Permission", "permission"),
+        ("Status", "status"),
+        ("TemplateStatus", "template"),
+        ("WaitReason", "cause"),
+        ("WarningKind", "cause"),
+    ] {
+        for code in document["components"]["schemas"][schema]["enum"]
+            .as_array()
+            .unwrap()
+        {
+            assert!(
+                words[list][code.as_str().unwrap()].is_object(),
+                "{list} lacks {code}"
+            );
+        }
+    }
+    Ok(())
+}

@@ -15,6 +15,7 @@ mod campaign;
 mod campaign_faults;
 mod cloud_send;
 mod cloud_statuses;
+mod console;
 mod cql;
 mod disk;
 mod drain;
@@ -154,6 +155,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "growth",
         what: "CPU per message with 100 to 100,000 instances at the same rate",
         run: |run| Box::pin(growth::run(run)),
+    },
+    Benchmark {
+        name: "console",
+        what: "pages at 10,000 instances and ten million messages; sending beside twenty open tabs",
+        run: |run| Box::pin(console::run(run)),
     },
     Benchmark {
         name: "placement",

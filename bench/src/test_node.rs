@@ -288,7 +288,7 @@ impl TestNode {
         let stop = CancellationToken::new();
         let serving = zajil_api::serve(
             listener,
-            zajil_api::integration_router(state),
+            zajil_console::Console::new(zajil_api::integration_router(state), None),
             ServerLimits::default(),
             stop.clone().cancelled_owned(),
         );

@@ -1,0 +1,224 @@
+//! Benchmark `console`: time and size of pages in a large account, and what open tabs cost.
+
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use futures_util::future::try_join_all;
+use http::Method;
+use serde_json::json;
+use tokio::time::sleep;
+use zajil_actors::directory::Role;
+use zajil_tests::http::{Http, RequestOptions, Response};
+
+use crate::measure::{self, Measurement};
+use crate::result::{BenchResult, Goal};
+use crate::runs::{BenchOptions, print_result};
+use crate::test_node::{Speed, StoreKind, TestNode, TestTransport};
+
+const BENCH: &str = "console";
+const TABS: u32 = 20;
+
+/// As in `live.js`.
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
+
+/// Instances that send beside the tabs: enough to keep every core busy.
+const SENDERS: usize = 100;
+
+/// The fewest requests of which the 95th percentile is not the slowest.
+const REQUESTS: usize = 20;
+
+/// Measurements with and without tabs alternate, so that a drift of the store affects both.
+const ROUNDS: usize = 3;
+
+struct Browser {
+    http: Http,
+    url: String,
+    cookie: String,
+}
+
+pub(super) async fn run(run: BenchOptions) -> Result<()> {
+    let (folder, instances, each) = (run.folder()?, run.count(10_000, 300), run.count(1_000, 100));
+    let data = StoreKind::Folder(folder.path().join("data"));
+    let mut node =
+        TestNode::open_with_http(&data, TestTransport::Instant, SENDERS, Speed::Unlimited).await?;
+    node.populate(instances - SENDERS, Speed::Unlimited, false)
+        .await?;
+    let browser = Browser::sign_in(&node).await?;
+    send(&node, instances, each / 10).await?;
+    let campaign = browser.start_campaign(&node).await?;
+    let number = format!("/numbers/{}", node.instances[0].id);
+    let pages = [
+        "/",
+        "/campaigns",
+        &campaign,
+        "/campaigns/new",
+        "/messages",
+        "/messages?status=failed",
+        "/messages/received",
+        "/people/966501110000",
+        "/numbers",
+        "/numbers?attention=true",
+        &number,
+    ];
+
+    let few = browser.measure(&pages).await?;
+    send(&node, instances, each - each / 10).await?;
+    let many = browser.measure(&pages).await?;
+    for (page, (millis, bytes)) in pages.iter().zip(&many) {
+        let details = json!({ "page": page, "instances": instances, "messages": instances * each });
+        print_result(
+            &BenchResult::new(BENCH, "page_p95", *millis, "ms", details.clone())
+                .with_goal(Goal::AtMost(200.0)),
+        );
+        print_result(
+            &BenchResult::new(BENCH, "page_size", *bytes, "bytes", details)
+                .with_goal(Goal::AtMost(50_000.0)),
+        );
+    }
+    let [few, many] = [few, many].map(|pages| pages.iter().map(|page| page.0).sum());
+    print_result(
+        &BenchResult::new(BENCH, "all_pages", many, "ms", json!({}))
+            .with_baseline("with a tenth of the messages", few)
+            .with_goal(Goal::AtMost(1.3)),
+    );
+
+    let (mut alone, mut watched, each) = (Vec::new(), Vec::new(), run.count(20_000, 500));
+    for _ in 0..ROUNDS {
+        alone.push(send(&node, SENDERS, each).await?);
+        let tabs =
+            (0..TABS).map(|tab| browser.poll(pages[tab as usize % 3], POLL_INTERVAL * tab / TABS));
+        tokio::select! {
+            rate = send(&node, SENDERS, each) => watched.push(rate?),
+            Err(error) = try_join_all(tabs) => return Err(error),
+        }
+    }
+    let details = json!({ "tabs": TABS, "alone": alone, "watched": watched });
+    print_result(
+        &BenchResult::new(
+            BENCH,
+            "rate_with_tabs",
+            measure::median(&watched),
+            "messages/s",
+            details,
+        )
+        .with_baseline("without tabs", measure::median(&alone))
+        .with_goal(Goal::AtLeast(0.95)),
+    );
+    node.close().await
+}
+
+/// Accepts and sends messages through the first instances. Returns how many in a second.
+async fn send(node: &TestNode, instances: usize, each: usize) -> Result<f64> {
+    let (measurement, count) = (Measurement::begin()?, (instances * each) as u64);
+    let end = node.submit_log.count() + count;
+    node.fill(&node.instances[..instances], each).await?;
+    while node.submit_log.count() < end {
+        sleep(Duration::from_millis(10)).await;
+    }
+    Ok(count as f64 / measurement.elapsed().as_secs_f64())
+}
+
+impl Browser {
+    async fn sign_in(node: &TestNode) -> Result<Self> {
+        node.engine
+            .directory()
+            .create_user(node.account, "a@bench", "a", "long-enough", Role::Admin)
+            .await?;
+        let browser = Self {
+            http: Http::new(),
+            url: format!("http://{}/console", node.address()?),
+            cookie: String::new(),
+        };
+        let login = browser
+            .post("/login", "email=a@bench&password=long-enough".to_owned())
+            .await?;
+        let cookie = login
+            .header("set-cookie")
+            .and_then(|it| it.split(';').next())
+            .context("no session")?;
+        Ok(Self {
+            cookie: cookie.to_owned(),
+            ..browser
+        })
+    }
+
+    /// Returns the page of a campaign that is slow enough to run until the end.
+    async fn start_campaign(&self, node: &TestNode) -> Result<String> {
+        let rows = String::from_iter((0..1_000).map(|row| format!("+96650111{row:04}\n")));
+        self.post(
+            "/campaigns/new",
+            format!(
+                "name=bench&content=Hi&rate=10&per=minute&instance={}\nphone\n{rows}",
+                node.instances[0].id
+            ),
+        )
+        .await?;
+        let (batches, _) = node
+            .engine
+            .batches()
+            .page(node.account, None, None, 1)
+            .await?;
+        let page = format!("/campaigns/{}", batches.first().context("no draft")?.id);
+        self.post(&format!("{page}/start"), String::new()).await?;
+        Ok(page)
+    }
+
+    /// Returns the 95th percentile in milliseconds and the bytes of each page.
+    async fn measure(&self, pages: &[&str]) -> Result<Vec<(f64, f64)>> {
+        let mut figures = Vec::new();
+        for page in pages {
+            let (mut times, mut bytes) = (measure::micros(), 0);
+            for _ in 0..REQUESTS {
+                let begun = measure::now();
+                bytes = self
+                    .call(Method::GET, page, RequestOptions::empty())
+                    .await?
+                    .body
+                    .len();
+                times.saturating_record(begun.elapsed().as_micros() as u64);
+            }
+            figures.push((times.value_at_quantile(0.95) as f64 / 1e3, bytes as f64));
+        }
+        Ok(figures)
+    }
+
+    async fn poll(&self, page: &str, delay: Duration) -> Result<()> {
+        sleep(delay).await;
+        loop {
+            self.call(
+                Method::GET,
+                page,
+                RequestOptions::empty().with("x-console", "poll"),
+            )
+            .await?;
+            sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn post(&self, page: &str, form: String) -> Result<Response> {
+        self.call(
+            Method::POST,
+            page,
+            RequestOptions::bytes("text/plain", form).with("sec-fetch-site", "same-origin"),
+        )
+        .await
+    }
+
+    async fn call(&self, method: Method, page: &str, options: RequestOptions) -> Result<Response> {
+        let is_post = method == Method::POST;
+        let response = self
+            .http
+            .call(
+                method,
+                &format!("{}{page}", self.url),
+                options.with("cookie", &self.cookie),
+            )
+            .await?;
+        ensure!(
+            response.status == 200 || (is_post && response.status == 303),
+            "{page}: {}",
+            response.text()
+        );
+        Ok(response)
+    }
+}

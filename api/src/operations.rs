@@ -99,7 +99,7 @@ impl FromRef<OpsState> for ApiState {
 }
 
 /// Returns the path, class and handlers of each route.
-pub(crate) fn routes() -> [(&'static str, RouteClass, MethodRouter<OpsState>); 17] {
+pub(crate) fn routes() -> [(&'static str, RouteClass, MethodRouter<OpsState>); 18] {
     let accounts = get(list_accounts)
         .post(create_account)
         .patch(change_account);

@@ -61,6 +61,7 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/campaigns/{id}/change" campaigns::change;
     SENDER POST "/campaigns/{id}/test" campaigns::test;
     SENDER POST "/campaigns/{id}/start" campaigns::start;
+    SENDER POST "/campaigns/{id}/unschedule" campaigns::unschedule;
     SENDER POST "/campaigns/{id}/pause" campaigns::command;
     SENDER POST "/campaigns/{id}/resume" campaigns::command;
     SENDER POST "/campaigns/{id}/cancel" campaigns::command;
@@ -83,6 +84,7 @@ const ROUTES: &[Route] = routes! {
     VIEWER GET  "/numbers/{id}" numbers::detail::show;
     ADMIN  POST "/numbers/{id}/check" numbers::setup::check;
     ADMIN  POST "/numbers/{id}/secrets" numbers::setup::replace_secrets;
+    ADMIN  POST "/numbers/{id}/ids" numbers::setup::replace_ids;
     ADMIN  POST "/numbers/{id}/change" numbers::setup::change;
     ADMIN  POST "/numbers/{id}/pairing" numbers::setup::pair;
     ADMIN  POST "/numbers/{id}/register" numbers::command;

@@ -29,22 +29,28 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await user.inspect("campaign-schedule");
   await user.continueTo("Review");
   await user.fill({ recipients: tester });
-  await user.page.locator("[action$=test] button").evaluate((/** @type {HTMLElement} */ it) => {
-    it.click();
-    it.click();
-  });
+  await user.doubleClick("[action$=test] button");
   await user.sees(tester, ".result");
   await until("the test message", () => site.reached().length);
   await user.inspect("campaign-review");
   assert.deepEqual(site.reached(), [tester]);
 
-  if (user.look.usesKeyboard) await user.follow("css=[action$=start] button");
-  else
-    await Promise.all([
-      user.page.waitForEvent("load"),
-      user.page.dblclick("[action$=start] button"),
-    ]);
-  await user.follow("Pause");
+  await user.fill({ start_at: "2020-01-01T10:00" });
+  await user.press("css=[action$=start] button");
+  await user.sees("This time has passed.");
+  await user.fill({ start_at: new Date(Date.now() + 86_400_000).toISOString().slice(0, 16) });
+  await user.follow("css=[action$=start] button");
+  await user.follow("Change the time");
+  await user.sees("campaign:scheduled", "#state");
+  await user.open("/campaigns");
+  await user.sees("campaign:scheduled", "table");
+  await user.follow("Autumn");
+  await user.follow("Remove the start time");
+  await user.sees("campaign:draft", "#state");
+  assert.deepEqual(site.reached(), [tester]);
+
+  await user.follow("css=[action$=start] button");
+  await Promise.all([user.page.waitForEvent("load"), user.doubleClick("[action$=pause] button")]);
   await user.sees("campaign:paused", "#state");
   await user.press("css=.menu summary");
   await user.press("Name and schedule");
@@ -54,11 +60,8 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await user.sees("campaign:finished", "#state");
 
   const [report] = await Promise.all([user.page.waitForEvent("download"), user.press("Report")]);
-  assert.deepEqual(
-    readFileSync(await report.path(), "utf8")
-      .match(/\+966\d+/g)
-      ?.sort(),
-    people,
-  );
+  const rows = readFileSync(await report.path(), "utf8");
+  assert.equal(rows[0], "\ufeff");
+  assert.deepEqual(rows.match(/\+966\d+/g)?.sort(), people);
   assert.deepEqual(site.reached(), [...people, tester]);
 });

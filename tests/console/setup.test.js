@@ -42,6 +42,7 @@ scenario("wrong token is explained and replaced", async (user, site) => {
     ...META.settings,
     ...META.secrets,
     access_token: "wrong",
+    app_id: "17",
   });
   await user.press("Add number");
   await user.follow("Close");
@@ -52,10 +53,14 @@ scenario("wrong token is explained and replaced", async (user, site) => {
   await user.fill({ access_token: META.secrets.access_token });
   await user.follow("Save");
   await user.sees("step:done", "li[data-key=access_token]");
+  await user.press("Correct ids");
+  await user.fill({ app_id: META.settings.app_id });
+  await user.follow("Save");
   await user.sees(`${site.url}/webhooks/cloud/${META.settings.app_id}`);
   assert.doesNotMatch(await user.page.content(), /simulated-(access|app|verify)/);
 
   await user.open("/templates");
+  await user.sees("autumn_offer");
   await user.follow("New template");
   await user.fill({
     name: "book_fair",

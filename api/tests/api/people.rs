@@ -180,6 +180,24 @@ async fn cursor_of_opt_outs_keeps_its_place_when_the_list_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn imported_contact_takes_its_name_from_an_arabic_column() {
+    let server = TestServer::new().await;
+
+    upload(
+        &server,
+        "/contacts/import",
+        "text/csv",
+        "الاسم;phone\nسارة;+966501234567\n",
+    )
+    .await;
+
+    assert_eq!(
+        server.get("/contacts").await.data()["data"][0]["name"],
+        "سارة"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn contacts_are_imported_once_and_paged_by_key() {
     let server = TestServer::new().await;
     let list = "Phone,Name,group_id\n0501234561,Sara,\n0501234562,Ali,3\n0501234563,Noor,x\n\

@@ -11,6 +11,12 @@ const MAX_LIST_BYTES = 64 << 20;
 /** A pause in typing after which the preview follows. */
 const TYPING_PAUSE_MS = 250;
 
+/**
+ * The usual limit of a double click. A form stays locked and in its place for so long: otherwise
+ * the second click would send it again, or hit the button of the next page.
+ */
+const DOUBLE_CLICK_MS = 500;
+
 /** Requests of a page go out in turn, so that each sees the fields that the last one has added. */
 let queue = Promise.resolve(true);
 let typing = 0;
@@ -38,8 +44,9 @@ export function enhanceForms() {
 export async function submit(form, submitter = null) {
   if (form.ariaBusy === "true") return false;
   form.ariaBusy = "true";
+  const pause = new Promise((resolve) => setTimeout(resolve, DOUBLE_CLICK_MS));
   const succeeded = await inTurn(async () => {
-    const status = await post(form.getAttribute("action") ?? "", form, submitter);
+    const status = await post(form.getAttribute("action") ?? "", form, submitter, pause);
     // While the outcome is unknown, a repetition must have the same key.
     if (status === 200 || status === 422)
       all("[name=key]", form)[0]?.setAttribute(
@@ -68,6 +75,9 @@ export function refresh(scope) {
  * @param {HTMLElement} error
  */
 function markInvalid(control, error) {
+  // The API's name for the field is not its label.
+  for (const text of all("bdi", error))
+    text.textContent = text.textContent?.replace(/^The .+? field /, "This ") ?? "";
   error.className = "error bad";
   error.id = `error-${all(".error").length}`;
   control.ariaInvalid = "true";
@@ -88,8 +98,9 @@ function inTurn(work) {
  * @param {string} url
  * @param {HTMLElement} scope
  * @param {HTMLElement | null} submitter
+ * @param {Promise<unknown>} [pause]
  */
-async function post(url, scope, submitter) {
+async function post(url, scope, submitter, pause) {
   const form = scope.closest("form");
   if (!form) return 0;
   const fields = new URLSearchParams();
@@ -108,6 +119,7 @@ async function post(url, scope, submitter) {
   const { status, page } = await request(
     url,
     new Blob(file ? [`${fields}\n`, file] : [`${fields}`]),
+    pause,
   );
   show(
     form,

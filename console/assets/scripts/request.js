@@ -13,9 +13,10 @@ const BUSY_AFTER_MS = 400;
  * never settles, so that a form stays locked until the next page is there.
  * @param {string} url
  * @param {Blob} [body]
+ * @param {Promise<unknown>} [pause] must end before the answer takes effect
  * @returns {Promise<{status: number, page: Document | null}>}
  */
-export function request(url, body) {
+export function request(url, body, pause) {
   const call = new XMLHttpRequest();
   call.open(body ? "POST" : "GET", url);
   call.setRequestHeader("X-Console", body ? "form" : "poll");
@@ -25,7 +26,8 @@ export function request(url, body) {
   if (body) showProgress(call);
   else call.timeout = POLL_TIMEOUT_MS;
   return new Promise((resolve) => {
-    call.addEventListener("loadend", () => {
+    call.addEventListener("loadend", async () => {
+      await pause;
       const target = call.getResponseHeader("Location");
       if (target) location.assign(target);
       else resolve({ status: call.status, page: call.responseXML });

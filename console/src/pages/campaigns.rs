@@ -5,12 +5,14 @@ pub(crate) mod detail;
 pub(crate) mod recipients;
 
 use askama::Template;
+use axum::body::Body;
+use futures_util::{StreamExt, stream};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::json;
 
 use super::rules;
-use crate::failure::Outcome;
+use crate::failure::{Failure, Outcome};
 use crate::view::counts::Statuses;
 use crate::view::paging::Page;
 use crate::visit::Visit;
@@ -21,6 +23,7 @@ pub(crate) struct CampaignRow {
     pub(crate) name: String,
     pub(crate) state: String,
     pub(crate) created_at: Timestamp,
+    pub(crate) start_at: Option<Timestamp>,
     pub(crate) by_status: Statuses,
     pub(crate) pause: Option<Pause>,
 }
@@ -53,7 +56,20 @@ struct TestMessage {
     recipient: String,
 }
 
+/// To the API, a campaign that waits for its start time is a draft.
+fn shown_state(state: &str, start_at: Option<Timestamp>) -> &str {
+    if state == "draft" && start_at.is_some() {
+        "scheduled"
+    } else {
+        state
+    }
+}
+
 impl CampaignRow {
+    pub(crate) fn shown_state(&self) -> &str {
+        shown_state(&self.state, self.start_at)
+    }
+
     pub(crate) fn has_paused_itself(&self) -> bool {
         self.pause
             .as_ref()
@@ -66,9 +82,14 @@ pub(crate) async fn list(v: &Visit) -> Outcome {
     v.render(&ListPage { v, page })
 }
 
+/// Excel reads a file as UTF-8 only after a byte order mark.
 pub(crate) async fn download(v: &Visit) -> Outcome {
-    v.download(&format!("/batches/{}/{}", v.id, v.action()))
-        .await
+    let mut file = v
+        .download(&format!("/batches/{}/{}", v.id, v.action()))
+        .await?;
+    file.headers_mut().remove("content-length");
+    let mark = stream::iter([Ok("\u{feff}".into())]);
+    Ok(file.map(|rows| Body::from_stream(mark.chain(rows.into_data_stream()))))
 }
 
 /// A retry leads to the draft that it has made.
@@ -88,6 +109,17 @@ pub(crate) async fn start(v: &Visit) -> Outcome {
     let Some(at) = v.entered_time("start_at") else {
         return command(v).await;
     };
+    if at.parse().is_ok_and(|at: Timestamp| at <= v.now()) {
+        return Err(Failure::field("start_at", v.t("This time has passed.")));
+    }
+    set_start(v, Some(at)).await
+}
+
+pub(crate) async fn unschedule(v: &Visit) -> Outcome {
+    set_start(v, None).await
+}
+
+async fn set_start(v: &Visit, at: Option<String>) -> Outcome {
     let reply = v
         .patch(&format!("/batches/{}", v.id), json!({ "start_at": at }))
         .await?;

@@ -171,6 +171,18 @@ export class User {
   }
 
   /**
+   * Clicks twice as slowly as people do, so that the answer can come in between. The page's own timer
+   * keeps the distance on a busy machine.
+   * @param {string} selector
+   */
+  doubleClick(selector) {
+    return this.page.locator(selector).evaluate((/** @type {HTMLElement} */ button) => {
+      setTimeout(() => button.click(), 400);
+      button.click();
+    });
+  }
+
+  /**
    * Presses, and waits for the next page.
    * @param {string} name
    */

@@ -17,6 +17,9 @@ use crate::request::RequestUrl;
 use crate::state::ApiState;
 use crate::validate::{self, field};
 
+/// The first of these that has a text is the name of a contact.
+const NAME_COLUMNS: [&str; 6] = ["name", "full name", "الاسم", "اسم", "nombre", "nome"];
+
 /// Adds all people of a list as contacts.
 ///
 /// The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and
@@ -115,7 +118,10 @@ fn contact(row: &NewRow, default_group: Option<i64>) -> Result<NewContact, RowEr
     let group = group.map_err(|_| refuse("group_id", "must be a whole number"))?;
     Ok(NewContact {
         phone: row.recipient.phone().ok_or_else(no_phone)?,
-        name: cell("name")?,
+        name: NAME_COLUMNS
+            .into_iter()
+            .find_map(|it| cell(it).transpose())
+            .transpose()?,
         label: cell("label")?,
         group_id: group.or(default_group),
     })

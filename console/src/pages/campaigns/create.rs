@@ -86,9 +86,10 @@ pub(crate) async fn sample(v: &Visit) -> Outcome {
         .into_iter()
         .cycle()
         .take(SAMPLE_ROWS);
+    // These numbers are reserved for fiction.
     let rows = names
         .enumerate()
-        .map(|(row, name)| format!("+96650111{row:04},{name}\n"));
+        .map(|(row, name)| format!("+120255501{row:02},{name}\n"));
     let list = format!("phone,name\n{}", String::from_iter(rows));
     let body = json!({
         "name": v.t("Sample campaign"),
@@ -123,8 +124,12 @@ pub(super) fn with_message(v: &Visit, composer: &Composer, mut body: Value) -> V
     let parameters = Value::from_iter(composer.variables().into_iter().map(value));
     match &composer.template {
         Some(it) => {
-            body["channel_template"] =
-                json!({ "name": it.name, "language": it.language, "parameters": parameters })
+            body["channel_template"] = json!({
+                "name": it.name,
+                "language": it.language,
+                "parameters": parameters,
+                "replace_line_breaks": true,
+            });
         }
         None => body["content"] = v.form.optional("content").into(),
     }

@@ -147,6 +147,10 @@ impl Campaign {
         ))
     }
 
+    fn shown_state(&self) -> &str {
+        super::shown_state(&self.state, self.start_at)
+    }
+
     fn has_ended(&self) -> bool {
         self.ended_at.is_some()
     }

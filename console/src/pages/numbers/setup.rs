@@ -4,6 +4,7 @@ use askama::Template;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::api::Reply;
 use crate::failure::Outcome;
 use crate::pages::rules::entered_rate;
 use crate::visit::Visit;
@@ -50,7 +51,10 @@ pub(crate) async fn create(v: &Visit) -> Outcome {
     let mut body = v.form.object(&["instance_name", "transport"]);
     body["transport_settings"] = v.form.object(&SETTINGS);
     body["secrets"] = v.form.object(&SECRETS);
-    let reply = v.post("/instances", body).await?;
+    lead_to_checklist(v, &v.post("/instances", body).await?, "create").await
+}
+
+async fn lead_to_checklist(v: &Visit, reply: &Reply, done: &str) -> Outcome {
     // So that the first campaign finds them. If this fails, the checklist says why.
     v.post(
         "/channel-templates/sync",
@@ -59,8 +63,8 @@ pub(crate) async fn create(v: &Visit) -> Outcome {
     .await
     .ok();
     v.done(
-        &reply,
-        "create",
+        reply,
+        done,
         &format!("/console/numbers/{}?check=1", reply.data["id"]),
     )
 }
@@ -80,11 +84,22 @@ pub(crate) async fn replace_secrets(v: &Visit) -> Outcome {
             json!({ "secrets": v.form.object(&SECRETS) }),
         )
         .await?;
-    v.done(
-        &reply,
-        "change",
-        &format!("/console/numbers/{}?check=1", v.id),
-    )
+    lead_to_checklist(v, &reply, "change").await
+}
+
+/// The API replaces all options at once.
+pub(crate) async fn replace_ids(v: &Visit) -> Outcome {
+    let path = format!("/instances/{}", v.id);
+    let mut settings = v.get::<Value>(&path).await?["transport_settings"].take();
+    for name in SETTINGS {
+        if let Some(id) = v.form.optional(name) {
+            settings[name] = id.into();
+        }
+    }
+    let reply = v
+        .patch(&path, json!({ "transport_settings": settings }))
+        .await?;
+    lead_to_checklist(v, &reply, "change").await
 }
 
 /// Parts of the pacing that the form does not have stay as they are.

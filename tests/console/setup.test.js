@@ -51,7 +51,8 @@ scenario("wrong token is explained and replaced", async (user, site) => {
 
   await user.press("Replace secrets");
   await user.fill({ access_token: META.secrets.access_token });
-  await user.follow("Save");
+  await user.press("Save");
+  await user.follow("Close");
   await user.sees("step:done", "li[data-key=access_token]");
   await user.press("Correct ids");
   await user.fill({ app_id: META.settings.app_id });

@@ -77,7 +77,8 @@ impl Speed {
     pub(crate) fn pace(self) -> PaceSpec {
         let (count, per, burst) = match self {
             Self::Idle => (1.0, Per::Hour, 1),
-            Self::PerSecond(count) => (count, Per::Second, 1),
+            // Timers wake at most once a millisecond, so a high rate needs the burst of 10 ms.
+            Self::PerSecond(count) => (count, Per::Second, (count / 100.0).ceil() as u32),
             Self::Unlimited => (MAX_RATE, Per::Second, MAX_BURST),
         };
         let default = PaceSpec::per_second(10.0);

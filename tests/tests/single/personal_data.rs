@@ -79,11 +79,11 @@ async fn restore_by_the_runbook(carry_over: &str) -> Result<()> {
     scenario
         .run_command("restore carry-over --opt-outs wrong.csv", &[])
         .await
-        .unwrap_err();
+        .expect_err("the number is wrong");
     let refused = scenario
         .run_command("restore release --resend", &[])
         .await
-        .unwrap_err();
+        .expect_err("the list was not read");
     assert!(format!("{refused:#}").contains("opt-outs is incomplete"));
     scenario.run_command(carry_over, &[]).await?;
     let after = scenario

@@ -10,6 +10,7 @@ use crate::codec::varint::{self, Reader};
 
 #[cfg(feature = "test-util")]
 pub(crate) mod map;
+pub(crate) mod ranges;
 
 /// Separate set of keys. One set is permanent. There is also one for each period (a week), which is
 /// deleted as a whole.

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 
+use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
 use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
@@ -131,6 +132,15 @@ impl Totals {
         self.held_back += part.held_back;
         self.results.add_all(&part.results);
         self.zones.extend(part.zones);
+    }
+
+    /// Puts the instances into the order of a request.
+    pub(crate) fn order_by(&mut self, instances: &[InstanceId]) {
+        let places: FxHashMap<_, usize> = instances.iter().copied().zip(0..).collect();
+        self.by_instance.sort_by_cached_key(|it| places.get(&it.0));
+        self.failures_by_instance
+            .sort_by_key(|it| places.get(&it.0));
+        self.zones.sort_by_key(|it| places.get(&it.instance));
     }
 
     pub const fn of(&self, status: Status) -> u64 {

@@ -21,10 +21,7 @@ pub(super) fn totals(filter: &TotalsFilter, parts: Vec<Totals>) -> Totals {
     for part in parts {
         all.add(part);
     }
-    let position =
-        |instance: InstanceId| filter.instances.iter().position(|named| *named == instance);
-    all.by_instance
-        .sort_by_key(|(instance, _)| position(*instance));
+    all.order_by(&filter.instances);
     all
 }
 

@@ -13,11 +13,17 @@ use super::chunk_cache::ChunkSource;
 use super::key::{self, QueueKey};
 use super::queue_head::{DayCounts, QueueHead};
 use super::{Projection, load};
-use crate::kv::{Direction, KeyRange, Kv};
+use crate::kv::{Direction, Kv};
 use crate::query::{Totals, TotalsFilter};
 use crate::{QueueBacklog, StoreError, ZoneBacklog};
 
 type Cells = BTreeMap<(QueueKey, Day), DayCounts>;
+
+/// The first and the last of consecutive queues.
+type QueueSpan = [QueueKey; 2];
+
+/// Instances or queues that are read together. It bounds the memory, and how long the lock is held.
+pub(super) const READ_TOGETHER: usize = 64;
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     pub(crate) fn backlogs(&self) -> Vec<QueueBacklog> {
@@ -42,54 +48,39 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         head.map_or(0, |head| head.counts[Status::Processing as usize])
     }
 
-    /// Returns the message counts in a range, by queue and day. `range` has the form of keys in the
-    /// key-value store, and `cached` is the same range in the form of keys in memory.
-    pub(super) fn cells(
-        &self,
-        range: &KeyRange,
-        cached: std::ops::RangeInclusive<(QueueKey, Day)>,
-    ) -> Result<Cells, StoreError> {
-        let (cached, deleted) = {
-            let state = self.state.read();
-            let cached: Vec<_> = state
-                .cells
-                .range(cached)
-                .map(|(key, cell)| (*key, cell.clone()))
-                .collect();
-            let changes = state
+    /// Returns the message counts of ascending spans, by queue and day.
+    pub(super) fn cells(&self, spans: &[QueueSpan]) -> Result<Cells, StoreError> {
+        let ranges = Vec::from_iter(
+            spans
+                .iter()
+                .map(|[first, last]| key::totals_of_queues(*first, *last)),
+        );
+        let (mut cached, mut deleted) = (Vec::new(), Vec::new());
+        let state = self.state.read();
+        for ([first, last], range) in spans.iter().zip(&ranges) {
+            let days = (*first, Day(i32::MIN))..=(*last, Day(i32::MAX));
+            cached.extend(
+                state
+                    .cells
+                    .range(days)
+                    .map(|(key, cell)| (*key, cell.clone())),
+            );
+            let page = state
                 .overlay
-                .first_changes(range, Direction::Up, usize::MAX - 1)
-                .changes;
-            let gone = changes.into_iter().filter(|(_, value)| value.is_none());
-            (
-                cached,
-                gone.filter_map(|(key, _)| key::read_totals(&key))
-                    .collect::<Vec<_>>(),
-            )
-        };
-        let mut cells = load::cells(&self.kv, range)?;
-        cells.retain(|key, _| !deleted.contains(key));
+                .first_changes(range, Direction::Up, usize::MAX - 1);
+            let gone = page
+                .changes
+                .into_iter()
+                .filter(|(_, value)| value.is_none());
+            deleted.extend(gone.filter_map(|(key, _)| key::read_totals(&key)));
+        }
+        drop(state);
+        let mut cells = load::cells(&self.kv, &ranges)?;
+        for key in &deleted {
+            cells.remove(key);
+        }
         cells.extend(cached);
         Ok(cells)
-    }
-
-    fn cells_of(
-        &self,
-        instance: InstanceId,
-        first: Queue,
-        last: Queue,
-    ) -> Result<Cells, StoreError> {
-        let [first, last] = [first, last].map(|queue| QueueKey { instance, queue });
-        let cached = (first, Day(i32::MIN))..=(last, Day(i32::MAX));
-        self.cells(&key::totals_of_queues(first, last), cached)
-    }
-
-    fn cells_of_zones(&self, instance: InstanceId, batch: BatchId) -> Result<Cells, StoreError> {
-        self.cells_of(
-            instance,
-            Queue::Zone(batch, Zone(0)),
-            Queue::Zone(batch, Zone(u16::MAX)),
-        )
     }
 
     /// Returns the queues of a batch part that have or had messages.
@@ -103,7 +94,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             queue: Queue::Part(batch),
         }];
         keys.extend(
-            self.cells_of_zones(instance, batch)?
+            self.cells(&[zones_of(instance, batch)])?
                 .into_keys()
                 .map(|(key, _)| key),
         );
@@ -114,63 +105,91 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
 
     pub(crate) fn totals(&self, filter: &TotalsFilter) -> Result<Totals, StoreError> {
         let mut totals = Totals::default();
-        for instance in &filter.instances {
-            let instance = *instance;
-            let newest = BatchId::new(key::highest().get()).expect("below the limit");
-            let cells = match filter.batch {
-                Some(batch) => {
-                    let mut cells =
-                        self.cells_of(instance, Queue::Part(batch), Queue::Part(batch))?;
-                    cells.extend(self.cells_of_zones(instance, batch)?);
-                    cells
-                }
-                None => {
-                    self.cells_of(instance, Queue::High, Queue::Zone(newest, Zone(u16::MAX)))?
-                }
+        for group in ascending(&filter.instances).chunks(READ_TOGETHER) {
+            let spans = match filter.batch {
+                Some(batch) => Vec::from_iter(
+                    group
+                        .iter()
+                        .flat_map(|it| [span(*it, [Queue::Part(batch); 2]), zones_of(*it, batch)]),
+                ),
+                None => group.iter().copied().map(all_queues_of).collect(),
             };
-            let mut zones = BTreeMap::new();
-            let (mut sum, mut failures) = ([0; Status::COUNT], FailureCounts::default());
-            for ((key, day), cell) in cells {
-                let inside = filter.from.is_none_or(|from| day >= from)
-                    && filter.to.is_none_or(|to| day < to);
-                if inside {
-                    sum.iter_mut()
-                        .zip(cell.counts)
-                        .for_each(|(sum, count)| *sum += count);
-                    if filter.batch.is_some() {
-                        totals.held_back += cell.held_back;
-                        failures.add_all(&cell.failures);
-                        totals.results.add_all(&cell.results);
-                        if let Some(zone) = key.queue.zone() {
-                            zones
-                                .entry(zone)
-                                .or_insert(ZoneBacklog {
-                                    instance,
-                                    zone,
-                                    unsettled: 0,
-                                    processing: 0,
-                                })
-                                .add(&cell.counts);
-                        }
-                    }
-                }
-            }
-            totals
-                .zones
-                .extend(zones.into_values().filter(|zone| zone.unsettled > 0));
-            if failures.iter().len() > 0 {
-                totals.failures.add_all(&failures);
-                totals.failures_by_instance.push((instance, failures));
-            }
-            if sum.iter().any(|count| *count > 0) {
-                totals
-                    .all
-                    .iter_mut()
-                    .zip(sum)
-                    .for_each(|(all, count)| *all += count);
-                totals.by_instance.push((instance, sum));
+            let cells = self.cells(&spans)?;
+            for instance in group {
+                add_instance(&mut totals, filter, *instance, &cells);
             }
         }
+        totals.order_by(&filter.instances);
         Ok(totals)
+    }
+}
+
+pub(super) fn ascending(instances: &[InstanceId]) -> Vec<InstanceId> {
+    let mut instances = instances.to_vec();
+    instances.sort_unstable();
+    instances.dedup();
+    instances
+}
+
+fn span(instance: InstanceId, queues: [Queue; 2]) -> QueueSpan {
+    queues.map(|queue| QueueKey { instance, queue })
+}
+
+fn zones_of(instance: InstanceId, batch: BatchId) -> QueueSpan {
+    span(
+        instance,
+        [0, u16::MAX].map(|zone| Queue::Zone(batch, Zone(zone))),
+    )
+}
+
+fn all_queues_of(instance: InstanceId) -> QueueSpan {
+    let newest = BatchId::new(key::highest().get()).expect("below the limit");
+    span(instance, [Queue::High, Queue::Zone(newest, Zone(u16::MAX))])
+}
+
+fn add_instance(totals: &mut Totals, filter: &TotalsFilter, instance: InstanceId, cells: &Cells) {
+    let [first, last] = all_queues_of(instance);
+    let cells = cells.range((first, Day(i32::MIN))..=(last, Day(i32::MAX)));
+    let mut zones = BTreeMap::new();
+    let (mut sum, mut failures) = ([0; Status::COUNT], FailureCounts::default());
+    for ((key, day), cell) in cells {
+        let inside =
+            filter.from.is_none_or(|from| *day >= from) && filter.to.is_none_or(|to| *day < to);
+        if inside {
+            sum.iter_mut()
+                .zip(cell.counts)
+                .for_each(|(sum, count)| *sum += count);
+            if filter.batch.is_some() {
+                totals.held_back += cell.held_back;
+                failures.add_all(&cell.failures);
+                totals.results.add_all(&cell.results);
+                if let Some(zone) = key.queue.zone() {
+                    zones
+                        .entry(zone)
+                        .or_insert(ZoneBacklog {
+                            instance,
+                            zone,
+                            unsettled: 0,
+                            processing: 0,
+                        })
+                        .add(&cell.counts);
+                }
+            }
+        }
+    }
+    totals
+        .zones
+        .extend(zones.into_values().filter(|zone| zone.unsettled > 0));
+    if failures.iter().len() > 0 {
+        totals.failures.add_all(&failures);
+        totals.failures_by_instance.push((instance, failures));
+    }
+    if sum.iter().any(|count| *count > 0) {
+        totals
+            .all
+            .iter_mut()
+            .zip(sum)
+            .for_each(|(all, count)| *all += count);
+        totals.by_instance.push((instance, sum));
     }
 }

@@ -98,13 +98,13 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         // from memory to the key-value store, and neither read would find them.
         let cells = self.state.cells.range(range);
         let mut days: BTreeSet<Day> = cells.map(|((_, day), _)| *day).collect();
-        let written = self.without_lock(|kv| load::cells(kv, &key::totals_of_queue(queue)))?;
+        let written = self.without_lock(|kv| load::cells(kv, &[key::totals_of_queue(queue)]))?;
         days.extend(written.into_keys().map(|(_, day)| day));
         Ok(days.into_iter().collect())
     }
 
     pub(super) fn queues_of(&mut self, instance: InstanceId) -> Result<Vec<QueueKey>, StoreError> {
-        let mut queues = self.without_lock(|kv| load::heads(kv, instance))?;
+        let mut queues = self.without_lock(|kv| load::heads(kv, &[instance]))?;
         queues.extend(
             self.state
                 .queues_of(instance)

@@ -1,14 +1,16 @@
 //! Message lists: pages over several instances and queues, newest first.
 
-use std::collections::BinaryHeap;
+use std::collections::{BTreeMap, BinaryHeap};
 use std::time::Duration;
 
+use rustc_hash::FxHashSet;
 use zajil_model::id::{InstanceId, MessageId, SHARD_BITS, Tick};
 use zajil_model::lifecycle::Status;
 use zajil_model::message::Queue;
 
 use super::block::Slot;
 use super::chunk_cache::ChunkSource;
+use super::count::{READ_TOGETHER, ascending};
 use super::key::{self, BlockKey, QueueKey};
 use super::pending_cancel::{PendingCancel, effective};
 use super::queue_head::QueueHead;
@@ -104,10 +106,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     fn walk_queues(&self, before: MessageId, page: &mut ListBuilder<'_>) -> Result<(), StoreError> {
         let request = page.request;
         let mut walks = BinaryHeap::new();
-        for (queue, head) in self.listed_queues(&request.filter)? {
-            if before <= head.first || !self.may_hold(queue, &request.filter)? {
-                continue;
-            }
+        let mut queues = self.listed_queues(&request.filter)?;
+        queues.retain(|(_, head)| head.first < before);
+        if let Some(status) = request.filter.status {
+            self.keep_those_with(status, &mut queues)?;
+        }
+        for (queue, head) in queues {
             let cancels = self.pending_cancels_of(queue.instance);
             if before > head.last {
                 walks.push(QueueWalk {
@@ -231,7 +235,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(())
     }
 
-    /// Returns the queues that may contain matches.
+    /// Returns the queues that may contain matches, in ascending order.
     fn listed_queues(&self, filter: &ListFilter) -> Result<Vec<(QueueKey, QueueHead)>, StoreError> {
         let mut queues = Vec::new();
         if let Some(batch) = filter.batch {
@@ -253,34 +257,41 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             queues.dedup_by_key(|(key, _)| *key);
             return Ok(queues);
         }
-        for instance in &filter.instances {
-            queues.extend(self.queues_of(*instance)?);
+        for group in ascending(&filter.instances).chunks(READ_TOGETHER) {
+            queues.extend(self.queues_of(group)?);
         }
         Ok(queues)
     }
 
-    fn queues_of(&self, instance: InstanceId) -> Result<Vec<(QueueKey, QueueHead)>, StoreError> {
+    fn queues_of(
+        &self,
+        instances: &[InstanceId],
+    ) -> Result<BTreeMap<QueueKey, QueueHead>, StoreError> {
         let cached: Vec<(QueueKey, QueueHead)> = {
             let state = self.state.read();
-            state
-                .queues_of(instance)
-                .map(|(key, head)| (key, head.clone()))
-                .collect()
+            let heads = instances.iter().flat_map(|it| state.queues_of(*it));
+            heads.map(|(key, head)| (key, head.clone())).collect()
         };
-        let mut heads = load::heads(&self.kv, instance)?;
+        let mut heads = load::heads(&self.kv, instances)?;
         heads.extend(cached);
-        Ok(heads.into_iter().collect())
+        Ok(heads)
     }
 
-    /// Whether a queue has any message with the status that the filter requires.
-    fn may_hold(&self, queue: QueueKey, filter: &ListFilter) -> Result<bool, StoreError> {
-        use zajil_model::time::Day;
-        let Some(status) = filter.status else {
-            return Ok(true);
-        };
-        let days = (queue, Day(i32::MIN))..=(queue, Day(i32::MAX));
-        let cells = self.cells(&key::totals_of_queue(queue), days)?;
-        Ok(cells.values().any(|cell| cell.counts[status as usize] > 0))
+    /// Keeps the queues that have a message with this status.
+    fn keep_those_with(
+        &self,
+        status: Status,
+        queues: &mut Vec<(QueueKey, QueueHead)>,
+    ) -> Result<(), StoreError> {
+        let mut kept = FxHashSet::default();
+        for group in queues.chunks(READ_TOGETHER) {
+            let spans = Vec::from_iter(group.iter().map(|(queue, _)| [*queue; 2]));
+            let cells = self.cells(&spans)?.into_iter();
+            let matching = cells.filter(|(_, cell)| cell.counts[status as usize] > 0);
+            kept.extend(matching.map(|((queue, _), _)| queue));
+        }
+        queues.retain(|(queue, _)| kept.contains(queue));
+        Ok(())
     }
 }
 

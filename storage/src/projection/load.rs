@@ -17,7 +17,7 @@ use super::pending_cancel::PendingCancel;
 use super::queue_head::{DayCounts, QueueHead};
 use super::search::Backfill;
 use crate::codec::varint::{self, Reader};
-use crate::kv::{Direction, KeyRange, Kv, KvSpace};
+use crate::kv::{Direction, KeyRange, Kv, KvSpace, ranges};
 use crate::{Cursor, FeedStream, StoreError};
 
 pub(crate) fn corrupt(what: &'static str) -> StoreError {
@@ -27,29 +27,24 @@ pub(crate) fn corrupt(what: &'static str) -> StoreError {
     }
 }
 
-/// Converts every key and value of a range.
+/// Converts every key and value of ascending ranges.
 fn collect<K: Kv, T>(
     kv: &K,
-    range: &KeyRange,
+    ranges: &[KeyRange],
     mut make: impl FnMut(&[u8], &[u8]) -> Result<T, StoreError>,
 ) -> Result<Vec<T>, StoreError> {
     let mut made = Vec::new();
     let mut fault = None;
-    kv.scan(
-        KvSpace::Main,
-        range,
-        Direction::Up,
-        &mut |key, value| match make(key, value) {
-            Ok(item) => {
-                made.push(item);
-                ControlFlow::Continue(())
-            }
-            Err(error) => {
-                fault = Some(error);
-                ControlFlow::Break(())
-            }
-        },
-    )?;
+    ranges::scan(kv, ranges, &mut |key, value| match make(key, value) {
+        Ok(item) => {
+            made.push(item);
+            ControlFlow::Continue(())
+        }
+        Err(error) => {
+            fault = Some(error);
+            ControlFlow::Break(())
+        }
+    })?;
     fault.map_or(Ok(made), Err)
 }
 
@@ -99,11 +94,13 @@ pub(crate) fn head<K: Kv>(kv: &K, key: QueueKey) -> Result<Option<QueueHead>, St
         .transpose()
 }
 
+/// The instances must ascend.
 pub(crate) fn heads<K: Kv>(
     kv: &K,
-    instance: InstanceId,
+    instances: &[InstanceId],
 ) -> Result<BTreeMap<QueueKey, QueueHead>, StoreError> {
-    let heads = collect(kv, &key::heads(instance), |key, value| {
+    let ranges = Vec::from_iter(instances.iter().copied().map(key::heads));
+    let heads = collect(kv, &ranges, |key, value| {
         let queue = key::read_head(key).ok_or_else(|| corrupt("head of a queue"))?;
         Ok((queue, QueueHead::decode(value)?))
     })?;
@@ -122,9 +119,9 @@ pub(crate) fn cell<K: Kv>(
 
 pub(crate) fn cells<K: Kv>(
     kv: &K,
-    range: &KeyRange,
+    ranges: &[KeyRange],
 ) -> Result<BTreeMap<(QueueKey, Day), DayCounts>, StoreError> {
-    let cells = collect(kv, range, |key, value| {
+    let cells = collect(kv, ranges, |key, value| {
         let name = key::read_totals(key).ok_or_else(|| corrupt("totals"))?;
         Ok((name, DayCounts::decode(value)?))
     })?;
@@ -175,7 +172,7 @@ pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
         state.position = projected.position;
         state.retired = projected.retired;
     }
-    let live = collect(kv, &key::live_queues(), |key, value| {
+    let live = collect(kv, &[key::live_queues()], |key, value| {
         let queue = key::read_head(key).ok_or_else(|| corrupt("live queue"))?;
         // The first versions stored an empty value here.
         let head = (!value.is_empty())
@@ -192,7 +189,7 @@ pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
             state.heads.insert(queue, head);
         }
     }
-    let cancels = collect(kv, &key::pending_cancels(), |key, value| {
+    let cancels = collect(kv, &[key::pending_cancels()], |key, value| {
         let (instance, lsn) =
             key::read_pending_cancel(key).ok_or_else(|| corrupt("mass cancel"))?;
         Ok((instance, PendingCancel::decode(lsn, value)?))
@@ -204,7 +201,7 @@ pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
             .or_default()
             .push(cancel);
     }
-    state.periods = collect(kv, &key::period_starts(), |key, value| {
+    state.periods = collect(kv, &[key::period_starts()], |key, value| {
         let period = key::read_period_start(key).ok_or_else(|| corrupt("period"))?;
         let lsn = value.try_into().map_err(|_| corrupt("period"))?;
         Ok((period, u64::from_be_bytes(lsn)))
@@ -216,7 +213,7 @@ pub(crate) fn state<K: Kv>(kv: &K) -> Result<ProjectionState, StoreError> {
     let is_left = |period: &u32| *period < state.retired && !state.periods.contains_key(period);
     state.drops = kv.periods().into_iter().filter(is_left).collect();
     state.backfill = Backfill::load(kv, &state)?;
-    let dues = collect(kv, &key::all_due_from(), |key, value| {
+    let dues = collect(kv, &[key::all_due_from()], |key, value| {
         let instance = key::read_due_from(key).ok_or_else(|| corrupt("schedule"))?;
         Ok((instance, read_number(value)?))
     })?;
@@ -237,7 +234,7 @@ fn read_number(value: &[u8]) -> Result<u64, StoreError> {
 
 /// Loads the streams with items, and where each begins.
 fn feed_ranges<K: Kv>(kv: &K, state: &mut ProjectionState) -> Result<(), StoreError> {
-    let mut starts = collect(kv, &key::feed_starts(), |key, value| {
+    let mut starts = collect(kv, &[key::feed_starts()], |key, value| {
         let feed = key::read_feed_start(key).ok_or_else(|| corrupt("change feed"))?;
         Ok((feed, read_number(value)?))
     })?;

@@ -7,7 +7,7 @@ use clap::Subcommand;
 use http::Method;
 use serde_json::Value;
 
-use super::download::download;
+use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
 use crate::client::{Client, RequestError, encoded};
@@ -155,7 +155,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             let status = status.map(|status| format!("status={}", encoded(&status)));
             let query: Vec<_> = format.into_iter().chain(status).collect();
             let path = format!("/batches/{id}/{name}?{}", query.join("&"));
-            download(&client, &path, file.as_deref()).await?;
+            download(&client, &path, file.as_deref(), Readers::Anybody).await?;
         }
     }
     Ok(())

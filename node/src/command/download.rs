@@ -2,6 +2,7 @@
 
 use std::fs::{self, File};
 use std::io::{self, IsTerminal as _, Write};
+use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -10,9 +11,21 @@ use crate::client::Client;
 use crate::input;
 use crate::output::escaped_lines;
 
+/// Who may read a downloaded file, as its mode before the umask.
+#[derive(Clone, Copy)]
+pub(super) enum Readers {
+    Anybody = 0o666,
+    Owner = 0o600,
+}
+
 /// Downloads a path of the API. Without a file, or for `-`, writes to standard output. An
 /// incomplete file is deleted.
-pub(super) async fn download(client: &Client, path: &str, file: Option<&Path>) -> Result<()> {
+pub(super) async fn download(
+    client: &Client,
+    path: &str,
+    file: Option<&Path>,
+    readers: Readers,
+) -> Result<()> {
     let Some(file) = file.filter(|file| !input::is_stdin(file)) else {
         let mut output = io::stdout().lock();
         let (is_terminal, mut rest) = (output.is_terminal(), Vec::new());
@@ -26,7 +39,11 @@ pub(super) async fn download(client: &Client, path: &str, file: Option<&Path>) -
         client.download(path, write).await?;
         return Ok(output.flush()?);
     };
-    let created = File::create_new(file);
+    let created = File::options()
+        .write(true)
+        .create_new(true)
+        .mode(readers as u32)
+        .open(file);
     let mut output = created.with_context(|| format!("cannot create {}", file.display()))?;
     let downloaded = client.download(path, |part| output.write_all(part)).await;
     if downloaded.is_err() {

@@ -6,7 +6,7 @@ use anyhow::Result;
 use clap::Subcommand;
 use http::Method;
 
-use super::download::download;
+use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
 use crate::output::{self, Column};
@@ -70,7 +70,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<MediaAction>) -> Result<(
         }
         MediaAction::Download { id, file } => {
             let path = format!("/media/{id}/content");
-            download(&client, &path, file.as_deref()).await?;
+            download(&client, &path, file.as_deref(), Readers::Anybody).await?;
         }
         MediaAction::Delete { id } => {
             let path = format!("/media/{id}");

@@ -8,7 +8,7 @@ use http::Method;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
-use super::download::download;
+use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key};
 use crate::cli::Settings;
 use crate::client::{Client, encoded};
@@ -112,7 +112,13 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
             }
         }
         PersonAction::Export { person, file } => {
-            download(&client, &person.path("/export"), file.as_deref()).await?
+            download(
+                &client,
+                &person.path("/export"),
+                file.as_deref(),
+                Readers::Owner,
+            )
+            .await?
         }
         PersonAction::Erase { person, yes } => {
             let question = format!("Erase {}? This cannot be undone.", person.address);

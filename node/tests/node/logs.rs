@@ -1,6 +1,7 @@
 //! The log of a node and the audit log, as commands control and show them.
 
 use std::io::read_to_string;
+use std::os::unix::fs::MetadataExt;
 
 use serde_json::Value;
 
@@ -61,6 +62,12 @@ fn commands_for_users_and_accounts_appear_in_the_audit_log() {
         command(line);
         assert_eq!(command("audit --limit 1")[0]["action"], action);
     }
+    let file = folder.path().join("sara.json");
+    zajil(
+        folder.path(),
+        &["person", "export", "+966501234567", file.to_str().unwrap()],
+    );
+    assert_eq!(file.metadata().unwrap().mode() & 0o777, 0o600);
 
     assert_eq!(
         command("audit --action user.updated")[0]["detail"],

@@ -42,6 +42,8 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
   await user.follow("css=[action$=start] button");
   await user.follow("Change the time");
   await user.sees("campaign:scheduled", "#state");
+  await user.open("/");
+  await user.sees("campaign:scheduled", "table");
   await user.open("/campaigns");
   await user.sees("campaign:scheduled", "table");
   await user.follow("Autumn");

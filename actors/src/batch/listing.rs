@@ -38,7 +38,7 @@ impl Batches {
         Ok((records, next))
     }
 
-    /// Returns the newest batches that are running or paused.
+    /// Returns the newest batches that are running, paused, or wait for their start time.
     pub async fn under_way(
         &self,
         account: AccountId,
@@ -49,10 +49,10 @@ impl Batches {
             && let Some(id) = ids.pop()
         {
             let record = store::BATCHES.row(account, id).get(self.store()).await?;
-            records
-                .extend(record.filter(|it| {
-                    matches!(it.life.state, BatchState::Running | BatchState::Paused)
-                }));
+            records.extend(record.filter(|it| match it.life.state {
+                BatchState::Draft => it.start_at.is_some(),
+                state => matches!(state, BatchState::Running | BatchState::Paused),
+            }));
         }
         Ok(records)
     }

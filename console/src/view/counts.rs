@@ -54,8 +54,9 @@ impl Statuses {
         self.sum(&["scheduled", "pending", "processing"])
     }
 
-    pub(crate) fn settled(&self) -> Count {
-        Count(self.total().0 - self.waiting().0)
+    /// Without the cancelled ones, so that a cancelled campaign shows how far it came.
+    pub(crate) fn progress(&self) -> Count {
+        Count(self.total().0 - self.waiting().0 - self.of("cancelled").0)
     }
 
     pub(crate) fn sent(&self) -> Count {
@@ -117,6 +118,13 @@ impl Statuses {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cancelled_messages_are_no_progress() {
+        let counts = r#"{"read": 3, "failed": 1, "pending": 2, "cancelled": 14}"#;
+        let counts: Statuses = serde_json::from_str(counts).unwrap();
+        assert_eq!(counts.progress().share_of(counts.total()), "20%");
+    }
 
     #[test]
     fn thousands_are_grouped_and_shares_round_down() {

@@ -53,7 +53,7 @@ pub(crate) async fn submit(v: &Visit) -> Outcome {
     let (parts, file) = (Parts::entered(&v.form), StoredFile::chosen(v).await?);
     let mut body = v.form.object(&["instance", "name", "language", "category"]);
     body["components"] = parts.components(file.as_ref());
-    body["examples"] = examples(v, &parts).collect();
+    body["examples"] = parts.examples.into_iter().collect();
     let route = if v.form.has("exists") {
         "/channel-templates/edit"
     } else {
@@ -69,20 +69,12 @@ pub(crate) async fn submit(v: &Visit) -> Outcome {
 impl EditorPage<'_> {
     fn preview(&self) -> Preview {
         let mut preview = Preview::of_template(&self.parts.components(self.file.as_ref()));
-        for (name, value) in examples(self.v, &self.parts) {
-            preview.fill(&name, value);
+        for (name, value) in &self.parts.examples {
+            preview.fill(name, value);
         }
         if let Some(file) = &self.file {
             file.show_in(&mut preview);
         }
         preview
     }
-}
-
-fn examples<'a>(v: &'a Visit, parts: &Parts) -> impl Iterator<Item = (String, &'a str)> {
-    parts.variables().into_iter().filter_map(|name| {
-        v.form
-            .optional(&format!("examples.{name}"))
-            .map(|value| (name, value))
-    })
 }

@@ -1,5 +1,7 @@
 //! The parts of a template as fields of the editor, and in Meta's format.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde_json::{Value, json};
 
 use crate::form::Form;
@@ -16,6 +18,8 @@ pub(super) struct Parts {
     pub(super) footer: String,
     /// Labels with their link or phone number. A quick reply has neither.
     pub(super) buttons: Vec<(String, String)>,
+    /// By the names of [`Self::variables`].
+    pub(super) examples: BTreeMap<String, String>,
 }
 
 impl Parts {
@@ -34,6 +38,7 @@ impl Parts {
                 }
                 _ => return None,
             }
+            parts.examples.extend(examples_of(part));
         }
         Some(parts)
     }
@@ -52,12 +57,23 @@ impl Parts {
                 .rposition(|it| !it.0.is_empty())
                 .map_or(0, |last| last + 1),
         );
-        Self {
+        let mut parts = Self {
             header: field("header"),
             body: field("body"),
             footer: field("footer"),
             buttons,
+            examples: BTreeMap::new(),
+        };
+        for name in parts.variables() {
+            if let Some(value) = form.optional(&format!("examples.{name}")) {
+                parts.examples.insert(name, value.to_owned());
+            }
         }
+        parts
+    }
+
+    pub(super) fn example(&self, name: &str) -> &str {
+        self.examples.get(name).map_or("", String::as_str)
     }
 
     /// The buttons, and an empty row for one more.
@@ -70,7 +86,7 @@ impl Parts {
     }
 
     /// The names of the examples that Meta wants.
-    pub(super) fn variables(&self) -> std::collections::BTreeSet<String> {
+    pub(super) fn variables(&self) -> BTreeSet<String> {
         let texts = variables(&self.header)
             .map(|_| "header")
             .chain(variables(&self.body));
@@ -111,6 +127,24 @@ impl Parts {
     }
 }
 
+/// The examples of a header or body. That of a link is a whole, encoded URL, and is asked for again.
+fn examples_of(part: &Value) -> impl Iterator<Item = (String, String)> {
+    let all = &part["example"];
+    let named =
+        items(&all["body_text_named_params"]).map(|it| (text(&it["param_name"]), &it["example"]));
+    let numbered = (1_usize..)
+        .map(|it| it.to_string())
+        .zip(items(&all["body_text"][0]));
+    let header = [
+        &all["header_text"][0],
+        &all["header_text_named_params"][0]["example"],
+    ];
+    named
+        .chain(numbered)
+        .chain(header.map(|it| ("header".to_owned(), it)))
+        .filter_map(|(name, value)| Some((name, value.as_str()?.to_owned())))
+}
+
 fn button((label, target): &(String, String)) -> Value {
     match target.chars().next() {
         None => json!({ "type": "QUICK_REPLY", "text": label }),
@@ -137,6 +171,22 @@ fn button_fields(button: &Value) -> Option<(String, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn editor_begins_with_the_stored_examples() {
+        let examples = |components| json!(Parts::of(&components).unwrap().examples);
+        let numbered = json!([
+            {"type": "HEADER", "format": "TEXT", "example": {"header_text": ["May"]}},
+            {"type": "BODY", "example": {"body_text": [["Sara", "7"]]}},
+        ]);
+        assert_eq!(
+            examples(numbered),
+            json!({"header": "May", "1": "Sara", "2": "7"})
+        );
+        let pair = json!({"param_name": "name", "example": "Sara"});
+        let named = json!([{"type": "BODY", "example": {"body_text_named_params": [pair]}}]);
+        assert_eq!(examples(named), json!({"name": "Sara"}));
+    }
 
     #[test]
     fn editor_keeps_all_parts_or_declines() {

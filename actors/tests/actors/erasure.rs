@@ -18,7 +18,7 @@ use crate::support::{World, WrongClock, opt_out, per_second, phone, silent_once,
 const SARA: &str = "+966501234567";
 const RETENTION: Duration = Duration::from_secs(45 * 86_400);
 
-/// Without a repeated part, so that compression leaves them as they are.
+/// Without a repeated part, so that compression leaves their middle as it is.
 const SECRETS: [&str; 4] = [
     "q8Zk1vXw7Lp3",
     "Hj5TnB2yRc9M",
@@ -165,7 +165,9 @@ async fn no_file_has_the_person_after_the_stated_time() {
         .unwrap();
     // Brings the rows into the tables of the key-value store, as time does.
     store.scrub().await.unwrap();
-    let found = |path: &Path| SECRETS.map(|secret| occurrences(path, secret.as_bytes()) > 0);
+    // With the bytes beside them, up to three at each end can become a reference of LZ4.
+    let middles = SECRETS.map(|secret| &secret.as_bytes()[3..secret.len() - 3]);
+    let found = |path: &Path| middles.map(|middle| occurrences(path, middle) > 0);
     assert_eq!(found(&data), [true; 4]);
     assert_eq!(
         found(&data.join("projection/keyspaces")),

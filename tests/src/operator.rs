@@ -162,7 +162,9 @@ impl Operator {
             let response = self
                 .dashboard(account, Method::POST, "/api-keys", Some(body))
                 .await;
-            if response.status != 503 {
+            // A node of 0.2 takes another for an older one until gossip has brought its address.
+            let is_early = response.text().contains("needs this version on all nodes");
+            if response.status != 503 && !is_early {
                 break response;
             }
             attempts.pause(&response).await;

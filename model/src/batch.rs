@@ -18,12 +18,14 @@ pub mod auto_pause;
 mod distribution;
 pub mod hours;
 mod open_time;
+mod prominence;
 pub mod rate;
 pub mod retry;
 mod rules;
 
 pub use distribution::{DailyLimit, MAX_ETA, RemainingPart, estimate_duration, pick_instance};
 pub use open_time::end_within_hours;
+pub use prominence::Prominence;
 pub use rules::BatchRules;
 
 /// Age at which an unfinished batch is cancelled. A batch may start up to 30 days after its

@@ -1,6 +1,9 @@
 //! Lists of batches by state, and their counts. None of these starts the actor of a batch.
 
-use zajil_model::batch::BatchState;
+use std::cmp::Reverse;
+
+use futures_util::future::join_all;
+use zajil_model::batch::{BatchState, Prominence};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_storage::{StatusCounts, StoreError};
 
@@ -8,6 +11,14 @@ use super::{BatchRecord, Batches, store};
 
 /// Batches that one page reads in search of a state, so that its time does not grow with their number.
 const MAX_SEARCHED: usize = 1_000;
+
+/// Maximum number of unfinished batches that are read for an account. If there are more, only the
+/// newest are read. Each batch takes up to two reads of the store. Accounts have few unfinished
+/// batches, because a batch is cancelled after 37 days.
+const MAX_UNFINISHED: usize = 1_000;
+
+/// Batches that are read at the same time, so that one request does not flood the database.
+pub(super) const CONCURRENT_READS: usize = 32;
 
 impl Batches {
     /// Returns up to `limit` batches below an id, newest first, and the id below which more may follow.
@@ -38,23 +49,54 @@ impl Batches {
         Ok((records, next))
     }
 
-    /// Returns the newest batches that are running, paused, or wait for their start time.
+    /// Returns batches that are running, paused or scheduled: by [`Prominence`], then newest first.
     pub async fn under_way(
         &self,
         account: AccountId,
         limit: usize,
     ) -> Result<Vec<BatchRecord>, StoreError> {
-        let (mut ids, mut records) = (self.unfinished(account).await?, Vec::new());
-        while records.len() < limit
-            && let Some(id) = ids.pop()
-        {
-            let record = store::BATCHES.row(account, id).get(self.store()).await?;
-            records.extend(record.filter(|it| match it.life.state {
-                BatchState::Draft => it.start_at.is_some(),
-                state => matches!(state, BatchState::Running | BatchState::Paused),
-            }));
+        let prominence = |it: &BatchRecord| {
+            Prominence::of(
+                it.life.state,
+                it.start_at.is_some(),
+                it.pause_cause.is_some(),
+            )
+        };
+        let mut records = self.unfinished(account).await?;
+        records.retain(|it| prominence(it).is_some());
+        records.sort_by_key(|it| (prominence(it), Reverse(it.id)));
+        records.truncate(limit);
+        Ok(records)
+    }
+
+    /// Skips a damaged row, so that the account still sees its other batches.
+    pub(super) async fn unfinished(
+        &self,
+        account: AccountId,
+    ) -> Result<Vec<BatchRecord>, StoreError> {
+        let mut records = Vec::new();
+        for ids in self.unfinished_ids(account).await?.chunks(CONCURRENT_READS) {
+            let reads = ids
+                .iter()
+                .map(|id| async move { store::BATCHES.row(account, *id).get(self.store()).await });
+            for read in join_all(reads).await {
+                if !matches!(read, Err(StoreError::Corrupt { .. })) {
+                    records.extend(read?);
+                }
+            }
         }
         Ok(records)
+    }
+
+    async fn unfinished_ids(&self, account: AccountId) -> Result<Vec<BatchId>, StoreError> {
+        // The scan returns the oldest batches first.
+        let (mut batches, mut scan) = (Vec::new(), store::ACTIVE.scan(()));
+        while let Some(active) = store::next_active(self.store(), &mut scan).await? {
+            let own = active.into_iter().filter(|(owner, _)| *owner == account);
+            batches.extend(own.map(|(_, batch)| batch));
+            batches.drain(..batches.len().saturating_sub(MAX_UNFINISHED));
+        }
+        Ok(batches)
     }
 
     pub async fn counts(&self, record: &BatchRecord) -> Result<StatusCounts, StoreError> {

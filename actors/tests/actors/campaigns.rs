@@ -17,6 +17,7 @@ use crate::support::{Frame, World, per_second};
 
 mod auto_pause;
 mod daily_limit;
+mod listing;
 mod results;
 mod retries;
 mod rules;

@@ -47,7 +47,7 @@ pub(crate) struct Overview {
     troubled: Vec<TroubledInstance>,
     /// Number of all such instances.
     troubled_count: usize,
-    /// The newest ten batches that are running, paused, or wait for their `start_at`.
+    /// Up to ten batches: those that paused by themselves, then running, paused and scheduled ones.
     batches: Vec<CountedBatch>,
     /// Whether one of the newest ten batches was started.
     has_started_batch: bool,

@@ -1,0 +1,26 @@
+//! Which batches an overview shows when it has no room for all.
+
+use super::BatchState;
+
+/// The lowest comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Prominence {
+    /// Waits for a person, who may not know it.
+    PausedItself,
+    Running,
+    Paused,
+    Scheduled,
+}
+
+impl Prominence {
+    /// Returns `None` for a batch that has ended, and for a draft without a start time.
+    pub const fn of(state: BatchState, has_start_time: bool, paused_itself: bool) -> Option<Self> {
+        match state {
+            BatchState::Paused if paused_itself => Some(Self::PausedItself),
+            BatchState::Running => Some(Self::Running),
+            BatchState::Paused => Some(Self::Paused),
+            BatchState::Draft if has_start_time => Some(Self::Scheduled),
+            BatchState::Draft | BatchState::Finished | BatchState::Cancelled => None,
+        }
+    }
+}

@@ -24,6 +24,7 @@ mod lost;
 mod media;
 mod opt_outs;
 mod outages;
+mod part_takeovers;
 mod parts;
 mod promises;
 mod purges;

@@ -1,47 +1,48 @@
-//! Tests of batch parts. A part is the rows of a batch that one instance sends. Its messages and
-//! its state must stay correct when owners change, crash or cannot be reached. `filling.rs` tests
-//! the uploads.
+//! Tests of batch parts. A part is the rows of a batch that one instance sends. Its messages must
+//! stay correct when the instance is deleted or cannot be reached. `filling.rs` tests the uploads.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::batches::{create_batch_on, new_batch, rows, send_request};
-use crate::support::faulty_store::{FaultyStore, store_with_faults};
-use crate::support::test_cluster::TestCluster;
-use crate::support::{World, per_second, text};
 use serde_json::json;
-use zajil_actors::batch::{BatchError, BatchRecord, PartPhase, PartState, part_state};
-use zajil_actors::engine::dispatch::{AppendPartRows, RunBatchCommand, SetPartState};
-use zajil_model::batch::{BatchCommand, BatchState};
-use zajil_model::id::{BatchId, Epoch};
-use zajil_model::lease::{NodeId, SEND_DURATION};
-use zajil_model::lifecycle::{MessageEvent, Status};
-use zajil_storage::{Condition, RowKey, RowWrite, Table, WriteResult};
+use zajil_actors::engine::dispatch::AppendPartRows;
+use zajil_model::batch::BatchCommand;
+use zajil_model::id::BatchId;
+use zajil_model::lifecycle::Status;
 
-async fn create_batch(world: &World) -> BatchId {
+use crate::support::batches::{new_batch, rows, send_request};
+use crate::support::faulty_store::store_with_faults;
+use crate::support::{World, per_second, text};
+
+pub(crate) async fn create_batch(world: &World) -> BatchId {
     let batches = world.engine.batches();
     let new = new_batch(std::slice::from_ref(&world.instance));
     batches.create(world.account, new).await.unwrap().record.id
 }
 
-async fn upload(world: &World, id: BatchId, from: u64, to: u64) {
+pub(crate) async fn upload(world: &World, id: BatchId, from: u64, to: u64) {
     let batches = world.engine.batches();
     let mut upload = batches.upload(world.account, id, from).await.unwrap();
     upload.append_rows(rows(from, to)).await.unwrap();
 }
 
 /// Sends a command to a batch. Returns the instances that did not confirm it.
-async fn run_command(world: &World, id: BatchId, command: BatchCommand) -> Vec<String> {
+pub(crate) async fn run_command(world: &World, id: BatchId, command: BatchCommand) -> Vec<String> {
     let batches = world.engine.batches();
     let changed = batches.command(world.account, id, command).await.unwrap();
     changed.barrier.missing
 }
 
 /// Returns how many messages of a batch have a status.
-async fn count(world: &World, id: BatchId, status: Status) -> u64 {
+pub(crate) async fn count(world: &World, id: BatchId, status: Status) -> u64 {
     let batches = world.engine.batches();
     let view = batches.get(world.account, id).await.unwrap();
     view.counts[status as usize]
+}
+
+pub(crate) async fn first_frame(world: &World) {
+    while world.whatsapp.frames().is_empty() {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -170,277 +171,6 @@ async fn rows_for_an_actor_about_to_stop_are_sent() {
     tokio::time::sleep(Duration::from_secs(30)).await;
 
     assert_eq!(count(&world, id, Status::Sent).await, 10);
-}
-
-/// Changes the stored row of a batch, as another node would.
-async fn rewrite(world: &World, id: BatchId, change: impl FnOnce(&mut BatchRecord)) {
-    let write = rewritten(world, id, change).await;
-    let written = world.store.write(vec![write]).await.unwrap();
-    assert!(matches!(written, WriteResult::Applied));
-}
-
-/// Returns the write with which another node would change the row of a batch.
-async fn rewritten(world: &World, id: BatchId, change: impl FnOnce(&mut BatchRecord)) -> RowWrite {
-    let [account, batch] = [world.account.get(), id.get()].map(u64::to_be_bytes);
-    let key = RowKey::new(Table::Batches, account, batch);
-    let row = world.store.row(&key).await.unwrap().unwrap();
-    let mut record = rmp_serde::from_slice(&row.value).unwrap();
-    change(&mut record);
-    let bytes = rmp_serde::to_vec_named(&record).unwrap();
-    RowWrite::put(key, bytes).when(Condition::Is(row.value))
-}
-
-async fn first_frame(world: &World) {
-    while world.whatsapp.frames().is_empty() {
-        tokio::time::sleep(Duration::from_millis(10)).await;
-    }
-}
-
-/// Creates a batch that was paused after its first message.
-async fn paused(world: &World) -> BatchId {
-    let id = create_batch(world).await;
-    upload(world, id, 0, 10).await;
-    assert!(run_command(world, id, BatchCommand::Start).await.is_empty());
-    first_frame(world).await;
-    assert!(run_command(world, id, BatchCommand::Pause).await.is_empty());
-    assert_eq!(world.whatsapp.frames().len(), 1);
-    id
-}
-
-/// Returns the request that started the batch. Tests send it again after the pause, as if it
-/// arrived late.
-async fn late_start(world: &World, id: BatchId) -> SetPartState {
-    let now = part_state(world.store.as_ref(), id, world.instance.id)
-        .await
-        .unwrap()
-        .unwrap();
-    SetPartState {
-        account: world.account,
-        instance: world.instance.id,
-        batch: id,
-        state: PartState {
-            phase: PartPhase::Running,
-            revision: now.revision - 1,
-            ..now
-        },
-    }
-}
-
-#[tokio::test(start_paused = true)]
-async fn late_start_does_not_undo_a_pause() {
-    let world = World::new(per_second(1.0)).await;
-    let id = paused(&world).await;
-
-    let late = late_start(&world, id).await;
-    assert!(send_request(&world.engine, world.instance.id.shard(), late).await);
-
-    tokio::time::sleep(Duration::from_secs(30)).await;
-    assert_eq!(world.whatsapp.frames().len(), 1);
-}
-
-#[tokio::test(start_paused = true)]
-async fn late_start_does_not_undo_a_pause_after_a_crash() {
-    let mut world = World::new(per_second(1.0)).await;
-    let id = paused(&world).await;
-    world.crash_and_restart().await;
-    // Long enough for the actor of the instance to stop. It is idle, because it may not send the
-    // messages of a paused batch.
-    tokio::time::sleep(Duration::from_secs(400)).await;
-
-    let late = late_start(&world, id).await;
-    assert!(send_request(&world.engine, world.instance.id.shard(), late).await);
-
-    tokio::time::sleep(Duration::from_secs(30)).await;
-    assert_eq!(world.whatsapp.frames().len(), 1);
-    assert!(
-        run_command(&world, id, BatchCommand::Resume)
-            .await
-            .is_empty()
-    );
-    tokio::time::sleep(Duration::from_secs(30)).await;
-    assert_eq!(count(&world, id, Status::Sent).await, 10);
-}
-
-#[tokio::test(start_paused = true)]
-async fn pause_is_stored_after_a_resume_by_another_node() {
-    let world = World::new(per_second(1.0)).await;
-    let id = paused(&world).await;
-    let now = world.clock.now();
-    let resume = |record: &mut BatchRecord| assert!(record.life.resume(now).is_ok());
-    rewrite(&world, id, resume).await;
-
-    assert!(
-        run_command(&world, id, BatchCommand::Pause)
-            .await
-            .is_empty()
-    );
-
-    let stored = part_state(world.store.as_ref(), id, world.instance.id)
-        .await
-        .unwrap()
-        .unwrap();
-    assert_eq!(stored.phase, PartPhase::Paused);
-}
-
-#[tokio::test(start_paused = true)]
-async fn late_write_of_a_former_owner_is_rejected() {
-    let world = World::new(per_second(1.0)).await;
-    let id = create_batch(&world).await;
-    upload(&world, id, 0, 10).await;
-    assert!(
-        run_command(&world, id, BatchCommand::Start)
-            .await
-            .is_empty()
-    );
-    let now = world.clock.now();
-    let pause = |record: &mut BatchRecord| assert!(record.life.pause(now).is_ok());
-    let late = rewritten(&world, id, pause).await;
-
-    // The late pause is not written yet, so the batch is still running. The resume must write the
-    // row of the batch although the state stays the same. Otherwise the late pause could still be
-    // written.
-    assert!(
-        run_command(&world, id, BatchCommand::Resume)
-            .await
-            .is_empty()
-    );
-    let written = world.store.write(vec![late]).await.unwrap();
-
-    assert!(
-        matches!(written, WriteResult::Conflict { .. }),
-        "{written:?}"
-    );
-}
-
-#[tokio::test(start_paused = true)]
-async fn takeover_sends_rows_of_an_instance_that_already_runs() {
-    let faults = Arc::new(FaultyStore::default());
-    let mut cluster = TestCluster::on(faults.clone(), 2).await;
-    let account = cluster.account().await;
-    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
-    let (owner, other) = (cluster.owner(&instance), cluster.other(&instance));
-    let id = create_batch_on(&cluster, account, &instance, other).await;
-    let batches = cluster.engine(other).batches().clone();
-    let mut upload = batches.upload(account, id, 0).await.unwrap();
-    upload.append_rows(rows(0, 5)).await.unwrap();
-    batches
-        .command(account, id, BatchCommand::Start)
-        .await
-        .unwrap();
-    faults.delay_backlog_reads(Duration::from_secs(5));
-
-    cluster.kill(owner);
-    let woke = loop {
-        let sent = cluster.send(other, &instance, vec![text("+966501230000", "hello")]);
-        if let Ok(woke) = sent.await {
-            break woke.first;
-        }
-    };
-    cluster.wait_for_status(woke, Status::Sent).await;
-
-    tokio::time::sleep(Duration::from_secs(15)).await;
-    let view = batches.get(account, id).await.unwrap();
-    assert_eq!(view.counts[Status::Sent as usize], 5);
-}
-
-#[tokio::test(start_paused = true)]
-async fn waiting_command_is_executed_by_the_next_owner() {
-    let cluster = TestCluster::new(3).await;
-    let account = cluster.account().await;
-    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
-    let (owner, other) = (cluster.owner(&instance), cluster.other(&instance));
-    let id = create_batch_on(&cluster, account, &instance, other).await;
-    let batches = cluster.engine(other).batches();
-    // The confirmation of the instance gets lost. The batch actor waits three seconds for it, and
-    // executes no other command meanwhile.
-    cluster.network.cut(NodeId(owner), NodeId(other));
-    let starting = batches.command(account, id, BatchCommand::Start);
-    let leaving = async {
-        tokio::time::sleep(Duration::from_millis(100)).await;
-        let leaving = &cluster.nodes[&other];
-        leaving.cluster.drain(Duration::from_secs(20)).await;
-        cluster.network.heal(NodeId(owner), NodeId(other));
-    };
-    let (started, ()) = tokio::join!(starting, leaving);
-
-    let state = started.map(|changed| changed.view.record.life.state);
-    assert_eq!(state, Ok(BatchState::Running));
-    let open = format!("{batches:?}");
-    assert!(open.contains("open: 0"), "{open}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn command_is_not_confirmed_after_the_lease_expired() {
-    let cluster = TestCluster::new(3).await;
-    let account = cluster.account().await;
-    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
-    let other = cluster.other(&instance);
-    let id = create_batch_on(&cluster, account, &instance, other).await;
-    cluster.stop_lease_renewal(other);
-    tokio::time::sleep(SEND_DURATION).await;
-
-    let start = RunBatchCommand {
-        account,
-        id,
-        command: BatchCommand::Start,
-        after: 0,
-    };
-    let started = send_request(cluster.engine(other), id.shard(), start).await;
-
-    assert_eq!(started.map(|_| ()), Err(BatchError::Moved));
-}
-
-#[tokio::test(start_paused = true)]
-async fn repeated_resume_does_not_undo_a_later_pause() {
-    let cluster = TestCluster::new(3).await;
-    let account = cluster.account().await;
-    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
-    let owner = cluster.other(&instance);
-    let id = create_batch_on(&cluster, account, &instance, owner).await;
-    let batches = cluster.engine(1).batches();
-    for command in [BatchCommand::Start, BatchCommand::Pause] {
-        batches.command(account, id, command).await.unwrap();
-    }
-    let seen = batches.get(account, id).await.unwrap().record;
-    let resume = RunBatchCommand {
-        account,
-        id,
-        command: BatchCommand::Resume,
-        after: seen.life.commands,
-    };
-    let first = send_request(cluster.engine(owner), id.shard(), resume).await;
-    assert_eq!(first.unwrap().view.record.life.state, BatchState::Running);
-    batches
-        .command(account, id, BatchCommand::Pause)
-        .await
-        .unwrap();
-
-    let late = send_request(cluster.engine(owner), id.shard(), resume).await;
-
-    assert_eq!(late.map(|_| ()), Err(BatchError::Outdated));
-    let now = batches.get(account, id).await.unwrap().record;
-    assert_eq!(now.life.state, BatchState::Paused);
-}
-
-#[tokio::test(start_paused = true)]
-async fn next_owner_settles_in_flight_messages_of_a_cancelled_batch() {
-    let mut world = World::new(per_second(1.0)).await;
-    let id = create_batch(&world).await;
-    upload(&world, id, 0, 10).await;
-    let batches = world.engine.batches();
-    let page = batches.messages(world.account, id, None, None, 1).await;
-    let in_flight = page.unwrap().messages[0].id();
-    world
-        .write(Epoch(1), in_flight, MessageEvent::Attempt(1))
-        .await;
-    let now = world.clock.now();
-    let cancel = |record: &mut BatchRecord| assert!(record.life.cancel(now).is_ok());
-    rewrite(&world, id, cancel).await;
-
-    world.crash_and_restart().await;
-
-    world.wait_for_status(in_flight, Status::Unknown).await;
-    assert_eq!(count(&world, id, Status::Cancelled).await, 9);
 }
 
 #[tokio::test(start_paused = true)]

@@ -152,29 +152,26 @@ fn add_instance(totals: &mut Totals, filter: &TotalsFilter, instance: InstanceId
     let cells = cells.range((first, Day(i32::MIN))..=(last, Day(i32::MAX)));
     let mut zones = BTreeMap::new();
     let (mut sum, mut failures) = ([0; Status::COUNT], FailureCounts::default());
-    for ((key, day), cell) in cells {
-        let inside =
-            filter.from.is_none_or(|from| *day >= from) && filter.to.is_none_or(|to| *day < to);
-        if inside {
-            sum.iter_mut()
-                .zip(cell.counts)
-                .for_each(|(sum, count)| *sum += count);
-            if filter.batch.is_some() {
-                totals.held_back += cell.held_back;
-                failures.add_all(&cell.failures);
-                totals.results.add_all(&cell.results);
-                if let Some(zone) = key.queue.zone() {
-                    zones
-                        .entry(zone)
-                        .or_insert(ZoneBacklog {
-                            instance,
-                            zone,
-                            unsettled: 0,
-                            processing: 0,
-                        })
-                        .add(&cell.counts);
-                }
-            }
+    let is_inside =
+        |day| filter.from.is_none_or(|from| day >= from) && filter.to.is_none_or(|to| day < to);
+    for ((key, _), cell) in cells.filter(|((_, day), _)| is_inside(*day)) {
+        sum.iter_mut()
+            .zip(cell.counts)
+            .for_each(|(sum, count)| *sum += count);
+        if filter.batch.is_none() {
+            continue;
+        }
+        totals.held_back += cell.held_back;
+        failures.add_all(&cell.failures);
+        totals.results.add_all(&cell.results);
+        if let Some(zone) = key.queue.zone() {
+            let empty = ZoneBacklog {
+                instance,
+                zone,
+                unsettled: 0,
+                processing: 0,
+            };
+            zones.entry(zone).or_insert(empty).add(&cell.counts);
         }
     }
     totals

@@ -340,6 +340,7 @@ impl Node {
             self.addresses.clone(),
             token.expect("a started node made a token").trim(),
         )
+        .of(self.options.program)
     }
 
     /// Sends a GET request to the operations API.

@@ -9,6 +9,7 @@ use crate::clock::Stopwatch;
 use crate::customer::Customer;
 use crate::http::{Http, RequestOptions, Response};
 use crate::node::NodeAddresses;
+use crate::program::Program;
 use crate::wait::seconds;
 
 /// Highest possible quota of an API key, in requests per hour.
@@ -54,6 +55,7 @@ pub struct Operator {
     node: NodeAddresses,
     token: String,
     http: Http,
+    program: Program,
 }
 
 impl Operator {
@@ -62,7 +64,14 @@ impl Operator {
             node,
             token: token.to_owned(),
             http: Http::new(),
+            program: Program::default(),
         }
+    }
+
+    /// Names the program that the node runs.
+    #[must_use]
+    pub fn of(self, program: Program) -> Self {
+        Self { program, ..self }
     }
 
     /// Sends a POST request to the operations API.
@@ -163,7 +172,8 @@ impl Operator {
                 .dashboard(account, Method::POST, "/api-keys", Some(body))
                 .await;
             // A node of 0.2 takes another for an older one until gossip has brought its address.
-            let is_early = response.text().contains("needs this version on all nodes");
+            let is_early = matches!(self.program, Program::Previous)
+                && response.text().contains("needs this version on all nodes");
             if response.status != 503 && !is_early {
                 break response;
             }

@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result};
 use serde_json::json;
 use zajil_model::lifecycle::Status;
+use zajil_tests::clock::wall_micros;
 use zajil_tests::customer::Customer;
 use zajil_tests::node::{Node, NodeOptions};
-use zajil_tests::program::{self, Program};
+use zajil_tests::program::Program;
 use zajil_tests::released::data::StoredData;
 use zajil_tests::released::data_folder;
 use zajil_tests::test_run::temp_folder;
@@ -22,6 +23,9 @@ const READ: [u64; 2] = [124_489_952_448_900, 124_489_952_784_772];
 
 const BATCH: u64 = 124_489_953_087_488;
 
+/// Shortly after the files of 0.1 were made, in Unix time. Later, messages and drafts would expire.
+const MADE_AT: i64 = 1_797_619_300;
+
 fn stored(name: &str) -> PathBuf {
     data_folder("0.1").join(name)
 }
@@ -30,11 +34,16 @@ fn stored(name: &str) -> PathBuf {
 async fn opened(home: &Path, command: &[&str]) -> Result<(Node, Customer)> {
     let data = home.join("data");
     let folder = data.to_str().context("the path is no text")?;
-    program::run(&[command, &["--data-dir", folder]].concat(), home).await?;
+    let program = Program::Shifted {
+        of: &Program::UnderTest,
+        seconds: MADE_AT - wall_micros() / 1_000_000,
+    };
+    program
+        .run(&[command, &["--data-dir", folder]].concat(), home)
+        .await?;
     let options = NodeOptions::new()
         .with("node.first_run", "never")
-        // The messages in the files become older each day, but must not be deleted.
-        .with("storage.retention", "3650d");
+        .run_as(program);
     let node = Node::start(&data, options).await?;
     let key = std::fs::read_to_string(stored("api.key"))?;
     let customer = node.operator().customer(&key);

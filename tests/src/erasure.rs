@@ -94,13 +94,12 @@ pub async fn assert_leaves_nothing(
     }
     receiver.start_again().await?;
     let posts = until("the waiting events are posted", seconds(120), async || {
-        Some(format!("{:?}", receiver.requests())).filter(|all| all.contains("recipient.opted_out"))
+        // Events that have failed before arrive in any order.
+        Some(format!("{:?}", receiver.requests()))
+            .filter(|all| all.contains("recipient.opted_out") && all.contains("message.received"))
     })
     .await;
-    assert!(
-        posts.contains("message.received") && !is_personal(&posts),
-        "{posts}"
-    );
+    assert!(!is_personal(&posts), "{posts}");
     Ok(())
 }
 

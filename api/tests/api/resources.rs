@@ -59,6 +59,9 @@ async fn contacts_can_be_created_changed_found_and_deleted() {
 #[tokio::test(flavor = "multi_thread")]
 async fn message_pages_continue_by_number_and_by_cursor() {
     let server = TestServer::new().await;
+    // No status may change between two pages.
+    let paused = server.post("/instances/my-instance/pause", json!({})).await;
+    assert_eq!(paused.status, 200);
     for n in 0..5 {
         server
             .post("/messages/send", text(&format!("message {n}")))

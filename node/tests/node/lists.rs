@@ -65,10 +65,17 @@ fn lists_are_read_from_pipes_in_every_format() {
 
     let preview = [&SEND[..], &["list.csv", "--dry-run"]].concat();
     std::fs::write(folder.path().join("list.csv"), sample("00-plain.csv")).unwrap();
-    let before = result(folder.path(), &["batch", "list"]);
+    // The states of the earlier batches still change.
+    let batches = || {
+        result(folder.path(), &["batch", "list"])
+            .as_array()
+            .unwrap()
+            .len()
+    };
+    assert_eq!(batches(), 9);
     let preview = json(zajil(folder.path(), &preview));
     assert_eq!(preview["samples"][0]["text"], "Hi Sara", "{preview}");
-    assert_eq!(result(folder.path(), &["batch", "list"]), before);
+    assert_eq!(batches(), 9, "a dry run creates no batch");
 }
 
 /// Returns the id of the only batch, and the number of its rows so far.

@@ -3,6 +3,9 @@
 use std::io::{BufRead, BufReader};
 use std::process::Command;
 
+use zajil_model::time::Clock;
+use zajil_node::clock::SystemClock;
+
 use super::process::{
     Running, create_key, json, result, run, run_with, spawn, stderr, stdout, url, zajil,
 };
@@ -189,6 +192,8 @@ fn health_check_waits_for_the_node() {
 fn status_shows_the_backlog_and_why_it_waits() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());
+    let today = || SystemClock::new().now().day();
+    let day = today();
     zajil(folder.path(), &["instance", "pause", "my-instance"]);
     zajil(
         folder.path(),
@@ -208,7 +213,11 @@ fn status_shows_the_backlog_and_why_it_waits() {
         "{screen}"
     );
     assert_eq!(overview["waiting"], 1, "{overview}");
-    assert_eq!(overview["today"]["pending"], 1, "{overview}");
+    let is_past_midnight = today() != day;
+    assert!(
+        overview["today"]["pending"] == 1 || is_past_midnight,
+        "{overview}"
+    );
 }
 
 #[test]

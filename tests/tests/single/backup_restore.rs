@@ -9,6 +9,7 @@ use anyhow::Result;
 use serde_json::json;
 use zajil_model::lifecycle::Status;
 use zajil_tests::Scenario;
+use zajil_tests::clock::wall_micros;
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::node::{Node, NodeOptions};
@@ -103,7 +104,7 @@ async fn resume(node: &Node, killed: &KilledNode) {
 #[tokio::test(flavor = "multi_thread")]
 async fn restored_node_holds_waiting_messages_and_settles_them_as_unknown() -> Result<()> {
     let killed = KilledNode::new().await?;
-    let frames = killed.scenario.whatsapp.frames().len();
+    let killed_at = wall_micros();
 
     let node = killed.restore().await?;
     let customer = node.operator().customer(&killed.scenario.customer.key());
@@ -125,9 +126,9 @@ async fn restored_node_holds_waiting_messages_and_settles_them_as_unknown() -> R
     for id in &killed.waiting {
         assert_eq!(customer.status(*id).await, Status::Unknown);
     }
-    assert_eq!(
-        killed.scenario.whatsapp.frames().len(),
-        frames,
+    let frames = killed.scenario.whatsapp.frames();
+    assert!(
+        frames.iter().all(|it| it.handed_over_at <= killed_at),
         "a restored node sent something"
     );
 

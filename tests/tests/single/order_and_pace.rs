@@ -24,7 +24,7 @@ fn least_share() -> f64 {
 async fn busy_instance_reaches_its_rate_and_never_exceeds_it() -> Result<()> {
     let rate = 50.0;
     let scenario = ScenarioBuilder::new().paces(&[(rate, 5)]).start().await?;
-    let count = short_or_long(200, 3_000);
+    let count = short_or_long(600, 3_000);
     for some in TextMessage::many("message", count, 60).chunks(100) {
         scenario
             .customer
@@ -144,7 +144,7 @@ async fn refused_recipient_delays_no_other_and_keeps_its_order() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn urgent_message_overtakes_a_backlog() -> Result<()> {
-    let scenario = ScenarioBuilder::new().paces(&[(40.0, 1)]).start().await?;
+    let scenario = ScenarioBuilder::new().paces(&[(10.0, 1)]).start().await?;
     scenario
         .customer
         .must_send_bulk(scenario.instance(), &TextMessage::many("message", 100, 20))

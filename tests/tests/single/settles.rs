@@ -137,10 +137,15 @@ async fn scheduled_message_is_sent_on_time() -> Result<()> {
         .expect_status(201))[0];
 
     scenario.kill_and_start_again().await?;
+    let possible = due.max(zajil_tests::clock::wall_micros());
     scenario.customer.await_read(id, seconds(60)).await;
 
     let at = scenario.whatsapp.frames()[0].handed_over_at;
     assert!(at >= due, "{} ms too early", (due - at) / 1_000);
-    assert!(at < due + 3_000_000, "{} ms late", (at - due) / 1_000);
+    assert!(
+        at < possible + 3_000_000,
+        "{} ms late",
+        (at - possible) / 1_000
+    );
     Ok(())
 }

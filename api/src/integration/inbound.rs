@@ -14,8 +14,8 @@ use zajil_model::inbound::{InboundMessage, Selected, Sender};
 use zajil_model::time::Day;
 use zajil_transport::device::DeviceCall;
 
-use super::instances::{InstanceName, find as find_instance, find_in_field};
-use super::message_views::{InstanceNames, instances_of, jid};
+use super::instances::{InstanceName, find as find_instance};
+use super::message_views::{InstanceNames, jid, selected_instances};
 use super::messages::days;
 use crate::api_time::ApiTime;
 use crate::auth::{Authorized, Caller, ReadGrant, SendGrant};
@@ -206,15 +206,8 @@ pub(crate) async fn list_inbound(
         let error = format!("must not be more than {MAX_DAYS} days before to.");
         return Err(ApiError::field("from", error));
     }
-    let instances = instances_of(&api, &caller).await?;
-    let instance_id = match &instance {
-        Some(named) => Some(find_in_field(&api, &caller, named).await?.id),
-        None => None,
-    };
-    let ids = match instance_id {
-        Some(id) => BTreeSet::from([id]),
-        None => instances.iter().map(|instance| instance.id).collect(),
-    };
+    let instances = selected_instances(&api, &caller, instance.as_deref()).await?;
+    let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id).collect();
     let wanted = InboundQuery {
         account: caller.account,
         instances: &ids,

@@ -21,7 +21,7 @@ use zajil_model::wait::WaitStatus;
 use crate::api_time::{ApiTime, optional_time};
 use crate::auth::Caller;
 use crate::error::ApiError;
-use crate::integration::instances::InstanceName;
+use crate::integration::instances::{InstanceName, find_in_field};
 use crate::integration::message_key::MessageKey;
 use crate::integration::waits;
 use crate::state::ApiState;
@@ -54,6 +54,18 @@ pub(crate) async fn instances_of(
         if !is_full {
             return Ok(all);
         }
+    }
+}
+
+/// Returns the instance that the field `instance` names. Reads all only if it names none.
+pub(crate) async fn selected_instances(
+    api: &ApiState,
+    caller: &Caller,
+    named: Option<&str>,
+) -> Result<Vec<Arc<Instance>>, ApiError> {
+    match named {
+        Some(named) => Ok(vec![find_in_field(api, caller, named).await?]),
+        None => instances_of(api, caller).await,
     }
 }
 

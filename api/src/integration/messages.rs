@@ -9,7 +9,6 @@ use zajil_model::lifecycle::Status;
 use zajil_model::phone::Country;
 use zajil_model::time::Day;
 
-use super::instances::find_in_field;
 use super::message_views::{self, InstanceNames, MessageDetail, MessageStatus, MessageSummary};
 use super::send_common;
 use crate::auth::{Authorized, Caller, ReadGrant, SendGrant, SendOrReadGrant};
@@ -71,12 +70,10 @@ pub(crate) async fn list_messages(
     let (query, filter) = validate::query(url.uri(), |form| {
         (PageQuery::read(form), read_filter(form, country))
     })?;
-    let instances = message_views::instances_of(&api, &caller).await?;
+    let instances =
+        message_views::selected_instances(&api, &caller, filter.instance.as_deref()).await?;
     let names = InstanceNames::of(&instances);
-    let mut ids: Vec<InstanceId> = instances.iter().map(|instance| instance.id).collect();
-    if let Some(named) = &filter.instance {
-        ids = vec![find_in_field(&api, &caller, named).await?.id];
-    }
+    let ids: Vec<InstanceId> = instances.iter().map(|instance| instance.id).collect();
     let page = if filter.recipient.is_some() || filter.client_ref.is_some() {
         search(&api, filter, ids, query).await?
     } else {

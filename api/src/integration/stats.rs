@@ -9,7 +9,7 @@ use zajil_actors::engine::{StatusCounts, TotalsFilter};
 use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
 
-use super::instances::{InstanceName, find_in_field};
+use super::instances::InstanceName;
 use super::message_views::{self, InstanceNames};
 use super::messages::days;
 use crate::auth::{Authorized, ReadGrant};
@@ -84,13 +84,9 @@ pub(crate) async fn get_stats(
     let (named, (from, to)) = validate::query(url.uri(), |form| {
         (form.optional("instance", field::instance), days(form))
     })?;
-    let all = message_views::instances_of(&api, &caller).await?;
-    let instances = match named {
-        Some(named) => vec![find_in_field(&api, &caller, &named).await?.id],
-        None => all.iter().map(|instance| instance.id).collect(),
-    };
+    let instances = message_views::selected_instances(&api, &caller, named.as_deref()).await?;
     let filter = TotalsFilter {
-        instances,
+        instances: instances.iter().map(|instance| instance.id).collect(),
         batch: None,
         from,
         to,
@@ -98,7 +94,7 @@ pub(crate) async fn get_stats(
     let batches = api.engine.batches();
     let drafts = batches.draft_messages(caller.account, &filter).await?;
     let totals = api.engine.queries().totals(filter).await?;
-    let names = InstanceNames::of(&all);
+    let names = InstanceNames::of(&instances);
     let of_instance = |(id, counts): &(InstanceId, StatusCounts)| {
         let draft = drafts.get(id).copied().unwrap_or_default();
         InstanceStats::new(names.name(*id), counts, draft)

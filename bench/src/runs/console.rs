@@ -27,8 +27,8 @@ const SENDERS: usize = 100;
 /// The fewest requests of which the 95th percentile is not the slowest.
 const REQUESTS: usize = 20;
 
-/// Measurements with and without tabs alternate, so that a drift of the store affects both.
-const ROUNDS: usize = 3;
+/// Half of them have tabs. Each is shorter than the time between two compactions, so it takes many.
+const MEASUREMENTS: u32 = 16;
 
 struct Browser {
     http: Http,
@@ -83,8 +83,12 @@ pub(super) async fn run(run: BenchOptions) -> Result<()> {
     );
 
     let (mut alone, mut watched, each) = (Vec::new(), Vec::new(), run.count(20_000, 500));
-    for _ in 0..ROUNDS {
-        alone.push(send(&node, SENDERS, each).await?);
+    for n in 0..MEASUREMENTS {
+        // The Thue-Morse order has no period, and cancels a drift of the store.
+        if n.count_ones() % 2 == 0 {
+            alone.push(send(&node, SENDERS, each).await?);
+            continue;
+        }
         let tabs =
             (0..TABS).map(|tab| browser.poll(pages[tab as usize % 3], POLL_INTERVAL * tab / TABS));
         tokio::select! {

@@ -69,7 +69,7 @@ impl Batches {
         Ok(records)
     }
 
-    /// Skips a damaged row, so that the account still sees its other batches.
+    /// Reads the batches that have not ended. Skips a damaged row, so that it hides no other.
     pub(super) async fn unfinished(
         &self,
         account: AccountId,

@@ -45,8 +45,7 @@ async fn paused(world: &World) -> BatchId {
     id
 }
 
-/// Returns the request that started the batch. Tests send it again after the pause, as if it
-/// arrived late.
+/// Returns the request that started the batch, so that a test can deliver it after the pause.
 async fn late_start(world: &World, id: BatchId) -> SetPartState {
     let now = part_state(world.store.as_ref(), id, world.instance.id)
         .await

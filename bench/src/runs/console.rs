@@ -27,7 +27,7 @@ const SENDERS: usize = 100;
 /// The fewest requests of which the 95th percentile is not the slowest.
 const REQUESTS: usize = 20;
 
-/// Half of them have tabs. Each is shorter than the time between two compactions, so it takes many.
+/// Measurements of the sending rate, half of them with tabs. Enough to even out compactions.
 const MEASUREMENTS: u32 = 16;
 
 struct Browser {

@@ -2,7 +2,7 @@
 
 use super::BatchState;
 
-/// The lowest comes first.
+/// The place of a batch in an overview. Batches are shown in the order of these variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Prominence {
     /// Waits for a person, who may not know it.

@@ -8,9 +8,9 @@ use tokio::process::Command;
 use crate::program;
 use crate::test_run::{setting, skip_in_short_run};
 
-pub const VERSION: &str = "0.2";
+pub const VERSION: &str = "0.3";
 
-const COMMIT: &str = "64ffa0b";
+const COMMIT: &str = "74dd5e7";
 
 /// Returns the program that `ZAJIL_TEST_PREVIOUS` names, else the one that long runs build.
 pub fn path() -> PathBuf {

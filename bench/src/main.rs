@@ -3,7 +3,7 @@
 //!
 //! `zajil-bench NAME` prints one line of JSON for each figure, and `zajil-bench list` prints all
 //! names. Benchmarks of several nodes report their progress on standard error.
-//! `docs/PERFORMANCE.md` describes the workloads and the results.
+//! `bench/README.md` describes the workloads and the results.
 //!
 //! Reading order: [`runs`] (the workloads), [`test_node`] (the measured node), [`cluster`] (several
 //! nodes), [`driver`] (the load), [`result`] (the output).

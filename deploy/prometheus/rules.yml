@@ -1,6 +1,6 @@
 # Prometheus alerts for Zajil. The label `severity` is `page` to wake a person, `ticket` if the
 # problem can wait until the morning, and `none` for alerts that only machines read. Each alert has
-# a section in docs/OPERATIONS.md, and test cases in rules_test.yml: one that fires the alert, and
+# a section in docs/ALERTS.md, and test cases in rules_test.yml: one that fires the alert, and
 # one that does not. The scrape job of the nodes must have the name `zajil`. To make the links to
 # the sections absolute, set the external label `docs_url` to the URL above `docs/`, with its `/`.
 groups:
@@ -18,7 +18,7 @@ groups:
         annotations:
           summary: More than 1.4 % of requests have returned 5xx for an hour.
           description: At this rate, the error budget of 30 days lasts two days.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilrequestsfailfast"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilrequestsfailfast"
 
       - alert: ZajilRequestsFailSlowly
         expr: |
@@ -29,7 +29,7 @@ groups:
         annotations:
           summary: More than 0.3 % of requests have returned 5xx for a day.
           description: At this rate, the error budget of 30 days lasts ten days.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilrequestsfailslowly"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilrequestsfailslowly"
 
       # Objective: 99 % of send requests are accepted within 250 ms.
       - alert: ZajilSendsAcceptedSlowly
@@ -42,7 +42,7 @@ groups:
         annotations:
           summary: More than 1 % of send requests wait longer than 250 ms for their response.
           description: The store is slow, or the nodes are overloaded.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilsendsacceptedslowly"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendsacceptedslowly"
 
       # Objective: 99 % of messages are sent within 30 s after rate limit and schedule allow it.
       - alert: ZajilMessagesStartLate
@@ -54,7 +54,7 @@ groups:
         annotations:
           summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
           description: The configured rate is not the cause. Check CPU, store latency and instance sessions.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilmessagesstartlate"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesstartlate"
 
   - name: zajil-delivery
     rules:
@@ -70,7 +70,7 @@ groups:
         annotations:
           summary: Messages have waited for more than 10 minutes, and none was submitted to WhatsApp.
           description: "{{ $value }} messages are pending. Check whether their instances are paused."
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilnothingissent"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnothingissent"
 
       # Count closed sessions, because a falling number of running instances can be normal: Zajil
       # stops idle instances.
@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: More than a tenth of the running instances lost their session within 10 minutes.
           description: WhatsApp may be banning numbers, or the nodes cannot reach WhatsApp.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilinstancesclose"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilinstancesclose"
 
       # Restrictions of a single template or recipient are common. Those with the scopes below stop
       # whole batches.
@@ -93,7 +93,7 @@ groups:
         annotations:
           summary: WhatsApp restricts {{ $value }} instances (scope {{ $labels.scope }}).
           description: Their messages wait. `zajil instance show NAME` has the reason and the end of the restriction.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilsendingrestricted"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingrestricted"
 
       - alert: ZajilSendingBlocked
         expr: sum by (reason) (zajil_instances_blocked) > 0
@@ -102,7 +102,7 @@ groups:
         annotations:
           summary: "{{ $value }} instances cannot send ({{ $labels.reason }})."
           description: Their messages wait until somebody acts. `zajil instance show NAME` has the remedy.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilsendingblocked"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendingblocked"
 
       - alert: ZajilChannelWarning
         expr: sum by (kind) (increase(zajil_channel_warnings_total[1d])) > 0
@@ -110,7 +110,7 @@ groups:
         annotations:
           summary: "WhatsApp has warned a sender ({{ $labels.kind }})."
           description: A restriction or ban may follow. `zajil status` names the instances.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilchannelwarning"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilchannelwarning"
 
       - alert: ZajilInstanceStalled
         expr: sum(zajil_instances_stalled) > 0
@@ -119,7 +119,7 @@ groups:
         annotations:
           summary: "{{ $value }} instances have due messages and send nothing, for no known reason."
           description: The command `zajil status` names them.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilinstancestalled"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilinstancestalled"
 
       - alert: ZajilPhoneNeedsAttention
         expr: sum by (state) (zajil_linked_phones{state=~"logged_out|banned|temporarily_banned|replaced|login_refused"}) > 0
@@ -128,7 +128,7 @@ groups:
         annotations:
           summary: "{{ $value }} linked phones cannot send ({{ $labels.state }})."
           description: The command `zajil instance show NAME` has the remedy.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilphoneneedsattention"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphoneneedsattention"
 
       - alert: ZajilPhoneOffline
         expr: sum(zajil_linked_phones{state=~"offline|connecting"}) > 0
@@ -137,7 +137,7 @@ groups:
         annotations:
           summary: "{{ $value }} linked phones have no connection."
           description: Their messages wait. `zajil instance show NAME` has the cause.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilphoneoffline"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphoneoffline"
 
       - alert: ZajilWebClientOutdated
         expr: sum(zajil_linked_phones{state="client_outdated"}) > 0 or max(zajil_web_client_expiring) > 0
@@ -146,7 +146,7 @@ groups:
         annotations:
           summary: "WhatsApp refuses the client version of linked phones, or will soon."
           description: Set web.client_version to auto or to a current number.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilwebclientoutdated"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebclientoutdated"
 
       - alert: ZajilPhoneMessagesFail
         expr: sum(increase(zajil_web_refusals_total{code=~"400|479|other"}[1h])) > 10 or sum(increase(zajil_web_undecryptable_total[1h])) > 50
@@ -155,7 +155,7 @@ groups:
         annotations:
           summary: "Messages of linked phones are refused as malformed, or cannot be decrypted."
           description: The protocol of WhatsApp may have changed.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilphonemessagesfail"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilphonemessagesfail"
 
       - alert: ZajilBatchPaused
         expr: sum by (rule) (increase(zajil_batch_auto_pauses_total[1h])) > 0
@@ -163,7 +163,7 @@ groups:
         annotations:
           summary: "A batch has paused by itself (rule {{ $labels.rule }})."
           description: It waits until its sender resumes it. `zajil batch show ID` has the cause.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilbatchpaused"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilbatchpaused"
 
       # Each token is checked once a day, so the alert ends a day after the token was replaced.
       - alert: ZajilAccessTokenEnds
@@ -172,7 +172,7 @@ groups:
         annotations:
           summary: The access token of a Cloud API instance expires within 14 days.
           description: After that, the messages of this instance wait. The log names the instance.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilaccesstokenends"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilaccesstokenends"
 
       # Ignore a few refused requests, because anybody can forge them. If Meta's own requests are
       # refused, there are soon more, because Meta repeats each of them, at first every few seconds.
@@ -183,7 +183,7 @@ groups:
         annotations:
           summary: Zajil refuses events from Meta, because they are signed with another app secret.
           description: Receipts, replies and opt-outs do not arrive. Meta repeats them for some days.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilwebhooksrefused"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebhooksrefused"
 
       # A campaign may outrun a receiver for some minutes.
       - alert: ZajilWebhookBehind
@@ -193,7 +193,7 @@ groups:
         annotations:
           summary: The webhook of a customer is more than 15 minutes behind.
           description: Its receiver is down or too slow. `zajil status` names the webhook.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilwebhookbehind"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebhookbehind"
 
       - alert: ZajilWebhookGap
         expr: sum(increase(zajil_webhook_gaps_total[2h])) > 0
@@ -201,7 +201,7 @@ groups:
         annotations:
           summary: The webhook of a customer was more than 7 days behind, and may have missed events.
           description: The log names the webhook, and `zajil webhook show ID` the period.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilwebhookgap"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilwebhookgap"
 
       - alert: ZajilGraphVersionEnds
         expr: min(zajil_cloud_api_version_end_time_seconds) - time() < 90 * 86400
@@ -209,7 +209,7 @@ groups:
         annotations:
           summary: Within 90 days, Meta ends the version of the Graph API that Zajil uses.
           description: Update Zajil. Otherwise, Meta answers as a newer version, which may behave differently.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilgraphversionends"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilgraphversionends"
 
       - alert: ZajilActorQuarantined
         expr: sum by (instance) (increase(zajil_actors_quarantined_total[15m])) > 0
@@ -217,7 +217,7 @@ groups:
         annotations:
           summary: An instance actor on {{ $labels.instance }} was stopped after repeated failures.
           description: The messages of its instance wait. Find the cause in the log, then run `zajil instance connect NAME`.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilactorquarantined"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilactorquarantined"
 
       - alert: ZajilMessagesDamaged
         expr: zajil_instances_damaged{job="zajil"} > 0
@@ -225,7 +225,7 @@ groups:
         annotations:
           summary: Stored messages of {{ $value }} instances on {{ $labels.instance }} cannot be read.
           description: The queues of these instances are stalled. The log shows which data is damaged.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilmessagesdamaged"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesdamaged"
 
   - name: zajil-store
     rules:
@@ -243,7 +243,7 @@ groups:
         annotations:
           summary: Store operations on {{ $labels.instance }} fail.
           description: Operation {{ $labels.op }}, reason {{ $labels.reason }}.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilstorefails"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilstorefails"
 
       # When a database server stops, a few requests fail. That is no reason for an alert: most of
       # them succeed when Zajil repeats them, and clients notice nothing.
@@ -256,7 +256,7 @@ groups:
         annotations:
           summary: More than 1 % of the database requests fail.
           description: Zajil retries them, which delays accepting and sending.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilcqlrequestsfail"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcqlrequestsfail"
 
       # Zajil retries a refused request until it succeeds. After 10 s of retries, its shard counts
       # as stalled. If only one database server stops, the others take over before that.
@@ -267,7 +267,7 @@ groups:
         annotations:
           summary: The database refuses the requests of {{ $value }} shards on {{ $labels.instance }}.
           description: Instances of these shards soon accept and send nothing. `/readyz` has the error.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilshardsstalled"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilshardsstalled"
 
       - alert: ZajilInterruptedWritesStalled
         expr: zajil_cql_interrupted_writes_stalled > 0
@@ -276,7 +276,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot complete writes that another node left unfinished."
           description: Some names, contacts or instances may be incomplete. The log has the error.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilinterruptedwritesstalled"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilinterruptedwritesstalled"
 
       - alert: ZajilDiskFull
         expr: |
@@ -286,7 +286,7 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} is full or almost full.
           description: Below `storage.min_free`, new messages get a 503 response. Accepted messages are still sent.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajildiskfull"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajildiskfull"
 
       # Only the embedded store has backups, and only it reports free space. The time is 0 before
       # the first backup.
@@ -299,7 +299,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no backup from the last two days."
           description: A restore loses everything since the last backup, also opt-outs.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilbackupold"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilbackupold"
 
       - alert: ZajilHeldAfterRestore
         expr: max(zajil_restore_hold) > 0
@@ -308,7 +308,7 @@ groups:
         annotations:
           summary: Nothing has been sent for 30 minutes after a restore or an import.
           description: Messages wait until an operator runs `zajil restore release`.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilheldafterrestore"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilheldafterrestore"
 
   - name: zajil-cluster
     rules:
@@ -319,7 +319,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not respond."
           description: In a cluster, other nodes have taken over its shards, and total capacity is reduced. A single node accepts and sends nothing.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilnodedown"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnodedown"
 
       - alert: ZajilShardsUnowned
         expr: max(zajil_shards_unowned{job="zajil"}) > 0
@@ -328,7 +328,7 @@ groups:
         annotations:
           summary: Some shards have had no owner for a minute.
           description: "{{ $value }} of 1,024 shards: their messages are neither accepted nor sent."
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilshardsunowned"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilshardsunowned"
 
       - alert: ZajilNodesDisagree
         expr: count(count_values("view", zajil_cluster_view_hash{job="zajil"})) > 1
@@ -337,7 +337,7 @@ groups:
         annotations:
           summary: Nodes have disagreed for 2 minutes about which nodes are alive.
           description: There are {{ $value }} different views. Gossip may not reach some nodes.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilnodesdisagree"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnodesdisagree"
 
       # A lease lasts 6 s, and a renewal should take less than half of that. The histogram has no
       # bucket that ends at 3 s, so the alert uses the one that ends at 2.5 s.
@@ -349,7 +349,7 @@ groups:
         annotations:
           summary: Several lease renewals of {{ $labels.instance }} took longer than 2.5 s.
           description: A node that cannot renew its lease in time stops sending and loses its shards.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilleaserenewalsslow"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilleaserenewalsslow"
 
       # Certificates that were created together expire together. Then no node can connect to
       # another.
@@ -359,7 +359,7 @@ groups:
         annotations:
           summary: The certificate of {{ $labels.instance }} expires within 30 days.
           description: Without a valid certificate, the node cannot connect to the others.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilcertificateends"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcertificateends"
 
       # Ignore a few packets, because some are also dropped when nodes restart or keys change.
       - alert: ZajilForgedPackets
@@ -370,7 +370,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} drops packets or connections that do not belong to this cluster."
           description: "Reason: {{ $labels.reason }}. A node may have the wrong keys, or somebody forges packets."
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilforgedpackets"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilforgedpackets"
 
   - name: zajil-alarms
     rules:
@@ -381,4 +381,4 @@ groups:
         annotations:
           summary: Always fires, to show that alerts arrive.
           description: Send it to an external service that reports when this alert stops arriving.
-          runbook_url: "{{ $externalLabels.docs_url }}docs/OPERATIONS.md#zajilalarmswork"
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilalarmswork"

@@ -17,7 +17,7 @@ tests:
             exp_annotations:
               summary: More than 1.4 % of requests have returned 5xx for an hour.
               description: At this rate, the error budget of 30 days lasts two days.
-              runbook_url: docs/OPERATIONS.md#zajilrequestsfailfast
+              runbook_url: docs/ALERTS.md#zajilrequestsfailfast
 
   - name: ZajilRequestsFailFast is silent at 1 %, and ignores 4xx responses
     interval: 1m
@@ -34,7 +34,7 @@ tests:
       - { series: 'zajil_http_requests_total{code="201",instance="a"}', values: 0+98x120 }
       - { series: 'zajil_http_requests_total{code="503",instance="a"}', values: 0+2x79 158x40 }
     alert_rule_test:
-      - { eval_time: 75m, alertname: ZajilRequestsFailFast, exp_alerts: [ { exp_labels: { severity: page }, exp_annotations: { summary: More than 1.4 % of requests have returned 5xx for an hour., description: "At this rate, the error budget of 30 days lasts two days.", runbook_url: docs/OPERATIONS.md#zajilrequestsfailfast } } ] }
+      - { eval_time: 75m, alertname: ZajilRequestsFailFast, exp_alerts: [ { exp_labels: { severity: page }, exp_annotations: { summary: More than 1.4 % of requests have returned 5xx for an hour., description: "At this rate, the error budget of 30 days lasts two days.", runbook_url: docs/ALERTS.md#zajilrequestsfailfast } } ] }
       - { eval_time: 90m, alertname: ZajilRequestsFailFast, exp_alerts: [] }
 
   - name: ZajilRequestsFailSlowly fires at 0.5 % of failures, ZajilRequestsFailFast does not
@@ -50,7 +50,7 @@ tests:
             exp_annotations:
               summary: More than 0.3 % of requests have returned 5xx for a day.
               description: At this rate, the error budget of 30 days lasts ten days.
-              runbook_url: docs/OPERATIONS.md#zajilrequestsfailslowly
+              runbook_url: docs/ALERTS.md#zajilrequestsfailslowly
       - { eval_time: 26h, alertname: ZajilRequestsFailFast, exp_alerts: [] }
 
   - name: ZajilRequestsFailSlowly is silent at 0.2 %
@@ -74,7 +74,7 @@ tests:
             exp_annotations:
               summary: More than 1 % of send requests wait longer than 250 ms for their response.
               description: The store is slow, or the nodes are overloaded.
-              runbook_url: docs/OPERATIONS.md#zajilsendsacceptedslowly
+              runbook_url: docs/ALERTS.md#zajilsendsacceptedslowly
 
   - name: ZajilSendsAcceptedSlowly ignores slow requests that send nothing
     interval: 1m
@@ -99,7 +99,7 @@ tests:
             exp_annotations:
               summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
               description: The configured rate is not the cause. Check CPU, store latency and instance sessions.
-              runbook_url: docs/OPERATIONS.md#zajilmessagesstartlate
+              runbook_url: docs/ALERTS.md#zajilmessagesstartlate
 
   - name: ZajilMessagesStartLate is silent when 0.5 % do
     interval: 1m
@@ -123,7 +123,7 @@ tests:
             exp_annotations:
               summary: Messages have waited for more than 10 minutes, and none was submitted to WhatsApp.
               description: 7 messages are pending. Check whether their instances are paused.
-              runbook_url: docs/OPERATIONS.md#zajilnothingissent
+              runbook_url: docs/ALERTS.md#zajilnothingissent
 
   - name: ZajilNothingIsSent is silent while messages are submitted
     interval: 1m
@@ -157,7 +157,7 @@ tests:
             exp_annotations:
               summary: More than a tenth of the running instances lost their session within 10 minutes.
               description: WhatsApp may be banning numbers, or the nodes cannot reach WhatsApp.
-              runbook_url: docs/OPERATIONS.md#zajilinstancesclose
+              runbook_url: docs/ALERTS.md#zajilinstancesclose
 
   - name: ZajilInstancesClose ignores one of 20, and idle instances whose actors stop
     interval: 1m
@@ -179,7 +179,7 @@ tests:
             exp_annotations:
               summary: WhatsApp restricts 2 instances (scope marketing).
               description: Their messages wait. `zajil instance show NAME` has the reason and the end of the restriction.
-              runbook_url: docs/OPERATIONS.md#zajilsendingrestricted
+              runbook_url: docs/ALERTS.md#zajilsendingrestricted
 
   - name: ZajilSendingRestricted ignores a paused template
     interval: 1m
@@ -200,7 +200,7 @@ tests:
             exp_annotations:
               summary: 2 instances cannot send (invalid_token).
               description: Their messages wait until somebody acts. `zajil instance show NAME` has the remedy.
-              runbook_url: docs/OPERATIONS.md#zajilsendingblocked
+              runbook_url: docs/ALERTS.md#zajilsendingblocked
 
   - name: ZajilSendingBlocked ignores a refusal that ends within a minute
     interval: 1m
@@ -221,7 +221,7 @@ tests:
             exp_annotations:
               summary: WhatsApp has warned a sender (ban_scheduled).
               description: A restriction or ban may follow. `zajil status` names the instances.
-              runbook_url: docs/OPERATIONS.md#zajilchannelwarning
+              runbook_url: docs/ALERTS.md#zajilchannelwarning
 
   - name: ZajilChannelWarning ignores earlier warnings
     interval: 1m
@@ -242,7 +242,7 @@ tests:
             exp_annotations:
               summary: 2 instances have due messages and send nothing, for no known reason.
               description: The command `zajil status` names them.
-              runbook_url: docs/OPERATIONS.md#zajilinstancestalled
+              runbook_url: docs/ALERTS.md#zajilinstancestalled
 
   - name: ZajilInstanceStalled ignores a stall that has ended
     interval: 1m
@@ -263,7 +263,7 @@ tests:
             exp_annotations:
               summary: 2 linked phones cannot send (banned).
               description: The command `zajil instance show NAME` has the remedy.
-              runbook_url: docs/OPERATIONS.md#zajilphoneneedsattention
+              runbook_url: docs/ALERTS.md#zajilphoneneedsattention
 
   - name: ZajilPhoneNeedsAttention ignores phones that were never paired
     interval: 1m
@@ -284,7 +284,7 @@ tests:
             exp_annotations:
               summary: 2 linked phones have no connection.
               description: Their messages wait. `zajil instance show NAME` has the cause.
-              runbook_url: docs/OPERATIONS.md#zajilphoneoffline
+              runbook_url: docs/ALERTS.md#zajilphoneoffline
 
   - name: ZajilPhoneOffline ignores a few minutes without a connection
     interval: 1m
@@ -305,7 +305,7 @@ tests:
             exp_annotations:
               summary: WhatsApp refuses the client version of linked phones, or will soon.
               description: Set web.client_version to auto or to a current number.
-              runbook_url: docs/OPERATIONS.md#zajilwebclientoutdated
+              runbook_url: docs/ALERTS.md#zajilwebclientoutdated
 
   - name: ZajilWebClientOutdated ignores a refusal that a new version ends
     interval: 1m
@@ -326,7 +326,7 @@ tests:
             exp_annotations:
               summary: Messages of linked phones are refused as malformed, or cannot be decrypted.
               description: The protocol of WhatsApp may have changed.
-              runbook_url: docs/OPERATIONS.md#zajilphonemessagesfail
+              runbook_url: docs/ALERTS.md#zajilphonemessagesfail
 
   - name: ZajilPhoneMessagesFail ignores numbers that are not on WhatsApp
     interval: 1m
@@ -347,7 +347,7 @@ tests:
             exp_annotations:
               summary: A batch has paused by itself (rule same_failure).
               description: It waits until its sender resumes it. `zajil batch show ID` has the cause.
-              runbook_url: docs/OPERATIONS.md#zajilbatchpaused
+              runbook_url: docs/ALERTS.md#zajilbatchpaused
 
   - name: ZajilBatchPaused ignores earlier pauses
     interval: 1m
@@ -368,7 +368,7 @@ tests:
             exp_annotations:
               summary: The access token of a Cloud API instance expires within 14 days.
               description: After that, the messages of this instance wait. The log names the instance.
-              runbook_url: docs/OPERATIONS.md#zajilaccesstokenends
+              runbook_url: docs/ALERTS.md#zajilaccesstokenends
 
   - name: ZajilAccessTokenEnds ends a day after the last check that found an expiring token
     interval: 1h
@@ -389,7 +389,7 @@ tests:
             exp_annotations:
               summary: Zajil refuses events from Meta, because they are signed with another app secret.
               description: Receipts, replies and opt-outs do not arrive. Meta repeats them for some days.
-              runbook_url: docs/OPERATIONS.md#zajilwebhooksrefused
+              runbook_url: docs/ALERTS.md#zajilwebhooksrefused
 
   - name: ZajilWebhooksRefused ignores a few forged events
     interval: 1m
@@ -410,7 +410,7 @@ tests:
             exp_annotations:
               summary: The webhook of a customer is more than 15 minutes behind.
               description: Its receiver is down or too slow. `zajil status` names the webhook.
-              runbook_url: docs/OPERATIONS.md#zajilwebhookbehind
+              runbook_url: docs/ALERTS.md#zajilwebhookbehind
 
   - name: ZajilWebhookBehind ignores a backlog of ten minutes
     interval: 1m
@@ -431,7 +431,7 @@ tests:
             exp_annotations:
               summary: The webhook of a customer was more than 7 days behind, and may have missed events.
               description: The log names the webhook, and `zajil webhook show ID` the period.
-              runbook_url: docs/OPERATIONS.md#zajilwebhookgap
+              runbook_url: docs/ALERTS.md#zajilwebhookgap
 
   - name: ZajilWebhookGap ends after two hours
     interval: 1m
@@ -452,7 +452,7 @@ tests:
             exp_annotations:
               summary: Within 90 days, Meta ends the version of the Graph API that Zajil uses.
               description: Update Zajil. Otherwise, Meta answers as a newer version, which may behave differently.
-              runbook_url: docs/OPERATIONS.md#zajilgraphversionends
+              runbook_url: docs/ALERTS.md#zajilgraphversionends
 
   - name: ZajilGraphVersionEnds is silent a year before the end
     interval: 1m
@@ -473,7 +473,7 @@ tests:
             exp_annotations:
               summary: An instance actor on a was stopped after repeated failures.
               description: The messages of its instance wait. Find the cause in the log, then run `zajil instance connect NAME`.
-              runbook_url: docs/OPERATIONS.md#zajilactorquarantined
+              runbook_url: docs/ALERTS.md#zajilactorquarantined
 
   - name: ZajilActorQuarantined ignores actors that were quarantined earlier
     interval: 1m
@@ -494,7 +494,7 @@ tests:
             exp_annotations:
               summary: Stored messages of 2 instances on a cannot be read.
               description: The queues of these instances are stalled. The log shows which data is damaged.
-              runbook_url: docs/OPERATIONS.md#zajilmessagesdamaged
+              runbook_url: docs/ALERTS.md#zajilmessagesdamaged
 
   - name: ZajilMessagesDamaged is silent while all messages can be read
     interval: 1m
@@ -515,7 +515,7 @@ tests:
             exp_annotations:
               summary: Store operations on a fail.
               description: Operation append, reason io.
-              runbook_url: docs/OPERATIONS.md#zajilstorefails
+              runbook_url: docs/ALERTS.md#zajilstorefails
 
   - name: ZajilStoreFails fires at a further failure
     interval: 1m
@@ -529,7 +529,7 @@ tests:
             exp_annotations:
               summary: Store operations on a fail.
               description: Operation append, reason io.
-              runbook_url: docs/OPERATIONS.md#zajilstorefails
+              runbook_url: docs/ALERTS.md#zajilstorefails
 
   - name: ZajilStoreFails ignores earlier failures and intended refusals
     interval: 1m
@@ -553,7 +553,7 @@ tests:
             exp_annotations:
               summary: More than 1 % of the database requests fail.
               description: Zajil retries them, which delays accepting and sending.
-              runbook_url: docs/OPERATIONS.md#zajilcqlrequestsfail
+              runbook_url: docs/ALERTS.md#zajilcqlrequestsfail
 
   - name: ZajilCqlRequestsFail is silent when 0.5 % fail
     interval: 1m
@@ -575,7 +575,7 @@ tests:
             exp_annotations:
               summary: The database refuses the requests of 1 shards on a.
               description: Instances of these shards soon accept and send nothing. `/readyz` has the error.
-              runbook_url: docs/OPERATIONS.md#zajilshardsstalled
+              runbook_url: docs/ALERTS.md#zajilshardsstalled
 
   - name: ZajilShardsStalled is silent when a shard recovers within a minute
     interval: 1m
@@ -596,7 +596,7 @@ tests:
             exp_annotations:
               summary: a cannot complete writes that another node left unfinished.
               description: Some names, contacts or instances may be incomplete. The log has the error.
-              runbook_url: docs/OPERATIONS.md#zajilinterruptedwritesstalled
+              runbook_url: docs/ALERTS.md#zajilinterruptedwritesstalled
 
   - name: ZajilInterruptedWritesStalled is silent when the writes are completed in time
     interval: 1m
@@ -617,7 +617,7 @@ tests:
             exp_annotations:
               summary: The disk of a is full or almost full.
               description: Below `storage.min_free`, new messages get a 503 response. Accepted messages are still sent.
-              runbook_url: docs/OPERATIONS.md#zajildiskfull
+              runbook_url: docs/ALERTS.md#zajildiskfull
 
   - name: ZajilDiskFull is silent with enough space
     interval: 1m
@@ -640,7 +640,7 @@ tests:
             exp_annotations:
               summary: a does not respond.
               description: In a cluster, other nodes have taken over its shards, and total capacity is reduced. A single node accepts and sends nothing.
-              runbook_url: docs/OPERATIONS.md#zajilnodedown
+              runbook_url: docs/ALERTS.md#zajilnodedown
 
   - name: ZajilNodeDown ignores a restart and other jobs
     interval: 1m
@@ -664,7 +664,7 @@ tests:
             exp_annotations:
               summary: Some shards have had no owner for a minute.
               description: "12 of 1,024 shards: their messages are neither accepted nor sent."
-              runbook_url: docs/OPERATIONS.md#zajilshardsunowned
+              runbook_url: docs/ALERTS.md#zajilshardsunowned
 
   - name: ZajilShardsUnowned is silent during a takeover
     interval: 15s
@@ -688,7 +688,7 @@ tests:
             exp_annotations:
               summary: Nodes have disagreed for 2 minutes about which nodes are alive.
               description: There are 2 different views. Gossip may not reach some nodes.
-              runbook_url: docs/OPERATIONS.md#zajilnodesdisagree
+              runbook_url: docs/ALERTS.md#zajilnodesdisagree
 
   - name: ZajilNodesDisagree is silent when all nodes change to the same view
     interval: 1m
@@ -712,7 +712,7 @@ tests:
             exp_annotations:
               summary: Several lease renewals of a took longer than 2.5 s.
               description: A node that cannot renew its lease in time stops sending and loses its shards.
-              runbook_url: docs/OPERATIONS.md#zajilleaserenewalsslow
+              runbook_url: docs/ALERTS.md#zajilleaserenewalsslow
 
   - name: ZajilLeaseRenewalsSlow ignores a single slow renewal
     interval: 1m
@@ -734,7 +734,7 @@ tests:
             exp_annotations:
               summary: The certificate of a expires within 30 days.
               description: Without a valid certificate, the node cannot connect to the others.
-              runbook_url: docs/OPERATIONS.md#zajilcertificateends
+              runbook_url: docs/ALERTS.md#zajilcertificateends
 
   - name: ZajilCertificateEnds is silent ten years before the end
     interval: 1m
@@ -756,12 +756,12 @@ tests:
             exp_annotations:
               summary: a drops packets or connections that do not belong to this cluster.
               description: "Reason: forged. A node may have the wrong keys, or somebody forges packets."
-              runbook_url: docs/OPERATIONS.md#zajilforgedpackets
+              runbook_url: docs/ALERTS.md#zajilforgedpackets
           - exp_labels: { severity: ticket, instance: b, reason: cluster }
             exp_annotations:
               summary: b drops packets or connections that do not belong to this cluster.
               description: "Reason: cluster. A node may have the wrong keys, or somebody forges packets."
-              runbook_url: docs/OPERATIONS.md#zajilforgedpackets
+              runbook_url: docs/ALERTS.md#zajilforgedpackets
 
   - name: ZajilForgedPackets ignores a few forged packets, and repeated ones
     interval: 1m
@@ -785,7 +785,7 @@ tests:
             exp_annotations:
               summary: a has no backup from the last two days.
               description: A restore loses everything since the last backup, also opt-outs.
-              runbook_url: https://example.com/zajil/docs/OPERATIONS.md#zajilbackupold
+              runbook_url: https://example.com/zajil/docs/ALERTS.md#zajilbackupold
 
   - name: ZajilBackupOld ignores a backup of yesterday, and a node with a database
     interval: 5m
@@ -808,7 +808,7 @@ tests:
             exp_annotations:
               summary: Nothing has been sent for 30 minutes after a restore or an import.
               description: Messages wait until an operator runs `zajil restore release`.
-              runbook_url: docs/OPERATIONS.md#zajilheldafterrestore
+              runbook_url: docs/ALERTS.md#zajilheldafterrestore
 
   - name: ZajilHeldAfterRestore is silent after a release
     interval: 1m
@@ -826,4 +826,4 @@ tests:
             exp_annotations:
               summary: Always fires, to show that alerts arrive.
               description: Send it to an external service that reports when this alert stops arriving.
-              runbook_url: docs/OPERATIONS.md#zajilalarmswork
+              runbook_url: docs/ALERTS.md#zajilalarmswork

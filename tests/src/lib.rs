@@ -5,7 +5,7 @@
 //! [`network::Network`] can disconnect nodes. [`whatsapp::WhatsApp`] and [`cloud_api::CloudApi`]
 //! are simulated channels. [`customer::Customer`] sends messages and records the responses.
 //! [`checker`] compares the responses with the messages that the channel received.
-//! `docs/GUARANTEES.md` lists the scenarios for each guarantee.
+//! `tests/README.md` lists the scenarios for each guarantee.
 
 pub mod batches;
 pub mod checker;

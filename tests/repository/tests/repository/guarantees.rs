@@ -1,4 +1,4 @@
-//! Completeness of `docs/GUARANTEES.md`: it names every scenario, and only tests that exist.
+//! Completeness of `tests/README.md`: it names every scenario, and only tests that exist.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -11,14 +11,12 @@ use crate::repository;
 fn named(page: &str) -> BTreeSet<String> {
     let words = page.split(['`', '(', ')', ' ', '\n']);
     let files = words.filter(|word| word.contains("tests/") && word.ends_with(".rs"));
-    files
-        .map(|file| file.trim_start_matches("../").to_owned())
-        .collect()
+    files.map(str::to_owned).collect()
 }
 
 #[test]
 fn guarantees_name_only_existing_tests() -> Result<()> {
-    let page = fs::read_to_string(repository().join("docs/GUARANTEES.md"))?;
+    let page = fs::read_to_string(repository().join("tests/README.md"))?;
 
     let missing: Vec<_> = named(&page)
         .into_iter()
@@ -31,7 +29,7 @@ fn guarantees_name_only_existing_tests() -> Result<()> {
 
 #[test]
 fn guarantees_name_every_scenario() -> Result<()> {
-    let page = fs::read_to_string(repository().join("docs/GUARANTEES.md"))?;
+    let page = fs::read_to_string(repository().join("tests/README.md"))?;
     let mut scenarios = BTreeSet::new();
     for group in fs::read_dir(repository().join("tests/tests"))? {
         let group = group?;

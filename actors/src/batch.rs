@@ -69,7 +69,7 @@ pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
 pub use retry::RetryPlan;
 pub use row_conversion::{NewRow, RowErrors};
-pub use row_lookup::MAX_TEST_ROW;
+
 pub use source::{RowSource, UploadRow};
 pub use store::part_state;
 pub(crate) use store::recent_rows_from;

@@ -39,6 +39,30 @@ pub const DEFAULT_ROW_TTL_SECONDS: u32 = 7 * 86_400;
 /// every transition.
 pub const MAX_INSTANCES: usize = 100;
 
+/// Highest row that can be tested. Rows have no index, so all before it are read.
+pub const MAX_TEST_ROW: u32 = 9_999;
+
+/// What to do with a recipient that occurs twice.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Duplicates {
+    /// Skip the later row, and count it.
+    #[default]
+    Skip,
+    /// Accept both rows.
+    Keep,
+}
+
+impl Duplicates {
+    /// Value in the API.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Skip => "skip",
+            Self::Keep => "keep",
+        }
+    }
+}
+
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BatchState {

@@ -5,6 +5,7 @@
 //! `actors` crate calls the rules and carries out their decisions. To read the code, begin with
 //! [`id`], [`message`], [`lifecycle`], [`send_window`] and [`pace`].
 
+pub mod access;
 pub mod address;
 pub mod address_range;
 pub mod admission;

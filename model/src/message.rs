@@ -110,6 +110,14 @@ pub enum OnAmbiguous {
 }
 
 impl OnAmbiguous {
+    /// Value in the API.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Unknown => "unknown",
+            Self::Resend => "resend",
+        }
+    }
+
     /// The default is not stored.
     pub fn is_default(&self) -> bool {
         *self == Self::default()

@@ -90,6 +90,15 @@ pub struct SavedDailyCap {
 }
 
 impl Per {
+    /// Value in the API.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Second => "second",
+            Self::Minute => "minute",
+            Self::Hour => "hour",
+        }
+    }
+
     pub const fn seconds(self) -> f64 {
         match self {
             Self::Second => 1.0,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::advice::Advice;
+pub use zajil_model::batch::Duplicates;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::{Batch, BatchRules, BatchState};
@@ -17,17 +18,6 @@ use zajil_model::time::Timestamp;
 
 use super::source::RowSource;
 use crate::channel::Channels;
-
-/// What to do with a recipient that occurs twice.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Duplicates {
-    /// Skip the later row, and count it.
-    #[default]
-    Skip,
-    /// Accept both rows.
-    Keep,
-}
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BatchText {

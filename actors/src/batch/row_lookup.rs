@@ -6,9 +6,6 @@ use zajil_storage::{MessageQueries, MessageRecord, StoreError};
 use super::create::field;
 use super::{BLOCK_ROWS, BatchError, BatchRecord, Batches};
 
-/// Highest row that can be tested. Rows have no index, so all before it are read.
-pub const MAX_TEST_ROW: u32 = 9_999;
-
 /// Messages that are read at a time. With many instances, each has few of the first rows.
 const PAGE: usize = 100;
 

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
+pub use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT, Permission, Role};
 use zajil_model::address_range::AddressRange;
 use zajil_model::id::{AccountId, ContactId, InstanceId, KeyId, TemplateId, UserId};
 use zajil_model::message::OnAmbiguous;
@@ -80,83 +81,6 @@ pub struct User {
     #[serde(default)]
     pub generation: u64,
 }
-
-/// Each role may do all that the one before it may.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Role {
-    Viewer,
-    Sender,
-    /// Also the role of users from before version 0.3.
-    #[default]
-    Admin,
-}
-
-impl Role {
-    pub const ALL: [Self; 3] = [Self::Admin, Self::Sender, Self::Viewer];
-
-    /// Name in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Viewer => "viewer",
-            Self::Sender => "sender",
-            Self::Admin => "admin",
-        }
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Permission {
-    /// Send and cancel messages, and manage batches.
-    SendMessage,
-    /// Read messages and totals.
-    ReadMessages,
-    /// List, pause and resume instances.
-    ManageInstances,
-    /// Manage contacts and suppressions.
-    ManageContacts,
-    ManageTemplates,
-    /// Manage webhook endpoints. Nodes of version 0.1 cannot read a key that has this
-    /// permission, so [`Engine::create_key`](crate::engine::Engine::create_key) refuses it while
-    /// such a node is live.
-    ManageWebhooks,
-}
-
-impl Permission {
-    pub const ALL: [Self; 6] = [
-        Self::SendMessage,
-        Self::ReadMessages,
-        Self::ManageInstances,
-        Self::ManageContacts,
-        Self::ManageTemplates,
-        Self::ManageWebhooks,
-    ];
-
-    /// Name in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::SendMessage => "send_message",
-            Self::ReadMessages => "read_messages",
-            Self::ManageInstances => "manage_instances",
-            Self::ManageContacts => "manage_contacts",
-            Self::ManageTemplates => "manage_templates",
-            Self::ManageWebhooks => "manage_webhooks",
-        }
-    }
-
-    pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL
-            .into_iter()
-            .find(|permission| permission.label() == word)
-    }
-}
-
-/// Default limit of requests per hour for a key.
-pub const DEFAULT_RATE_LIMIT: u64 = 1_000;
-
-/// Maximum limit of requests per hour for a key.
-pub const MAX_RATE_LIMIT: u64 = 1_000_000_000;
 
 /// An API key, without its secret text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,0 +1,136 @@
+//! The prices of an account, in requests and responses.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use zajil_model::phone::Country;
+use zajil_model::results::{self, Amount, Charge, MAX_PRICES, PriceCategory};
+
+use crate::json::JsonValue;
+use crate::schema::same_schema;
+use crate::validate::ValidationReport;
+use crate::validate::typed::{FromValue, Items, request_body};
+use crate::validate::{FieldError, field};
+use crate::words;
+
+/// What an account pays for a delivered message. [`PricesFields`] describes the fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Prices {
+    pub currency: String,
+    pub rates: Vec<Price>,
+}
+
+/// The price of one category. [`PriceFields`] describes the fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Price {
+    pub category: words::PriceCategory,
+    pub country: Option<String>,
+    pub price: String,
+}
+
+same_schema!(Prices, PricesFields);
+
+same_schema!(Price, PriceFields);
+
+request_body! {
+    /// What you pay for a delivered message. Zajil has no prices of its own.
+    #[derive(ToSchema)]
+    pub struct PricesFields {
+        /// The three letters of ISO 4217.
+        #[schema(example = "USD")]
+        currency: String,
+        /// Up to 2,000 prices.
+        #[schema(value_type = Vec<Price>)]
+        rates: Items<PriceFields, MAX_PRICES>,
+    }
+}
+
+request_body! {
+    /// The price of one category.
+    #[derive(ToSchema)]
+    pub struct PriceFields {
+        /// Category as Meta reports it.
+        #[schema(value_type = String, format = "PriceCategory")]
+        category: Category,
+        /// Country (ISO 3166) of the recipient. Default: all that have no price of their own.
+        #[schema(value_type = Option<String>, example = "SA")]
+        country: Option<Country>,
+        /// A decimal number with up to six places.
+        #[schema(value_type = String, example = "0.05")]
+        price: Decimal,
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Category(pub PriceCategory);
+
+#[derive(Debug, Default)]
+pub struct Decimal(pub Amount);
+
+impl PricesFields {
+    pub fn check(self, report: &mut ValidationReport) -> results::Prices {
+        let is_code =
+            self.currency.len() == 3 && self.currency.bytes().all(|it| it.is_ascii_alphabetic());
+        report.check(
+            "prices.currency",
+            is_code
+                .then_some(())
+                .ok_or("must be three letters, such as USD.".into()),
+        );
+        let given = report.check("prices.rates", self.rates.0.ok_or("is required.".into()));
+        let mut rates = BTreeMap::new();
+        for (index, rate) in given.into_iter().flatten().enumerate() {
+            if rates
+                .insert(Charge::new(rate.category.0, rate.country), rate.price.0)
+                .is_some()
+                && report.is_clean()
+            {
+                report.add_error(
+                    format_args!("prices.rates.{index}"),
+                    "repeats a category and country: remove one.",
+                );
+            }
+        }
+        results::Prices {
+            currency: self.currency.to_uppercase(),
+            rates,
+        }
+    }
+}
+
+impl FromValue for Category {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let wrong = || {
+            format!(
+                "must be one of: {}.",
+                PriceCategory::ALL.map(PriceCategory::label).join(", ")
+            )
+        };
+        Ok(Self(
+            PriceCategory::parse(&field::any_text(value)?).ok_or_else(wrong)?,
+        ))
+    }
+}
+
+impl FromValue for Decimal {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        Ok(Self(
+            Amount::parse(field::scalar(value)?.trim()).ok_or(Amount::EXPECTED)?,
+        ))
+    }
+}
+
+impl From<results::Prices> for Prices {
+    fn from(prices: results::Prices) -> Self {
+        let rates = prices.rates.into_iter().map(|(charge, price)| Price {
+            category: charge.category.into(),
+            country: charge.country().map(str::to_owned),
+            price: price.to_string(),
+        });
+        Self {
+            currency: prices.currency,
+            rates: rates.collect(),
+        }
+    }
+}

@@ -1,0 +1,23 @@
+//! Batches, which send a message to each row of uploaded lists.
+
+mod auto_pause;
+mod hours;
+mod new_batch;
+mod preview;
+mod requests;
+mod responses;
+mod results;
+mod routes;
+mod rules;
+mod troubles;
+
+pub use auto_pause::*;
+pub use hours::*;
+pub use new_batch::*;
+pub use preview::*;
+pub use requests::*;
+pub use responses::*;
+pub use results::*;
+pub use routes::*;
+pub use rules::*;
+pub use troubles::*;

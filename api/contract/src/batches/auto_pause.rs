@@ -1,0 +1,73 @@
+//! The sender's own rules for pausing a batch, in requests and responses.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use zajil_model::batch::auto_pause::AutoPause;
+
+use crate::validate::typed::{FromObject, FromValue};
+use crate::validate::{ObjectReader, field};
+
+/// Smallest threshold: one of 10,000.
+const MIN_PERCENT: f64 = 0.01;
+
+/// Rules that pause a batch until you resume it. One rule needs no setting: every batch pauses when
+/// nearly all of its recent rows fail for one reason that is not about the person.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+#[schema(as = AutoPause)]
+pub struct AutoPauseRules {
+    /// Pause if at least this share of the latest 200 outcomes are failures. Those of
+    /// `limited_percent` do not count.
+    #[schema(example = 25)]
+    pub failed_percent: Option<f64>,
+    /// The same for failures by WhatsApp's limit of marketing messages for each person (131049).
+    #[schema(example = 50)]
+    pub limited_percent: Option<f64>,
+    /// Pause if at least ten people opt out through the instances of the batch while it runs, and
+    /// they are this share of its sent rows.
+    #[schema(example = 2)]
+    pub opt_out_percent: Option<f64>,
+    /// Pause when WhatsApp pauses the template, restricts one of the numbers or rates one low.
+    #[schema(required = false)]
+    pub on_restriction: bool,
+}
+
+impl AutoPauseRules {
+    /// Returns `None` if no rule is set.
+    pub fn of(rules: &AutoPause) -> Option<Self> {
+        (*rules != AutoPause::default()).then_some(Self {
+            failed_percent: rules.failed_percent,
+            limited_percent: rules.limited_percent,
+            opt_out_percent: rules.opt_out_percent,
+            on_restriction: rules.on_restriction,
+        })
+    }
+}
+
+impl FromObject for AutoPauseRules {
+    fn read(form: &mut ObjectReader<'_, '_>) -> Self {
+        let mut percent = |name| form.optional(name, field::number(MIN_PERCENT..=100.0));
+        let rules = Self {
+            failed_percent: percent("failed_percent"),
+            limited_percent: percent("limited_percent"),
+            opt_out_percent: percent("opt_out_percent"),
+            on_restriction: form.optional("on_restriction", bool::from_value) == Some(true),
+        };
+        // A misspelt rule would never pause.
+        form.refuse_others(
+            "is not known: the rules are failed_percent, limited_percent, opt_out_percent and \
+             on_restriction.",
+        );
+        rules
+    }
+}
+
+impl From<AutoPauseRules> for AutoPause {
+    fn from(rules: AutoPauseRules) -> Self {
+        Self {
+            failed_percent: rules.failed_percent,
+            limited_percent: rules.limited_percent,
+            opt_out_percent: rules.opt_out_percent,
+            on_restriction: rules.on_restriction,
+        }
+    }
+}

@@ -1,0 +1,227 @@
+//! Sending hours, in requests and responses.
+
+use std::collections::BTreeSet;
+
+use jiff::civil::Date;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use zajil_model::batch::hours::{
+    self, DAYS, MAX_CLOSED_DATES, MAX_WINDOWS, MINUTES_PER_DAY, Window,
+};
+use zajil_model::zone::Zone;
+
+use crate::json::JsonValue;
+use crate::schema::same_schema;
+use crate::validate::ValidationReport;
+use crate::validate::typed::{FromValue, Items, request_body};
+use crate::validate::{FieldError, field};
+
+const RECIPIENT: &str = "recipient";
+
+/// Local times at which rows are sent. [`SendingHoursFields`] describes the fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SendingHours {
+    pub time_zone: String,
+    pub fallback_time_zone: Option<String>,
+    pub windows: Vec<SendingWindow>,
+    pub except_dates: Vec<Date>,
+}
+
+/// An open time on some days. [`SendingWindowFields`] describes the fields.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SendingWindow {
+    pub days: Vec<String>,
+    pub from: String,
+    pub to: String,
+}
+
+same_schema!(SendingHours, SendingHoursFields);
+
+same_schema!(SendingWindow, SendingWindowFields);
+
+request_body! {
+    /// Local times at which rows are sent. A field that is left out keeps the value that the batch
+    /// or its account has.
+    #[derive(ToSchema)]
+    pub struct SendingHoursFields {
+        /// An IANA zone for all rows, or `recipient` (default): the column `time_zone` of a row, or
+        /// else the zone of its phone number.
+        #[schema(example = "recipient")]
+        time_zone: Option<String>,
+        /// With `recipient`: the zone of rows that have none, such as user ids. Default: UTC.
+        #[schema(example = "Asia/Riyadh")]
+        fallback_time_zone: Option<String>,
+        /// 1 to 21 times of the week.
+        #[schema(value_type = Option<Vec<SendingWindow>>)]
+        windows: Items<SendingWindowFields, MAX_WINDOWS>,
+        /// Up to 366 local dates on which nothing is sent, such as 2027-03-10.
+        #[schema(value_type = Option<Vec<String>>)]
+        except_dates: Option<Dates>,
+    }
+}
+
+request_body! {
+    /// An open time on some days. If `to` is before `from`, it ends on the next day.
+    #[derive(ToSchema)]
+    pub struct SendingWindowFields {
+        /// Days on which it begins.
+        #[schema(value_type = Vec<String>, format = "Weekday")]
+        days: Days,
+        /// First minute that is open.
+        #[schema(value_type = String, example = "09:00")]
+        from: Minute,
+        /// First minute that is closed again, up to 24:00.
+        #[schema(value_type = String, example = "21:00")]
+        to: Minute,
+    }
+}
+
+#[derive(Debug)]
+pub struct Dates(pub BTreeSet<Date>);
+
+#[derive(Debug, Default)]
+pub struct Days(pub [bool; 7]);
+
+#[derive(Debug, Default)]
+pub struct Minute(pub u16);
+
+impl SendingHoursFields {
+    pub fn applied_to(
+        self,
+        base: Option<&hours::SendingHours>,
+        report: &mut ValidationReport,
+    ) -> hours::SendingHours {
+        let by_recipient = self
+            .time_zone
+            .as_deref()
+            .map(|name| name.eq_ignore_ascii_case(RECIPIENT));
+        let by_recipient = by_recipient
+            .or(base.map(|it| it.by_recipient))
+            .unwrap_or(true);
+        let mut zone = |path, name: Option<String>| {
+            report.check(path, Zone::named(&name?).ok_or(Zone::EXPECTED.into()))
+        };
+        let fallback = zone("sending_hours.fallback_time_zone", self.fallback_time_zone);
+        let zone = if by_recipient {
+            fallback
+        } else {
+            zone("sending_hours.time_zone", self.time_zone)
+        };
+        let windows = self.windows.0.map(|all| {
+            all.iter()
+                .zip(0..)
+                .map(|(it, at)| it.check(at, report))
+                .collect()
+        });
+        let windows = windows
+            .or_else(|| Some(base?.windows.clone()))
+            .ok_or("is required.".into());
+        let dates = self.except_dates.map(|dates| dates.0);
+        hours::SendingHours {
+            by_recipient,
+            zone: zone.or(base.map(|it| it.zone)).unwrap_or_else(Zone::utc),
+            windows: report
+                .check("sending_hours.windows", windows)
+                .unwrap_or_default(),
+            closed_dates: dates
+                .or_else(|| Some(base?.closed_dates.clone()))
+                .unwrap_or_default(),
+        }
+    }
+}
+
+impl SendingWindowFields {
+    pub fn check(&self, index: usize, report: &mut ValidationReport) -> Window {
+        let (from, to) = (self.from.0, self.to.0);
+        let [from_path, to_path] =
+            ["from", "to"].map(|it| format!("sending_hours.windows.{index}.{it}"));
+        if from == MINUTES_PER_DAY {
+            report.add_error(from_path, "must be before 24:00.");
+        } else if from == to && !report.has(&from_path) && !report.has(&to_path) {
+            report.add_error(
+                to_path,
+                "must differ from `from`: a whole day is 00:00 to 24:00.",
+            );
+        }
+        Window {
+            days: self.days.0,
+            from,
+            to,
+        }
+    }
+}
+
+impl FromValue for Dates {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let date = |item| {
+            Date::strptime("%Y-%m-%d", field::any_text(item).ok()?)
+                .ok()
+                .filter(|it| it.year() >= 2000)
+        };
+        let dates: Option<BTreeSet<_>> = field::list(value)?.into_iter().map(date).collect();
+        let wrong =
+            || format!("must have at most {MAX_CLOSED_DATES} dates, written like 2027-03-10.");
+        Ok(Self(
+            dates
+                .filter(|it| it.len() <= MAX_CLOSED_DATES)
+                .ok_or_else(wrong)?,
+        ))
+    }
+}
+
+impl FromValue for Days {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let (mut days, wrong) = ([false; 7], || {
+            format!("must list some of: {}.", DAYS.join(", "))
+        });
+        for item in field::list(value).map_err(|_| wrong())? {
+            let name = field::any_text(item).unwrap_or_default();
+            days[DAYS
+                .iter()
+                .position(|day| day.eq_ignore_ascii_case(&name))
+                .ok_or_else(wrong)?] = true;
+        }
+        Ok(days
+            .contains(&true)
+            .then_some(Self(days))
+            .ok_or_else(wrong)?)
+    }
+}
+
+impl FromValue for Minute {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let text = field::any_text(value).unwrap_or_default();
+        let parts = text.split_once(':').filter(|(_, minute)| minute.len() == 2);
+        match parts.map(|(hour, minute)| (hour.parse::<u16>(), minute.parse::<u16>())) {
+            Some((Ok(hour @ ..24), Ok(minute @ ..60)) | (Ok(hour @ 24), Ok(minute @ 0))) => {
+                Ok(Self(hour * 60 + minute))
+            }
+            _ => Err("must be a time from 00:00 to 24:00.".into()),
+        }
+    }
+}
+
+impl From<&hours::SendingHours> for SendingHours {
+    fn from(hours: &hours::SendingHours) -> Self {
+        let time = |minute: u16| format!("{:02}:{:02}", minute / 60, minute % 60);
+        let windows = hours.windows.iter().map(|window| {
+            let open = DAYS.iter().zip(window.days).filter(|(_, is_open)| *is_open);
+            SendingWindow {
+                days: open.map(|(day, _)| (*day).to_owned()).collect(),
+                from: time(window.from),
+                to: time(window.to),
+            }
+        });
+        let zone = hours.zone.to_string();
+        Self {
+            fallback_time_zone: hours.by_recipient.then(|| zone.clone()),
+            time_zone: if hours.by_recipient {
+                RECIPIENT.to_owned()
+            } else {
+                zone
+            },
+            windows: windows.collect(),
+            except_dates: hours.closed_dates.iter().copied().collect(),
+        }
+    }
+}

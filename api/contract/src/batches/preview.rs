@@ -1,0 +1,82 @@
+//! The form and the result of a preview of a batch.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use super::{Cost, NewBatch, TimeZoneRows};
+use crate::lists::RefusedRowBody;
+use crate::words::ListFormat;
+
+/// What a batch would send to a list.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Preview {
+    /// Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls` or `ods`.
+    pub format: ListFormat,
+    /// Encoding of a text file, such as `UTF-8`.
+    pub encoding: Option<String>,
+    /// Character between the cells of a CSV file.
+    pub delimiter: Option<char>,
+    /// Name of the worksheet that was read.
+    pub worksheet: Option<String>,
+    /// Names of the columns, in their order.
+    pub columns: Vec<String>,
+    /// Name of the column with the phone numbers.
+    pub recipient_column: String,
+    /// Reason why this column was chosen.
+    pub recipient_column_reason: String,
+    /// Number of rows in the list.
+    pub rows: u64,
+    /// Hidden or filtered rows that would be left out. They are not among `rows`.
+    #[schema(required = false)]
+    pub hidden: u64,
+    /// Number of rows by result.
+    pub counts: PreviewCounts,
+    /// The first messages that would be sent, at most 10.
+    pub samples: Vec<Sample>,
+    /// The first rows that would be refused, at most 100.
+    pub refused: Vec<RefusedRowBody>,
+    /// Messages by time zone, if the batch has sending hours.
+    #[schema(required = false)]
+    pub time_zones: Vec<TimeZoneRows>,
+    /// What Meta would charge if it delivered every template.
+    pub cost: Option<Cost>,
+}
+
+/// Number of rows by result.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PreviewCounts {
+    /// Rows that would become messages.
+    pub taken: u64,
+    /// Rows whose recipient has an earlier row.
+    pub duplicates: u64,
+    /// Rows whose recipient opted out.
+    pub suppressed: u64,
+    /// Rows that would be refused.
+    pub refused: u64,
+}
+
+/// Form with a list and a batch.
+#[derive(Debug, ToSchema)]
+pub struct PreviewRequest {
+    /// The list, in any format that an upload accepts.
+    #[schema(value_type = String, format = Binary)]
+    pub file: Vec<u8>,
+    /// The batch as JSON, as in `POST /batches`.
+    pub batch: NewBatch,
+    /// Name of the worksheet, if several have phone numbers.
+    pub worksheet: Option<String>,
+    /// What happens to hidden and filtered rows of a workbook. Default: skip.
+    #[schema(format = "HiddenRows")]
+    pub hidden_rows: Option<String>,
+}
+
+/// A message that a batch would send.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Sample {
+    /// Number of its row, from 0.
+    pub row: u64,
+    /// Phone number in E.164 format, or user id.
+    pub recipient: String,
+    /// Text that the recipient would read.
+    pub text: String,
+}

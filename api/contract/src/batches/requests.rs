@@ -1,0 +1,132 @@
+//! Request bodies for batches.
+
+use utoipa::ToSchema;
+use zajil_model::batch::MAX_TEST_ROW;
+use zajil_model::batch::retry::Ending;
+use zajil_model::time::Timestamp;
+
+use super::{AutoPauseRules, MAX_NAME, SendingHours, SendingHoursFields};
+use crate::instances::{Rate, RateFields};
+use crate::json::JsonValue;
+use crate::validate::typed::{
+    FromMember, FromValue, Setting, from_parts, read_values, request_body,
+};
+use crate::validate::values::{Text, Whole};
+use crate::validate::{FieldError, ObjectReader, field};
+
+/// Maximum number of reasons: more than a channel has codes.
+const MAX_REASONS: usize = 100;
+
+/// A test goes to colleagues. It ignores the rules of the batch, so it must not serve as a list.
+const MAX_RECIPIENTS: usize = 5;
+
+const MAX_ROW: i64 = MAX_TEST_ROW as i64;
+
+request_body! {
+    /// The contacts that become rows.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "group_id": 5 }))]
+    pub struct Audience {
+        /// Id of their group.
+        group_id: i64,
+    }
+}
+
+request_body! {
+    /// Which rows to send again, and when.
+    #[derive(ToSchema)]
+    #[schema(example = json!({}))]
+    pub struct NewRetry {
+        /// Take only rows that ended in one of these ways: a `reason` or `channel_code` of
+        /// `failures`, `expired` or `cancelled`. Default: expired rows and retryable failures.
+        #[schema(value_type = Option<Vec<String>>, max_items = 100)]
+        reasons: Option<Endings>,
+        /// Time at which the retry starts automatically (RFC 3339).
+        #[schema(value_type = Option<String>, format = DateTime)]
+        start_at: Option<Timestamp>,
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Endings(pub Vec<Ending>);
+
+impl FromMember for Option<Endings> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+        from_parts(value)
+    }
+
+    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
+        let items = read_values(form, name)?;
+        if !(1..=MAX_REASONS).contains(&items.len()) {
+            form.error(name, format!("must have 1 to {MAX_REASONS} items."));
+        }
+        Some(Endings(items.into_iter().flatten().collect()))
+    }
+}
+
+impl FromValue for Ending {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let wrong =
+            "must be expired, cancelled, or a reason or channel_code of the batch's failures.";
+        Self::parse(&field::scalar(value)?).ok_or(wrong.into())
+    }
+}
+
+request_body! {
+    /// Who gets which row.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "recipients": ["+966501234567"] }))]
+    pub struct BatchTest {
+        /// 1 to 5 phone numbers.
+        #[schema(value_type = Vec<String>, max_items = 5)]
+        recipients: Recipients,
+        /// Number of the row, from 0 to 9,999. Default: the first that became a message.
+        #[schema(value_type = Option<u32>)]
+        row: Option<Whole<0, MAX_ROW>>,
+    }
+}
+
+#[derive(Debug, Default)]
+pub struct Recipients(pub Vec<String>);
+
+impl FromValue for Recipients {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let items = field::list(value)?;
+        if !(1..=MAX_RECIPIENTS).contains(&items.len()) {
+            return Err(format!("must have 1 to {MAX_RECIPIENTS} items.").into());
+        }
+        let texts = items
+            .into_iter()
+            .map(|item| field::number_text(item).map(String::from));
+        texts.collect::<Result<_, _>>().map(Self)
+    }
+}
+
+request_body! {
+    /// Fields of a batch to change. `null` removes a time or a rule.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "rate": { "count": 600, "per": "minute" } }))]
+    pub struct BatchChange {
+        /// Name for your reference.
+        #[schema(value_type = Option<String>)]
+        name: Option<Text<1, MAX_NAME>>,
+        /// Time at which a draft starts automatically, at most 30 days after its creation.
+        #[schema(value_type = Option<String>, format = DateTime)]
+        start_at: Option<Option<Timestamp>>,
+        /// Target completion time.
+        #[schema(value_type = Option<String>, format = DateTime)]
+        deadline: Option<Option<Timestamp>>,
+        /// Time at which unsent rows expire, even during a pause.
+        #[schema(value_type = Option<String>, format = DateTime)]
+        end_at: Option<Option<Timestamp>>,
+        /// Local times at which rows are sent. Their zones cannot change once there are rows.
+        #[schema(value_type = Option<SendingHours>)]
+        sending_hours: Setting<SendingHoursFields>,
+        /// Highest rate of all its instances together.
+        #[schema(value_type = Option<Rate>)]
+        rate: Setting<RateFields>,
+        /// Replaces all your own rules for pausing the batch.
+        #[schema(value_type = Option<AutoPauseRules>)]
+        auto_pause: Setting<AutoPauseRules>,
+    }
+}

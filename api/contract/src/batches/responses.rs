@@ -1,0 +1,163 @@
+//! Responses about batches.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use super::{AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, FailedRows, SendingHours};
+use crate::instances::{InstanceName, Rate};
+use crate::stats::{Counts, InstanceStats};
+use crate::time::ApiTime;
+use crate::words::{BatchState, Duplicates, OnAmbiguous};
+
+/// What a batch sends, before its placeholders are filled.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct BatchContent {
+    /// The text, if the batch has no channel template.
+    pub content: String,
+    /// Name of the channel template.
+    pub template: Option<Box<str>>,
+    /// Its parts in Meta's format, as they were when the batch was created.
+    #[schema(value_type = Option<Vec<Object>>)]
+    pub components: Option<Value>,
+}
+
+/// A batch in a list.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ListedBatch)]
+pub struct BatchSummary {
+    /// Id of the batch.
+    pub id: u64,
+    /// Name of the batch.
+    pub name: String,
+    /// `draft`, `running`, `paused`, `finished` or `cancelled`.
+    pub state: BatchState,
+    /// Whether the batch accepts no more rows.
+    pub sealed: bool,
+    /// Instances that send the messages.
+    pub instances: Vec<InstanceName>,
+    /// Time to live of each message in seconds.
+    pub ttl: u32,
+    /// What happens to rows whose recipient has an earlier row: `skip` or `keep`.
+    pub duplicates: Duplicates,
+    /// What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again
+    /// and may duplicate.
+    pub on_ambiguous: OnAmbiguous,
+    /// Country of phone numbers without a country code.
+    pub country: Option<String>,
+    /// Column of the lists that contains the phone numbers, if the batch names one.
+    pub recipient_column: Option<String>,
+    /// Time at which the batch starts automatically.
+    pub start_at: Option<ApiTime>,
+    /// Target completion time.
+    pub deadline: Option<ApiTime>,
+    /// Time at which the batch was created.
+    pub created_at: ApiTime,
+    /// Time at which the batch was started.
+    pub started_at: Option<ApiTime>,
+    /// Time at which the batch was finished or cancelled.
+    pub ended_at: Option<ApiTime>,
+    /// Your own rules for pausing the batch.
+    pub auto_pause: Option<AutoPauseRules>,
+    /// Local times at which rows are sent.
+    pub sending_hours: Option<SendingHours>,
+    /// Time at which unsent rows expire.
+    pub end_at: Option<ApiTime>,
+    /// Highest rate of all its instances together.
+    pub rate: Option<Rate>,
+    /// Id of the batch whose rows this one sends again.
+    pub retry_of: Option<u64>,
+    /// Earliest start of a retry, if WhatsApp asks for a wait.
+    pub not_before: Option<ApiTime>,
+}
+
+/// A batch with its progress.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = WholeBatch)]
+pub struct BatchDetail {
+    /// The batch itself.
+    #[serde(flatten)]
+    pub batch: BatchSummary,
+    /// Rows processed so far. Use this value as `from_row` to resume an upload.
+    pub rows_received: u64,
+    /// Rows that became messages.
+    pub taken: u64,
+    /// Rows that were skipped because their recipient has an earlier row.
+    pub duplicate_rows: u64,
+    /// Rows whose recipient opted out.
+    pub suppressed: u64,
+    /// Rows that were refused because of errors.
+    pub refused: u64,
+    /// Number of messages with each status.
+    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    pub by_status: Counts,
+    /// The same numbers for each instance that has messages.
+    pub per_instance: Vec<InstanceStats>,
+    /// Messages per second that were sent lately.
+    pub rate_now: f64,
+    /// Estimated completion time. `null` while the batch is paused, or rows wait for something whose
+    /// end is not known.
+    pub eta: Option<ApiTime>,
+    /// When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.
+    pub expires_at: Option<ApiTime>,
+    /// Why the batch is paused.
+    pub pause: Option<BatchPause>,
+    /// What the unsettled rows of each instance wait for.
+    #[schema(required = false)]
+    pub waiting: Vec<BatchWait>,
+    /// Failed rows by reason and error code, the most frequent first.
+    #[schema(required = false)]
+    pub failures: Vec<FailedRows>,
+    /// Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.
+    #[schema(required = false)]
+    pub held_back: u64,
+    /// Ids of the batches that send its rows again, oldest first.
+    #[schema(required = false)]
+    pub retries: Vec<u64>,
+    /// Unsettled rows by time zone, if the batch has sending hours.
+    #[schema(required = false)]
+    pub time_zones: Vec<TimeZoneRows>,
+    /// Rows whose recipient wrote back or tapped a button.
+    #[schema(required = false)]
+    pub replies: u64,
+    /// Rows by the first button that their recipient tapped.
+    #[schema(required = false)]
+    pub button_taps: Vec<ButtonTaps>,
+    /// Rows whose recipient then opted out.
+    #[schema(required = false)]
+    pub opt_outs: u64,
+    /// What Meta charges for the rows that are delivered so far.
+    pub cost: Option<Cost>,
+    /// With status 202: the instances that have not confirmed the change yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+}
+
+/// The rows of one time zone.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct TimeZoneRows {
+    /// An IANA name, or several with commas between them, which must all be open.
+    pub time_zone: String,
+    /// Number of rows.
+    pub rows: u64,
+    /// `null` if the zone is open now, or at `start_at`.
+    pub opens_at: Option<ApiTime>,
+}
+
+/// What a retry would take.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct RetryPreview {
+    /// Number of rows. Those whose recipient has opted out are left out later.
+    pub rows: u64,
+    /// Earliest start, if WhatsApp asks for a wait.
+    pub not_before: Option<ApiTime>,
+}
+
+/// A message of a test.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct TestMessage {
+    /// Id of the message.
+    pub message_id: u64,
+    /// Phone number in E.164 format, or user id.
+    pub recipient: String,
+}

@@ -1,0 +1,275 @@
+//! Routes for batches.
+
+use zajil_model::access::Permission;
+use zajil_model::access::Role::{Sender, Viewer};
+
+use super::{
+    Audience, BatchChange, BatchContent, BatchDetail, BatchSummary, BatchTest, NewBatch, NewRetry,
+    Preview, PreviewRequest, RetryPreview, TestMessage,
+};
+use crate::lists::UploadResult;
+use crate::messages::MessageSummary;
+use crate::page::Paged;
+use crate::route::Access::{KeyOrUser, User};
+use crate::route::{Content, File, Grant, about, routes};
+use crate::words::{HiddenRows, Status};
+
+routes! {
+    /// Shows the text or template of a batch.
+    GetBatchContent {
+        get_batch_content: GET "/batches/{id}/content",
+        access: User(Viewer),
+        path: [id: u64 = (about::BATCH)],
+        returns: BatchContent,
+        reference: "Batches" [200 = "The content."],
+    }
+
+    /// Lists batches, newest first.
+    ListBatches {
+        list_batches: GET "/batches",
+        access: KeyOrUser(Grant::SEND, Viewer),
+        query: [
+            page: u64 = (about::PAGE),
+            per_page: u64 = (about::PER_PAGE),
+            cursor: String = (about::CURSOR),
+        ],
+        returns: Paged<BatchSummary>,
+        reference: "Batches" [200 = "A page of batches."],
+    }
+
+    /// Shows a batch with its progress.
+    GetBatch {
+        get_batch: GET "/batches/{id}",
+        access: KeyOrUser(Grant::SEND, Viewer),
+        path: [id: u64 = (about::BATCH)],
+        returns: BatchDetail,
+        reference: "Batches" [200 = "The batch."],
+    }
+
+    /// Starts a batch.
+    ///
+    /// You can upload more recipients after the start.
+    StartBatch {
+        start_batch: POST "/batches/{id}/start",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchStarted,
+        path: [id: u64 = (about::BATCH)],
+        returns: BatchDetail,
+        reference: "Batches" [200 = "The batch is running.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Seals a batch, so that it accepts no more rows.
+    ///
+    /// Only a sealed batch can finish.
+    SealBatch {
+        seal_batch: POST "/batches/{id}/seal",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchSealed,
+        path: [id: u64 = (about::BATCH)],
+        returns: BatchDetail,
+        reference: "Batches" [200 = "The batch is sealed.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Pauses a batch.
+    ///
+    /// After a 200 response, no further messages of the batch are sent until it is resumed.
+    PauseBatch {
+        pause_batch: POST "/batches/{id}/pause",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchPaused,
+        path: [id: u64 = (about::BATCH)],
+        returns: BatchDetail,
+        reference: "Batches" [200 = "The batch is paused.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Resumes a paused batch.
+    ResumeBatch {
+        resume_batch: POST "/batches/{id}/resume",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchResumed,
+        path: [id: u64 = (about::BATCH)],
+        returns: BatchDetail,
+        reference: "Batches" [200 = "The batch is running.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Cancels a batch.
+    ///
+    /// It cannot be started again. After a 200 response, no further messages of the batch are sent.
+    CancelBatch {
+        cancel_batch: POST "/batches/{id}/cancel",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchCancelled,
+        path: [id: u64 = (about::BATCH)],
+        returns: BatchDetail,
+        reference: "Batches" [200 = "The batch is cancelled.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Adds the contacts of a group as rows.
+    ///
+    /// The rows have the columns `name` and `label`.
+    ///
+    /// It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch.
+    /// If the request is interrupted, repeat it: people who have a row count as duplicates.
+    AddBatchAudience {
+        add_batch_audience: POST "/batches/{id}/audience",
+        access: KeyOrUser(Grant::SEND.and(Permission::ManageContacts), Sender),
+        class: NoTimeout,
+        path: [id: u64 = (about::BATCH)],
+        body: Audience,
+        returns: UploadResult,
+        reference: "Batches" [200 = "The rows are stored durably."],
+    }
+
+    /// Creates a batch as a draft.
+    ///
+    /// Upload its recipients, then start it.
+    CreateBatch {
+        create_batch: POST "/batches",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchCreated,
+        body: NewBatch,
+        returns: BatchDetail,
+        reference: "Batches" [201 = "The new batch."],
+    }
+
+    /// Shows how a list is read, and what a batch would send to it.
+    ///
+    /// Nothing is stored or sent.
+    PreviewBatch {
+        preview_batch: POST "/batches/preview",
+        access: KeyOrUser(Grant::SEND, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        upload: [Content::form::<PreviewRequest>()],
+        returns: Preview,
+        reference: "Batches" [200 = "The preview."],
+    }
+
+    /// Makes a new draft of the rows that can be sent again.
+    ///
+    /// The batch must have ended. Start the draft to send its rows. No row is taken twice, and none
+    /// that the person may have got. If the request is interrupted, repeat it.
+    RetryBatch {
+        retry_batch: POST "/batches/{id}/retry",
+        access: KeyOrUser(Grant::SEND, Sender),
+        class: NoTimeout,
+        audit: BatchRetried,
+        path: [id: u64 = (about::BATCH)],
+        body: NewRetry,
+        returns: BatchDetail,
+        reference: "Batches" [201 = "The new batch."],
+    }
+
+    /// Shows how many rows a retry would take.
+    ///
+    /// Nothing is stored or sent.
+    PreviewBatchRetry {
+        preview_batch_retry: POST "/batches/{id}/retry/preview",
+        access: KeyOrUser(Grant::SEND, Sender),
+        class: NoTimeout,
+        path: [id: u64 = (about::BATCH)],
+        body: NewRetry,
+        returns: RetryPreview,
+        reference: "Batches" [200 = "The preview."],
+    }
+
+    /// Sends the message of one row to up to five people.
+    ///
+    /// These are ordinary messages: opt-outs apply, and Meta bills them. They ignore the state and the
+    /// rules of the batch, and are not in its figures.
+    TestBatch {
+        test_batch: POST "/batches/{id}/test",
+        access: KeyOrUser(Grant::SEND, Sender),
+        class: AcceptsMessages,
+        path: [id: u64 = (about::BATCH)],
+        body: BatchTest,
+        returns: Vec<TestMessage>,
+        reference: "Batches" [201 = "The messages are stored durably."],
+    }
+
+    /// Changes a draft, or the rules of a batch under way.
+    ///
+    /// After a 200 response, every instance follows the new rules.
+    UpdateBatch {
+        update_batch: PATCH "/batches/{id}",
+        access: KeyOrUser(Grant::SEND, Sender),
+        audit: BatchUpdated,
+        path: [id: u64 = (about::BATCH)],
+        body: BatchChange,
+        returns: BatchDetail,
+        reference: "Batches" [200 = "The batch is changed.", 202 = (about::BATCH_UNCONFIRMED)],
+    }
+
+    /// Adds rows to a batch.
+    ///
+    /// Every 1,000 rows are stored together. Rows below `rows_received` are skipped, so an interrupted
+    /// upload can be repeated safely.
+    UploadRecipients {
+        upload_recipients: POST "/batches/{id}/recipients",
+        access: KeyOrUser(Grant::SEND, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        path: [id: u64 = (about::BATCH)],
+        query: [
+            from_row: u64 = "Number of the first row in the body, from 0",
+            recipient_column: String = "Column with the phone numbers. Default: the batch's \
+                column, else the only one with a usual name",
+            worksheet: String = (about::WORKSHEET),
+            country: String = "Country (ISO 3166) of phone numbers without a country code. \
+                Default: the batch's country",
+            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+                a workbook. Default: skip",
+        ],
+        upload: [
+            Content::file("application/x-ndjson")
+                .example(r#"{"recipient": "+966501234567", "variables": {"name": "Sara"}}"#),
+            Content::file("text/csv").example("recipient,name\n+966501234567,Sara"),
+            Content::file(about::WORKBOOK),
+        ] = about::LIST,
+        returns: UploadResult,
+        reference: "Batches" [200 = "The rows are stored durably."],
+    }
+
+    /// Lists all messages of a batch in one response, newest first.
+    ListBatchMessages {
+        list_batch_messages: GET "/batches/{id}/messages",
+        access: KeyOrUser(Grant::SEND, Viewer),
+        audit: BatchDownloaded,
+        path: [id: u64 = (about::BATCH)],
+        query: [
+            status: Status = "Only messages with this status",
+            cursor: String = "The next_cursor of a list of messages, to get only older ones",
+        ],
+        returns: Vec<MessageSummary>,
+        reference: "Batches" [200 = "All messages of the batch."],
+    }
+
+    /// Downloads a report of a batch as CSV.
+    ///
+    /// It has one row for each message.
+    GetBatchReport {
+        get_batch_report: GET "/batches/{id}/report.csv",
+        access: KeyOrUser(Grant::SEND, Viewer),
+        audit: BatchDownloaded,
+        path: [id: u64 = (about::BATCH)],
+        query: [
+            format: String = "`excel` for a file that spreadsheets show correctly",
+            status: Status = "Only messages with this status",
+        ],
+        returns: File,
+        reference: "Batches" [200 as (Content::file("text/csv")) = "The report."],
+    }
+
+    /// Downloads the rows that a batch refused, as CSV.
+    ///
+    /// Each row has its errors. Correct the rows, and upload the file again.
+    GetBatchRefusals {
+        get_batch_refusals: GET "/batches/{id}/refused.csv",
+        access: KeyOrUser(Grant::SEND, Viewer),
+        audit: BatchDownloaded,
+        path: [id: u64 = (about::BATCH)],
+        query: [format: String = "`excel` for a file that spreadsheets show correctly"],
+        returns: File,
+        reference: "Batches" [200 as (Content::file("text/csv")) = "The refused rows."],
+    }
+}

@@ -1,0 +1,81 @@
+//! The fields with the rules of a batch, which several requests have.
+
+use std::sync::Arc;
+
+use zajil_model::batch::BatchRules;
+use zajil_model::batch::rate::BatchRate;
+use zajil_model::time::Timestamp;
+
+use super::{AutoPauseRules, SendingHoursFields};
+use crate::instances::RateFields;
+use crate::validate::ValidationReport;
+use crate::validate::typed::Setting;
+
+/// Each rule, with other names for it. They are compared by their letters, and may have a typo.
+const OTHER_NAMES: [(&str, &str); 4] = [
+    (
+        "sending_hours",
+        "hours quiet_hours send_hours business_hours working_hours delivery_hours \
+        allowed_hours opening_hours quiet_time sending_times sending_window send_window \
+        delivery_window time_window windows time_zone fallback_time_zone except_dates",
+    ),
+    (
+        "end_at",
+        "end end_time end_date stop_at expires_at send_until until",
+    ),
+    (
+        "rate",
+        "rates rte raet rate_limit max_rate send_rate sending_rate pace pacing throttle \
+        speed per_minute rate_per_minute messages_per_minute",
+    ),
+    (
+        "auto_pause",
+        "auto_stop pause_rules failed_percent limited_percent opt_out_percent",
+    ),
+];
+
+/// Shorter names are one letter away from ordinary words, as `rate` is from `date`.
+const TYPOS_FROM: usize = 5;
+
+#[derive(Debug)]
+pub struct RuleFields {
+    pub sending_hours: Setting<SendingHoursFields>,
+    pub end_at: Option<Option<Timestamp>>,
+    pub rate: Setting<RateFields>,
+    pub auto_pause: Setting<AutoPauseRules>,
+}
+
+impl RuleFields {
+    pub fn applied_to(self, mut rules: BatchRules, report: &mut ValidationReport) -> BatchRules {
+        if let Some(hours) = self.sending_hours.0 {
+            rules.hours = hours.map(|it| Arc::new(it.applied_to(rules.hours.as_deref(), report)));
+        }
+        if let Some(rate) = self.rate.0 {
+            let valid = |it| {
+                Some(BatchRate::from(it))
+                    .filter(|it| it.is_valid())
+                    .ok_or(BatchRate::EXPECTED.into())
+            };
+            rules.rate = rate.and_then(|rate| report.check("rate.count", valid(rate)));
+        }
+        if let Some(auto_pause) = self.auto_pause.0 {
+            rules.auto_pause = auto_pause.unwrap_or_default().into();
+        }
+        rules.end_at = self.end_at.unwrap_or(rules.end_at);
+        rules
+    }
+}
+
+/// Returns the rule that an unknown field probably means. If that were ignored, the batch would
+/// send at once, and at full speed.
+pub fn meant_by(field: &str) -> Option<&'static str> {
+    let letters = |name: &str| name.to_lowercase().replace(['_', '-', ' '], "");
+    let field = letters(field);
+    let is_like = |name: String| {
+        let typos = name.len() / TYPOS_FROM;
+        field.len().abs_diff(name.len()) <= typos && strsim::osa_distance(&field, &name) <= typos
+    };
+    let is_meant =
+        |(rule, others): &(&str, &str)| others.split(' ').chain([*rule]).map(letters).any(is_like);
+    OTHER_NAMES.into_iter().find(is_meant).map(|(rule, _)| rule)
+}

@@ -1,0 +1,64 @@
+//! What holds a batch up: its pause, its waits and its failures.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::instances::{InstanceName, Wait};
+use crate::time::ApiTime;
+use crate::words::{FailureReason, PauseRule, PausedBy};
+
+/// Why a batch is paused.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct BatchPause {
+    /// `client`, or `rule` if the batch has paused by itself. Only a client resumes it.
+    pub by: PausedBy,
+    /// Start of the pause.
+    pub since: ApiTime,
+    /// The rule that has paused the batch: `same_failure`, or a field of `auto_pause`.
+    pub rule: Option<PauseRule>,
+    /// Reason of the most frequent failure that the rule counted, or of the restriction.
+    pub reason: Option<FailureReason>,
+    /// Error code of the channel for that reason.
+    pub channel_code: Option<u32>,
+    /// Number of failures or opt-outs that the rule counted.
+    pub count: Option<u64>,
+    /// Number of rows among which it counted them.
+    pub of: Option<u64>,
+    /// The cause as a sentence for people.
+    pub message: String,
+    /// What to do before you resume the batch.
+    pub remedy: Option<String>,
+}
+
+/// What the unsettled rows of one instance wait for.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct BatchWait {
+    /// The instance.
+    pub instance: InstanceName,
+    /// Number of its rows without a final status.
+    pub rows: u64,
+    /// Their wait.
+    #[serde(flatten)]
+    pub wait: Wait,
+}
+
+/// Rows that have failed with one reason and error code.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct FailedRows {
+    /// Stable code of the reason.
+    pub reason: FailureReason,
+    /// Error code of the channel, if it gave one.
+    pub channel_code: Option<u32>,
+    /// Number of rows.
+    pub count: u64,
+    /// The reason as a sentence for people.
+    pub message: String,
+    /// The channel's own explanation for one of the rows.
+    pub detail: Option<Box<str>>,
+    /// The id of that row's request, which the channel's support asks for.
+    pub trace_id: Option<Box<str>>,
+    /// What you can do.
+    pub remedy: String,
+    /// Whether a retry without `reasons` takes such rows.
+    pub retryable: bool,
+}

@@ -1,0 +1,162 @@
+//! Request bodies for channel templates.
+
+use utoipa::ToSchema;
+use zajil_model::channel_template::{MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateSlots};
+
+use crate::json::JsonValue;
+use crate::sends::Parameters;
+use crate::validate::ValidationReport;
+use crate::validate::typed::{FromValue, request_body};
+use crate::validate::values::{IdOrName, Text};
+use crate::validate::{FieldError, field};
+
+request_body! {
+    /// A template that WhatsApp approved, for all messages of the request.
+    #[derive(utoipa::ToSchema)]
+    pub struct BatchTemplate {
+        /// Name of the template.
+        #[schema(example = "order_update")]
+        name: String,
+        /// Language of the template. May be left out if the template has only one.
+        #[schema(example = "en_US")]
+        language: Option<String>,
+        /// Values by the names of the template variables. `{{column}}` inserts the value of a
+        /// column. A variable without a value here takes the column of its own name.
+        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
+        parameters: Option<Parameters>,
+        /// Parameters in Meta's own format, in place of `parameters`: for carousels, limited-time
+        /// offers and products. `{{column}}` in a string inserts the value of a column.
+        #[schema(value_type = Option<Vec<Object>>)]
+        components: Option<Components>,
+        /// Whether line breaks, tabs and runs of spaces in a row's value become one space. WhatsApp
+        /// allows none in templates, so by default such a row is refused.
+        replace_line_breaks: Option<bool>,
+    }
+}
+
+request_body! {
+    /// The instance whose templates to read again.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "instance": "my-instance" }))]
+    pub struct SyncTemplates {
+        /// Id or name of the instance.
+        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        instance: IdOrName,
+    }
+}
+
+request_body! {
+    /// One language of a template.
+    #[derive(ToSchema)]
+    pub struct NamedChannelTemplate {
+        /// Id or name of an instance of the business account.
+        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        instance: IdOrName,
+        /// Name of the template.
+        #[schema(value_type = String)]
+        name: Text<1, MAX_NAME>,
+        /// Language of the template. May be left out if the template has only one.
+        language: Option<String>,
+    }
+}
+
+request_body! {
+    /// A template for WhatsApp to review.
+    #[derive(ToSchema)]
+    #[schema(example = json!({
+        "instance": "my-instance",
+        "name": "spring_sale",
+        "language": "en_US",
+        "category": "marketing",
+        "components": [{ "type": "BODY", "text": "Hello {{name}}, our spring sale begins today." }],
+        "examples": { "name": "Sara" },
+    }))]
+    pub struct NewChannelTemplate {
+        /// Id or name of an instance of the business account.
+        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        instance: IdOrName,
+        /// Name of the template: lower-case letters, digits and `_`.
+        name: String,
+        /// Meta's code of the language, such as `ar` or `en_US`.
+        language: String,
+        /// `marketing`, `utility` or `authentication`. The review may assign another.
+        #[schema(value_type = String, format = "TemplateCategory")]
+        category: Option<TemplateCategory>,
+        /// Parts of the template in Meta's own format. A header with a picture, video or document
+        /// takes the id of a stored file as `media_id`, which is its example for the review.
+        #[schema(value_type = Vec<Object>)]
+        components: Components,
+        /// An example of each variable, by the names that `parameters` of a message has. Not needed
+        /// for parts that have an `example` in Meta's format.
+        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
+        examples: Option<Parameters>,
+    }
+}
+
+request_body! {
+    /// The new content of a template.
+    #[derive(ToSchema)]
+    #[schema(example = json!({
+        "instance": "my-instance",
+        "name": "order_update",
+        "components": [{ "type": "BODY", "text": "Good news: your order {{1}} is on its way." }],
+        "examples": { "1": "4711" },
+    }))]
+    #[schema(as = EditChannelTemplate)]
+    pub struct ChannelTemplateEdit {
+        /// Id or name of an instance of the business account.
+        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        instance: IdOrName,
+        /// Name of the template.
+        #[schema(value_type = String)]
+        name: Text<1, MAX_NAME>,
+        /// Language of the template. May be left out if the template has only one.
+        language: Option<String>,
+        /// Another category, for a template that is rejected or paused.
+        #[schema(value_type = Option<String>, format = "TemplateCategory")]
+        category: Option<TemplateCategory>,
+        /// All parts, as for a new template. They replace the present ones.
+        #[schema(value_type = Vec<Object>)]
+        components: Components,
+        /// An example of each variable, as for a new template.
+        #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
+        examples: Option<Parameters>,
+    }
+}
+
+impl FromValue for TemplateCategory {
+    /// Meta's own examples have capitals.
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let word = field::any_text(value)?.to_ascii_lowercase();
+        let found = Self::ALL.into_iter().find(|it| it.label() == word);
+        found.ok_or_else(|| "must be marketing, utility or authentication.".into())
+    }
+}
+
+/// Parts or parameters of a template in the channel's own format, as JSON text.
+#[derive(Debug, Default)]
+pub struct Components(pub Box<str>);
+
+impl Components {
+    /// Reports the parts of the template that get no parameters. `path` is that of this field.
+    pub fn require_parts(&self, slots: &TemplateSlots, path: &str, report: &mut ValidationReport) {
+        let missing = slots.missing_parts(&self.0);
+        if !missing.is_empty() {
+            let error = format!("lacks parts of the template: {}.", missing.join(", "));
+            report.add_error(path, error);
+        }
+    }
+}
+
+impl FromValue for Components {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        if !matches!(value, JsonValue::List(_)) {
+            return Err("must be an array.".into());
+        }
+        let json = value.to_json();
+        if json.len() > MAX_COMPONENTS {
+            return Err(format!("must not be longer than {MAX_COMPONENTS} bytes.").into());
+        }
+        Ok(Self(json.into()))
+    }
+}

@@ -1,0 +1,34 @@
+//! Responses about channel templates.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use crate::instances::InstanceName;
+use crate::words::{TemplateCategory, TemplateStatus};
+
+/// A template that is stored at a channel, such as WhatsApp.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ListedChannelTemplate {
+    /// Instance that can send the template.
+    pub instance: InstanceName,
+    /// Name of the template.
+    pub name: Box<str>,
+    /// Language of the template, such as `en_US`.
+    pub language: Box<str>,
+    /// `marketing`, `utility` or `authentication`.
+    pub category: TemplateCategory,
+    /// `approved`, `pending`, `rejected`, `paused` or `disabled`.
+    pub status: TemplateStatus,
+    /// How recipients take the template: `high`, `medium` or `low`. `null` until enough have got it.
+    pub quality: Option<Box<str>>,
+    /// Why the channel rejected the template, such as `incorrect_category`.
+    pub rejection_reason: Option<Box<str>>,
+    /// What you can do if the template cannot be sent, or its quality is low.
+    pub remedy: Option<String>,
+    /// Names that `parameters` of a message must have.
+    pub parameters: Vec<String>,
+    /// Parts of the template, in the channel's own format.
+    #[schema(value_type = Vec<Object>)]
+    pub components: Value,
+}

@@ -1,0 +1,9 @@
+//! Contacts and their groups.
+
+mod requests;
+mod responses;
+mod routes;
+
+pub use requests::*;
+pub use responses::*;
+pub use routes::*;

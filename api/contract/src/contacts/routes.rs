@@ -1,0 +1,153 @@
+//! Routes for contacts.
+
+use zajil_model::access::Role::{Sender, Viewer};
+
+use super::{Contact, ContactChange, ContactGroup, ContactGroupName, NewContact};
+use crate::lists::Imported;
+use crate::page::Paged;
+use crate::route::Access::KeyOrUser;
+use crate::route::{Content, Grant, Nothing, about, routes};
+use crate::words::HiddenRows;
+
+routes! {
+    /// Lists contacts, newest first.
+    ListContacts {
+        list_contacts: GET "/contacts",
+        access: KeyOrUser(Grant::CONTACTS, Viewer),
+        query: [
+            page: u64 = (about::PAGE),
+            per_page: u64 = (about::PER_PAGE),
+            cursor: String = (about::CURSOR),
+            search: String = "Only contacts with this text in their name, phone number or label",
+            group_id: i64 = "Only contacts with this group_id",
+        ],
+        returns: Paged<Contact>,
+        reference: "Contacts" [200 = "A page of contacts."],
+    }
+
+    /// Creates a contact.
+    ///
+    /// Returns 422 if the phone number already exists in the account.
+    CreateContact {
+        create_contact: POST "/contacts",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        body: NewContact,
+        returns: Contact,
+        reference: "Contacts" [201 = "The new contact."],
+    }
+
+    /// Shows a contact.
+    GetContact {
+        get_contact: GET "/contacts/{id}",
+        access: KeyOrUser(Grant::CONTACTS, Viewer),
+        path: [id: u64 = "The id of the contact"],
+        returns: Contact,
+        reference: "Contacts" [200 = "The contact."],
+    }
+
+    /// Updates the given fields of a contact, exactly like PATCH.
+    ///
+    /// Omitted fields keep their values.
+    ReplaceContact {
+        replace_contact: PUT "/contacts/{id}",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        path: [id: u64 = "The id of the contact"],
+        body: ContactChange,
+        returns: Contact,
+        reference: "Contacts" [200 = "The contact."],
+    }
+
+    /// Updates the given fields of a contact.
+    ///
+    /// `null` clears `name`, `label` or `group_id`.
+    UpdateContact {
+        update_contact: PATCH "/contacts/{id}",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        path: [id: u64 = "The id of the contact"],
+        body: ContactChange,
+        returns: Contact,
+        reference: "Contacts" [200 = "The contact."],
+    }
+
+    /// Deletes a contact.
+    DeleteContact {
+        delete_contact: DELETE "/contacts/{id}",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        audit: ContactDeleted,
+        path: [id: u64 = "The id of the contact"],
+        returns: Nothing,
+        reference: "Contacts" [200 = "The contact is deleted."],
+    }
+
+    /// Lists the named groups, in the order of their names.
+    ListContactGroups {
+        list_contact_groups: GET "/contact-groups",
+        access: KeyOrUser(Grant::CONTACTS, Viewer),
+        returns: Vec<ContactGroup>,
+        reference: "Contacts" [200 = "At most 1,000 groups."],
+    }
+
+    /// Creates a group.
+    ///
+    /// Give its id to contacts as their `group_id`.
+    CreateContactGroup {
+        create_contact_group: POST "/contact-groups",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        body: ContactGroupName,
+        returns: ContactGroup,
+        reference: "Contacts" [201 = "The new group."],
+    }
+
+    /// Renames a group, or names an id of your choice.
+    NameContactGroup {
+        name_contact_group: PUT "/contact-groups/{id}",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        path: [id: i64 = "The id of the group" (example "5")],
+        body: ContactGroupName
+            (example r#"{"name": "Newsletter"}"#),
+        returns: ContactGroup,
+        reference: "Contacts" [200 = "The group."],
+    }
+
+    /// Deletes the name of a group.
+    ///
+    /// Its contacts stay, and keep their `group_id`.
+    DeleteContactGroup {
+        delete_contact_group: DELETE "/contact-groups/{id}",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        path: [id: i64 = "The id of the group" (example "5")],
+        returns: Nothing,
+        reference: "Contacts" [200 = "The name is deleted."],
+    }
+
+    /// Adds all people of a list as contacts.
+    ///
+    /// The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and
+    /// `group_id` are used, and others are ignored. A phone number that has a contact keeps it
+    /// unchanged, so an interrupted import can be repeated.
+    ImportContacts {
+        import_contacts: POST "/contacts/import",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        audit: ContactImported,
+        query: [
+            group_id: i64 = "Group of the rows that name none",
+            recipient_column: String = "Column with the phone numbers. Default: the only one \
+                with a usual name",
+            worksheet: String = (about::WORKSHEET),
+            country: String = "Country (ISO 3166) of phone numbers without a country code. \
+                Default: the account's country",
+            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+                a workbook. Default: skip",
+        ],
+        upload: [
+            Content::file("application/x-ndjson")
+                .example(r#"{"recipient": "+966505550101", "variables": {"name": "Sara"}}"#),
+            Content::file("text/csv").example("phone,name\n+966505550101,Sara"),
+            Content::file(about::WORKBOOK),
+        ] = about::LIST,
+        returns: Imported,
+        reference: "Contacts" [201 = "The contacts are stored."],
+    }
+}

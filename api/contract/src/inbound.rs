@@ -1,0 +1,7 @@
+//! Messages that people wrote to an instance.
+
+mod responses;
+mod routes;
+
+pub use responses::*;
+pub use routes::*;

@@ -1,0 +1,303 @@
+//! Responses about instances.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use zajil_model::channel_warning::ChannelWarning;
+use zajil_model::hold::Hold;
+use zajil_model::instance::Instance;
+use zajil_model::refusal::ChannelError;
+
+use super::{Ban, FirstContacts, Pacing};
+use crate::time::ApiTime;
+use crate::words::{
+    CloseReason, ConnectionStatus, FailureReason, HoldScope, WaitReason, WarningKind,
+};
+
+/// The change is stored, but some instances have not confirmed it yet.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Unconfirmed {
+    /// Names of the instances that have not confirmed the change yet. Empty if all have.
+    pub missing: Vec<String>,
+}
+
+/// Result of one check of an instance.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct InstanceCheck {
+    /// Subject of the check, such as `access_token`.
+    pub name: Box<str>,
+    /// Whether the check passed.
+    pub ok: bool,
+    /// Result of the check in words.
+    pub message: String,
+    /// How to solve the problem, if there is one.
+    pub remedy: Option<String>,
+}
+
+/// Results of all checks of an instance.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct InstanceChecks {
+    /// Result of each check.
+    pub checks: Vec<InstanceCheck>,
+}
+
+/// The new pacing of an instance.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PacingSet {
+    /// The new pacing.
+    #[serde(flatten)]
+    pub pacing: Pacing,
+    /// With status 202: the instances that have not confirmed the change yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+}
+
+/// Id and name of an instance.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct InstanceName {
+    /// Id of the instance.
+    pub id: u64,
+    /// Name of the instance.
+    pub name: String,
+}
+
+impl From<&Instance> for InstanceName {
+    fn from(instance: &Instance) -> Self {
+        Self {
+            id: instance.id.get(),
+            name: instance.name.clone(),
+        }
+    }
+}
+
+/// The settings of a channel. Each belongs to one of `simulator`, `cloud` and `web`.
+#[derive(Debug, ToSchema)]
+pub struct TransportSettings {
+    /// Address (`host:port`) of a simulator process. Default: the simulator in the node.
+    pub address: Option<String>,
+    /// Script for the simulator in the node, as JSON text.
+    pub script: Option<String>,
+    /// Meta's id of the phone number.
+    pub phone_number_id: Option<String>,
+    /// Meta's id of the WhatsApp Business account.
+    pub waba_id: Option<String>,
+    /// Meta's id of the app.
+    pub app_id: Option<String>,
+    /// `true` if the Meta app requires a proof of its secret in each request.
+    pub appsecret_proof: Option<String>,
+    /// `true` if marketing templates go through Meta's Marketing Messages API.
+    pub marketing_messages: Option<String>,
+    /// Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
+    pub pairing: Option<String>,
+    /// People without a chat to whom a linked phone writes in a minute. Default: 5.
+    pub first_contacts_per_minute: Option<String>,
+    /// The same in 24 hours. Default: 50.
+    pub first_contacts_per_day: Option<String>,
+    /// `true` if a linked phone stores the messages of its groups.
+    pub receive_groups: Option<String>,
+}
+
+/// An instance in a list.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ListedInstance)]
+pub struct InstanceSummary {
+    /// Id of the instance.
+    pub id: u64,
+    /// Name of the instance.
+    pub instance_name: String,
+    /// `open`, `connecting` or `close`.
+    pub connection_status: ConnectionStatus,
+    /// Phone number in E.164 format, once it is known.
+    pub phone_number: Option<String>,
+    /// Each `kind` among the `channel_warnings` of the instance.
+    #[schema(required = false, value_type = Vec<String>)]
+    pub warning_kinds: Vec<WarningKind>,
+    /// What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of
+    /// each hold.
+    #[schema(required = false)]
+    pub problems: Vec<String>,
+    /// Time at which the instance was created.
+    pub created_at: ApiTime,
+}
+
+/// An instance with its settings and current state.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = WholeInstance)]
+pub struct InstanceDetail {
+    /// Id of the instance.
+    pub id: u64,
+    /// Name of the instance.
+    pub instance_name: String,
+    /// `open`, `connecting` or `close`.
+    pub connection_status: ConnectionStatus,
+    /// Reason for a closed connection.
+    pub reason: Option<CloseReason>,
+    /// Phone number in E.164 format, once it is known.
+    pub phone_number: Option<String>,
+    /// Channel of the instance: `simulator`, `cloud` or `web`.
+    pub transport: String,
+    /// Settings of the channel. Those that are not set are `null`.
+    #[schema(value_type = TransportSettings)]
+    pub transport_settings: BTreeMap<String, Option<String>>,
+    /// How fast the instance may send.
+    pub pacing: Pacing,
+    /// Whether messages are accepted while the instance is logged out or banned.
+    pub queue_while_disconnected: bool,
+    /// Whether the instance is paused and sends nothing.
+    pub paused: bool,
+    /// Whether nothing is sent because the account is suspended.
+    pub held: bool,
+    /// Number of messages without a final status, by priority.
+    pub depth: QueueDepth,
+    /// Messages that were passed to the channel, which has not confirmed or refused them yet.
+    pub in_flight: u32,
+    /// Messages per second that the instance may send now.
+    pub rate_now: f64,
+    /// End of the restriction, if the channel accepts no messages of the instance at all.
+    pub restricted_until: Option<ApiTime>,
+    /// Restrictions: messages that the channel does not accept for a while.
+    pub holds: Vec<HoldShown>,
+    /// Warnings of the last 7 days, newest first. `null` if they cannot be read now.
+    pub channel_warnings: Option<Vec<WarningShown>>,
+    /// What keeps the instance from sending any message.
+    pub waiting: Option<Wait>,
+    /// Quality rating of the number, in the channel's own words.
+    pub quality: Option<Box<str>>,
+    /// Number of people to whom the number may write first within a day, in the channel's own
+    /// words.
+    pub messaging_limit: Option<Box<str>>,
+    /// People to whom the instance has written first, if there is a limit for them.
+    pub first_contacts: Option<FirstContacts>,
+    /// Why the session of a linked phone is closed, or a warning about it, as a sentence for people.
+    pub session_detail: Option<String>,
+    /// The ban of a linked phone.
+    pub ban: Option<Ban>,
+    /// URL to which the channel must send its events.
+    pub webhook_url: Option<String>,
+    /// Time at which the instance was created.
+    pub created_at: ApiTime,
+    /// With status 202: the instances that have not confirmed the change yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+}
+
+/// A restriction: messages that the channel does not accept for a while.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct HoldShown {
+    /// Which messages are affected: `account`, `instance`, `template`, `first_contacts` or
+    /// `marketing`.
+    pub scope: HoldScope,
+    /// Stable code of the reason.
+    pub reason: FailureReason,
+    /// Error code of the channel. 0 if no refused message caused the restriction.
+    pub channel_code: u32,
+    /// Name and language of the template, if `scope` is `template`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub template: Option<String>,
+    /// Time at which sending is tried again.
+    pub until: ApiTime,
+    /// The channel's own explanation.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detail: Option<Box<str>>,
+    /// The id of the refused request, which the channel's support asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trace_id: Option<Box<str>>,
+}
+
+impl HoldShown {
+    pub fn explained(self, error: Option<&ChannelError>) -> Self {
+        let error = error.filter(|error| error.code == self.channel_code);
+        Self {
+            detail: error.map(|error| error.text.clone()),
+            trace_id: error.and_then(|error| error.trace_id.clone()),
+            ..self
+        }
+    }
+}
+
+impl From<&Hold> for HoldShown {
+    fn from(hold: &Hold) -> Self {
+        let template = hold.template.as_ref();
+        Self {
+            scope: hold.scope.into(),
+            reason: hold.failure.reason.into(),
+            channel_code: hold.failure.code,
+            template: template.map(|(name, language)| format!("{name} ({language})")),
+            until: ApiTime(hold.until),
+            detail: None,
+            trace_id: None,
+        }
+    }
+}
+
+/// Number of messages without a final status, by priority.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Depth)]
+pub struct QueueDepth {
+    /// Messages with high priority.
+    pub high: u64,
+    /// Messages with normal priority.
+    pub normal: u64,
+    /// Messages of batches.
+    pub bulk: u64,
+}
+
+/// Connection of an instance.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct InstanceStatus {
+    /// Id of the instance.
+    pub id: u64,
+    /// Name of the instance.
+    pub instance_name: String,
+    /// `open`, `connecting` or `close`.
+    pub connection_status: ConnectionStatus,
+    /// Phone number in E.164 format, once it is known.
+    pub phone_number: Option<String>,
+    /// Start of the current `connection_status`.
+    pub since: ApiTime,
+    /// Reason for a closed connection.
+    pub reason: Option<CloseReason>,
+}
+
+/// A warning that the channel may restrict or ban the sender.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ChannelWarning)]
+pub struct WarningShown {
+    /// Stable code of the warning.
+    pub kind: WarningKind,
+    /// What has happened, as a sentence for people.
+    pub message: Box<str>,
+    /// What you can do.
+    pub remedy: String,
+    /// Time at which the channel gave the warning.
+    pub at: ApiTime,
+}
+
+impl From<&ChannelWarning> for WarningShown {
+    fn from(warning: &ChannelWarning) -> Self {
+        Self {
+            kind: warning.kind.into(),
+            message: warning.text.clone(),
+            remedy: warning.kind.remedy().to_owned(),
+            at: ApiTime(warning.at),
+        }
+    }
+}
+
+/// What messages wait for.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Wait {
+    /// Stable code of the reason.
+    pub reason: WaitReason,
+    /// The reason as a sentence for people.
+    pub message: String,
+    /// What you can do, if the wait does not end by itself.
+    pub remedy: Option<String>,
+    /// When the wait ends, or when sending is tried again. `null` if that is not known.
+    pub until: Option<ApiTime>,
+    /// The restriction, if `reason` is `restricted`.
+    pub hold: Option<HoldShown>,
+    /// Whether messages are due and Zajil knows no reason why it has sent none for a minute.
+    pub stalled: bool,
+}

@@ -1,0 +1,217 @@
+//! Routes for instances.
+
+use zajil_model::access::Role::{Admin, Viewer};
+
+use super::{
+    InstanceChange, InstanceChecks, InstanceDetail, InstanceStatus, InstanceSummary, NewInstance,
+    Pacing, PacingFields, PacingSet, Registration, Unconfirmed,
+};
+use crate::envelope::Done;
+use crate::route::Access::{KeyOrUser, User};
+use crate::route::{Content, Grant, about, routes};
+
+routes! {
+    /// Creates an instance.
+    CreateInstance {
+        create_instance: POST "/instances",
+        access: User(Admin),
+        audit: InstanceCreated,
+        body: NewInstance<'static>,
+        returns: InstanceDetail,
+        reference: "Instances" [201 = "The new instance."],
+    }
+
+    /// Updates the given fields of an instance.
+    ///
+    /// New secrets are stored, then checked at the channel. `warnings` has what it finds.
+    UpdateInstance {
+        update_instance: PATCH "/instances/{instance}",
+        access: User(Admin),
+        audit: InstanceUpdated,
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        body: InstanceChange<'static>,
+        returns: InstanceDetail,
+        reference: "Instances" [200 = "The change is active.", 202 = (about::INSTANCE_UNCONFIRMED)],
+    }
+
+    /// Deletes an instance and cancels its unsent messages.
+    DeleteInstance {
+        delete_instance: DELETE "/instances/{instance}",
+        access: User(Admin),
+        audit: InstanceDeleted,
+        path: [instance: String = (about::INSTANCE)],
+        returns: Option<Unconfirmed>,
+        reference: "Instances" [
+            200 as (Content::json::<Done>()) = "The instance is deleted.",
+            202 as (Content::data::<Unconfirmed>()) = "The instance is deleted, but has not \
+                confirmed it yet.",
+        ],
+    }
+
+    /// Connects an instance to its channel.
+    ///
+    /// Lost connections are restored automatically.
+    ConnectInstance {
+        connect_instance: POST "/instances/{instance}/connect",
+        access: User(Admin),
+        audit: InstanceConnected,
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: InstanceDetail,
+        reference: "Instances" [
+            200 = "The instance is connecting.",
+            202 = (about::INSTANCE_UNCONFIRMED),
+        ],
+    }
+
+    /// Disconnects an instance from its channel.
+    ///
+    /// It stays logged in.
+    DisconnectInstance {
+        disconnect_instance: POST "/instances/{instance}/disconnect",
+        access: User(Admin),
+        audit: InstanceDisconnected,
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: InstanceDetail,
+        reference: "Instances" [
+            200 = "The instance is disconnecting.",
+            202 = (about::INSTANCE_UNCONFIRMED),
+        ],
+    }
+
+    /// Logs an instance out.
+    ///
+    /// A linked phone is unlinked, and its keys are deleted. It must be paired again.
+    LogoutInstance {
+        logout_instance: POST "/instances/{instance}/logout",
+        access: User(Admin),
+        audit: InstanceLoggedOut,
+        path: [instance: String = (about::INSTANCE)],
+        returns: InstanceDetail,
+        reference: "Instances" [
+            200 = "The instance is logged out.",
+            202 = (about::INSTANCE_UNCONFIRMED),
+        ],
+    }
+
+    /// Checks whether an instance can send and receive messages.
+    ///
+    /// The instance needs the channel `cloud`: the simulator refuses this with
+    /// `unsupported_by_channel`.
+    CheckInstance {
+        check_instance: POST "/instances/{instance}/check",
+        access: User(Admin),
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: InstanceChecks,
+        reference: "Instances" [200 = "The results of all checks, passed or not."],
+    }
+
+    /// Registers the number of an instance for the Cloud API.
+    ///
+    /// A new number cannot send before that. Meta allows ten attempts in 72 hours, so do not repeat this
+    /// request automatically. The instance needs the channel `cloud`: the simulator refuses this with
+    /// `unsupported_by_channel`.
+    RegisterInstance {
+        register_instance: POST "/instances/{instance}/register",
+        access: User(Admin),
+        audit: InstanceRegistered,
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        body: Registration,
+        returns: InstanceDetail,
+        reference: "Instances" [
+            200 = "The number is registered.",
+            202 = "The number is registered, but the instance has not confirmed it yet.",
+        ],
+    }
+
+    /// Shows how fast an instance may send.
+    GetPacing {
+        get_pacing: GET "/instances/{instance}/pacing",
+        access: User(Viewer),
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: Pacing,
+        reference: "Instances" [200 = "The pacing of the instance."],
+    }
+
+    /// Sets how fast an instance may send.
+    ///
+    /// Omitted fields get their defaults. The change takes effect within 100 ms.
+    SetPacing {
+        set_pacing: PUT "/instances/{instance}/pacing",
+        access: User(Admin),
+        audit: InstancePaced,
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        body: PacingFields,
+        returns: PacingSet,
+        reference: "Instances" [
+            200 as (Content::data::<Pacing>()) = "The change is active.",
+            202 = (about::INSTANCE_UNCONFIRMED),
+        ],
+    }
+
+    /// Lists the instances of the account.
+    ListInstances {
+        list_instances: GET "/instances",
+        access: KeyOrUser(Grant::INSTANCES, Viewer),
+        returns: Vec<InstanceSummary>,
+        reference: "Instances" [200 = "All instances."],
+    }
+
+    /// Shows an instance with its settings and current state.
+    GetInstance {
+        get_instance: GET "/instances/{instance}",
+        access: KeyOrUser(Grant::INSTANCES, Viewer),
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: InstanceDetail,
+        reference: "Instances" [200 = "The instance."],
+    }
+
+    /// Shows whether an instance is connected.
+    GetInstanceStatus {
+        get_instance_status: GET "/instances/{instance}/status",
+        access: KeyOrUser(Grant::INSTANCES, Viewer),
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: InstanceStatus,
+        reference: "Instances" [200 = "The connection of the instance."],
+    }
+
+    /// Pauses an instance.
+    ///
+    /// After a 200 response, the instance sends no further messages until it is resumed.
+    PauseInstance {
+        pause_instance: POST "/instances/{instance}/pause",
+        access: KeyOrUser(Grant::INSTANCES, Admin),
+        audit: InstancePaused,
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: InstanceDetail,
+        reference: "Instances" [
+            200 = "The instance is paused.",
+            202 = "The pause is stored, but the instance has not confirmed it yet.",
+        ],
+    }
+
+    /// Resumes a paused instance.
+    ResumeInstance {
+        resume_instance: POST "/instances/{instance}/resume",
+        access: KeyOrUser(Grant::INSTANCES, Admin),
+        audit: InstanceResumed,
+        path: [instance: String = (about::INSTANCE) (example "my-instance")],
+        returns: InstanceDetail,
+        reference: "Instances" [
+            200 = "The instance sends again.",
+            202 = (about::INSTANCE_UNCONFIRMED),
+        ],
+    }
+
+    /// Cancels all messages that an instance has not sent yet.
+    PurgeInstance {
+        purge_instance: POST "/instances/{instance}/purge",
+        access: KeyOrUser(Grant::INSTANCES, Admin),
+        audit: InstancePurged,
+        path: [instance: String = (about::INSTANCE)],
+        returns: InstanceDetail,
+        reference: "Instances" [
+            200 = "The unsent messages are cancelled.",
+            202 = "The cancellation is stored, but the instance has not confirmed it yet.",
+        ],
+    }
+}

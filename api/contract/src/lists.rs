@@ -1,0 +1,68 @@
+//! Results of uploaded lists, for batches, contacts and opt-outs.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+/// Values of `hidden_rows`, and whether they include such rows.
+pub const HIDDEN_ROWS: &[(&str, bool)] = &[("skip", false), ("include", true)];
+
+/// Progress of a batch after an upload. The numbers include earlier uploads.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Uploaded)]
+pub struct UploadResult {
+    /// Rows processed so far. Use this value as `from_row` to resume an upload.
+    pub rows_received: u64,
+    /// Rows that became messages.
+    pub taken: u64,
+    /// Rows that were skipped because their recipient has an earlier row.
+    pub duplicates: u64,
+    /// Rows whose recipient opted out.
+    pub suppressed: u64,
+    /// Rows that were refused because of errors.
+    pub refused: u64,
+    /// Hidden or filtered rows that this upload left out. They are not among `rows_received`.
+    #[schema(required = false)]
+    pub hidden: u64,
+    /// Rows of this upload in which a placeholder gets an empty value, by column.
+    #[schema(required = false)]
+    pub empty_values: BTreeMap<String, u64>,
+    /// The first rows that this upload refused, at most 100.
+    pub first_refusals: Vec<RefusedRowBody>,
+}
+
+/// A row that was refused.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Refusal)]
+pub struct RefusedRowBody {
+    /// Number of the row, from 0.
+    pub row: u64,
+    /// Line of the list on which the row begins, from 1. In a workbook, the row of the worksheet.
+    pub line: Option<u64>,
+    /// Error messages by field.
+    pub errors: BTreeMap<String, Vec<String>>,
+    /// The cell with the phone number.
+    pub recipient: Option<String>,
+}
+
+/// Result of an import.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+pub struct Imported {
+    /// Rows of the list.
+    pub rows: u64,
+    /// Rows that added an entry.
+    pub added: u64,
+    /// Rows whose entry existed already.
+    pub existing: u64,
+    /// Rows that were refused because of errors.
+    pub refused: u64,
+    /// Hidden or filtered rows that were left out. They are not among `rows`.
+    #[schema(required = false)]
+    pub hidden: u64,
+    /// The first refused rows, at most 100.
+    pub first_refusals: Vec<RefusedRowBody>,
+    /// With status 202: the instances and nodes that have not confirmed the import yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+}

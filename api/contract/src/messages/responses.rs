@@ -1,0 +1,165 @@
+//! Responses about messages.
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use utoipa::ToSchema;
+
+use super::MessageKey;
+use crate::instances::InstanceName;
+use crate::time::ApiTime;
+use crate::words::{FailureReason, MessagePriority, MessageType, OnAmbiguous, Status, WaitReason};
+
+/// Statuses of several messages.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, ToSchema)]
+pub struct MessageStatuses {
+    /// Statuses of the messages that exist, in the order of `ids`.
+    pub messages: Vec<MessageStatus>,
+    /// Ids for which there is no message.
+    pub not_found: Vec<u64>,
+}
+
+/// A message in a list.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = ListedMessage)]
+pub struct MessageSummary {
+    /// Id of the message.
+    pub id: u64,
+    /// Phone number in E.164 format, or user id.
+    pub recipient_number: String,
+    /// Text of the message. For other types, the question, title or emoji.
+    pub content: String,
+    /// Type of the message.
+    pub message_type: MessageType,
+    /// Status of the message.
+    pub status: Status,
+    /// Instance that sends the message.
+    pub instance: InstanceName,
+    /// Batch or bulk request to which the message belongs.
+    pub batch_id: Option<u64>,
+    /// Your reference for the message.
+    pub client_ref: Option<Box<str>>,
+    /// Why the message has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub error: Option<MessageFailure>,
+    /// Time at which the message was accepted.
+    pub created_at: ApiTime,
+}
+
+/// Reason why a message failed.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Trouble)]
+pub struct MessageFailure {
+    /// Stable code of the reason.
+    pub code: FailureReason,
+    /// Reason as a sentence for people.
+    pub message: String,
+    /// Error code of the channel, if it gave one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub channel_code: Option<u32>,
+    /// The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub detail: Option<Box<str>>,
+    /// The id of the refused request, which the channel's support asks for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trace_id: Option<Box<str>>,
+    /// What you can do.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<String>,
+}
+
+/// The status of a message.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct MessageStatus {
+    /// Id of the message.
+    pub message_id: u64,
+    /// Status of the message.
+    pub status: Status,
+    /// Phone number in E.164 format, or user id.
+    pub recipient: String,
+    /// Time at which WhatsApp confirmed the message.
+    pub sent_at: Option<ApiTime>,
+    /// Time at which the message reached the phone.
+    pub delivered_at: Option<ApiTime>,
+    /// Time at which the recipient read the message.
+    pub read_at: Option<ApiTime>,
+    /// Time at which the message failed.
+    pub failed_at: Option<ApiTime>,
+    /// Reason for a failure.
+    pub error: Option<MessageFailure>,
+    /// WhatsApp's key of the message, for replies and reactions.
+    pub message_key: MessageKey,
+    /// `true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It
+    /// then delivers the message or drops it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub held_back: bool,
+    /// Your reference for the message.
+    pub client_ref: Option<Box<str>>,
+}
+
+/// A message with its content and history.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = WholeMessage)]
+pub struct MessageDetail {
+    /// Id of the message.
+    pub id: u64,
+    /// Phone number in E.164 format, or user id.
+    pub recipient_number: String,
+    /// Type of the message.
+    pub message_type: MessageType,
+    /// Status of the message.
+    pub status: Status,
+    /// Instance that sends the message.
+    pub instance: InstanceName,
+    /// Batch or bulk request to which the message belongs.
+    pub batch_id: Option<u64>,
+    /// Your reference for the message.
+    pub client_ref: Option<Box<str>>,
+    /// Priority of the message. Messages of batches have `bulk`.
+    pub priority: MessagePriority,
+    /// Content of the message, with the field names of the request.
+    pub payload: Value,
+    /// Time to live in seconds.
+    pub ttl: u32,
+    /// Earliest time at which the message is sent.
+    pub send_at: Option<ApiTime>,
+    /// What happens when the outcome of a send is unknown.
+    pub on_ambiguous: OnAmbiguous,
+    /// Number of attempts to send the message.
+    pub attempts: u8,
+    /// Statuses that the message has had, with their times.
+    pub history: Vec<StatusStep>,
+    /// Reason for a failure.
+    pub error: Option<MessageFailure>,
+    /// WhatsApp's key of the message, for replies and reactions.
+    pub message_key: MessageKey,
+    /// The channel's own id of the message, such as Meta's `wamid.…`. It is kept for eight days.
+    pub channel_message_id: Option<Box<str>>,
+    /// `true` while WhatsApp holds a `sent` message back, to see how earlier recipients react. It
+    /// then delivers the message or drops it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub held_back: bool,
+    /// Time at which the message was accepted.
+    pub created_at: ApiTime,
+    /// What the message waits for: `pace`, `order`, `offline`, `cap`, `schedule`, `paused` or
+    /// `restricted`. `null` if the message is being sent, if its status is final, or if its node
+    /// does not respond.
+    pub waiting_for: Option<WaitReason>,
+    /// A sentence that says more about the wait, if there is more to say.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting_detail: Option<String>,
+    /// What you can do, if the wait does not end by itself.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub waiting_remedy: Option<String>,
+    /// Earliest time of the next attempt, if it is known.
+    pub next_attempt_at: Option<ApiTime>,
+}
+
+/// A status that a message has had.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Step)]
+pub struct StatusStep {
+    /// The status.
+    pub status: Status,
+    /// Time since which the message had it.
+    pub at: ApiTime,
+}

@@ -1,0 +1,137 @@
+//! Request bodies for the operations API.
+
+use zajil_model::access::Role;
+use zajil_model::message::OnAmbiguous;
+use zajil_model::opt_out::{self, confirmation};
+use zajil_model::phone::Country;
+use zajil_model::suppression::OptOutScope;
+
+use crate::json::JsonValue;
+use crate::keys::HIGHEST_RATE_LIMIT;
+use crate::validate::typed::{FromValue, request_body};
+use crate::validate::values::{IdOrName, Text, Whole};
+use crate::validate::{FieldError, field};
+
+/// Maximum length of a state, a name, an email address or a password.
+pub const MAX_WORDS: usize = 255;
+
+/// Room for dozens of targets.
+const MAX_LEVEL: usize = 2_000;
+
+const MAX_FILE_NAME: usize = 4_096;
+
+const MAX_SOURCE: usize = "opt-outs".len();
+
+request_body! {
+    pub struct NewAccount {
+        on_ambiguous: Option<OnAmbiguous>,
+        country: Option<Country>,
+        name: Text<1, MAX_WORDS>,
+    }
+}
+
+request_body! {
+    pub struct AccountChange {
+        /// Default: the only account.
+        account_id: Option<IdOrName>,
+        on_ambiguous: Option<OnAmbiguous>,
+        stop_words: Option<StopWords>,
+        ambiguous_words_stop: Option<OptOutScope>,
+        /// An empty text removes it.
+        opt_out_confirmation: Option<Text<0, { confirmation::MAX_TEXT }>>,
+        country: Option<CountryChange>,
+        /// 0 removes it.
+        max_rate_limit: Option<Whole<0, HIGHEST_RATE_LIMIT>>,
+    }
+}
+
+/// Replies with which recipients opt out.
+#[derive(Debug)]
+pub struct StopWords(pub Vec<String>);
+
+/// The country of an account. An empty text removes it.
+#[derive(Debug)]
+pub struct CountryChange(pub Option<Country>);
+
+impl FromValue for StopWords {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let words = field::list(value)?.into_iter().map(field::any_text);
+        let words = words.collect::<Result<Vec<_>, _>>()?;
+        opt_out::check_words(&words)?;
+        Ok(Self(words))
+    }
+}
+
+impl FromValue for CountryChange {
+    const KEEPS_EMPTY: bool = true;
+
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        match value {
+            JsonValue::Text(text) if text.is_empty() => Ok(Self(None)),
+            value => field::country(value).map(|country| Self(Some(country))),
+        }
+    }
+}
+
+request_body! {
+    pub struct Suspension {
+        account_id: IdOrName,
+        suspended: bool,
+    }
+}
+
+request_body! {
+    pub struct NewAccountUser {
+        email: Text<1, MAX_WORDS>,
+        password: Text<1, MAX_WORDS>,
+        /// Default: the email address.
+        name: Option<Text<1, MAX_WORDS>>,
+        /// Default: `admin`.
+        role: Option<Role>,
+        /// Default: the only account.
+        account_id: Option<IdOrName>,
+    }
+}
+
+request_body! {
+    pub struct NewLevel {
+        level: Text<1, MAX_LEVEL>,
+    }
+}
+
+request_body! {
+    pub struct NewBackup {
+        /// Absolute path of a new file.
+        file: Text<1, MAX_FILE_NAME>,
+    }
+}
+
+request_body! {
+    pub struct Release {
+        /// Whether to send unsettled messages. Otherwise they get the status `unknown`.
+        resend: Option<bool>,
+    }
+}
+
+request_body! {
+    pub struct Source {
+        /// `folder`, `opt-outs` or `erasures`.
+        name: Text<1, MAX_SOURCE>,
+        /// Whether all of it is carried over.
+        complete: bool,
+    }
+}
+
+/// Opt-outs, opt-ins and erasures of an account, in their stored form.
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
+pub struct CarryOverRequests {
+    pub account_id: zajil_model::id::AccountId,
+    pub requests: Vec<zajil_model::suppression::OptOutRequest>,
+}
+
+impl From<&CarryOverRequests> for crate::route::Fields<CarryOverRequests> {
+    fn from(body: &CarryOverRequests) -> Self {
+        let fields = Self::new().with("account_id", body.account_id);
+        fields.with("requests", &body.requests)
+    }
+}

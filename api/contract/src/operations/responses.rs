@@ -1,0 +1,150 @@
+//! Responses of the operations API.
+
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::cluster::ClusterTrouble;
+use crate::time::ApiTime;
+use crate::words::{NodeState, OnAmbiguous, OptOutScope, StoreKind};
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Readiness {
+    pub ready: bool,
+    pub checks: BTreeMap<String, ReadinessCheck>,
+    /// Where an accepted message is when its response leaves, as a sentence for people.
+    pub durability: String,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ReadinessCheck {
+    pub ok: bool,
+    pub detail: String,
+}
+
+/// Nodes, shards and problems, as the node that responds knows them.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ClusterReport {
+    pub store: StoreKind,
+    pub shards: u64,
+    pub nodes: Vec<NodeReport>,
+    /// Only a node of a cluster has this and the following fields. Shards that change their owner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub moving: Option<u64>,
+    /// Shards without an owner.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub nobody: Option<u64>,
+    /// Shards that this node cannot open yet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub held_back: Option<u64>,
+    /// Why this node is not ready.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub not_ready: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub troubles: Option<Vec<ClusterTrouble>>,
+    /// The node's own state of the cluster, for debugging.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub status: Option<Value>,
+}
+
+/// A node. `Some(None)` is a `null` in the response, for a field that it has but does not know.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct NodeReport {
+    pub node: NodeName,
+    /// Whether this node has responded.
+    pub here: bool,
+    pub state: NodeState,
+    pub shards_owned: u64,
+    /// Only for the node that has responded.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub instances_running: Option<u64>,
+    /// Only for the node of a cluster that has responded.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lease_age_ms: Option<Option<u64>>,
+    /// Address at which the other nodes of a cluster reach it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub link: Option<Option<SocketAddr>>,
+    pub version: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum NodeName {
+    Number(u64),
+    /// `local`, for a single node.
+    Word(String),
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct AccountDetail {
+    pub id: u64,
+    pub name: String,
+    pub created_at: ApiTime,
+    pub on_ambiguous: OnAmbiguous,
+    /// Replies that opt a person out, in addition to those that every account has.
+    pub stop_words: Vec<String>,
+    /// What words such as "cancel" stop.
+    pub ambiguous_words_stop: OptOutScope,
+    pub opt_out_confirmation: Option<String>,
+    pub country: Option<String>,
+    pub suspended: bool,
+    /// Highest quota of an API key, in requests per hour.
+    pub max_rate_limit: Option<u64>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct LogLevel {
+    pub level: String,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Backup {
+    pub file: PathBuf,
+}
+
+/// What a release with `resend` would send.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RestorePreview {
+    pub held: bool,
+    pub backup_at: Option<ApiTime>,
+    pub waiting: HeldMessages,
+    /// Each source from which a carry-over has begun, and whether it is complete.
+    pub carried_over: BTreeMap<String, bool>,
+}
+
+/// Unsettled messages that no opt-out or erasure stops.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct HeldMessages {
+    pub messages: usize,
+    pub people: usize,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Released {
+    /// Messages that became `unknown`.
+    pub settled: u64,
+    pub resend: bool,
+}
+
+/// Requests that the store did not know. A person counts once for each of their addresses.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct CarriedOver {
+    pub opt_outs: usize,
+    pub opt_ins: usize,
+    pub erasures: usize,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Noted {}
+
+impl std::fmt::Display for NodeName {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Number(number) => number.fmt(f),
+            Self::Word(word) => word.fmt(f),
+        }
+    }
+}

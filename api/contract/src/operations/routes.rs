@@ -1,0 +1,193 @@
+//! Routes of the operations API.
+
+use super::{
+    AccountChange, AccountDetail, Backup, CarriedOver, CarryOverRequests, ClusterReport, LogLevel,
+    NewAccount, NewAccountUser, NewBackup, NewLevel, Noted, Readiness, Release, Released,
+    RestorePreview, Source, Suspension,
+};
+use crate::route::Access::{Operator, Probe};
+use crate::route::{File, Nothing, routes};
+use crate::users::AccountUser;
+
+routes! {
+    /// Responds as long as the event loop runs.
+    Livez {
+        livez: GET "/livez",
+        access: Probe,
+        returns: Nothing,
+    }
+
+    /// The same as `/livez`.
+    Healthz {
+        healthz: GET "/healthz",
+        access: Probe,
+        returns: Nothing,
+    }
+
+    /// Responds with 200 if the node should get requests, else with 503. Both have the checks.
+    Readyz {
+        readyz: GET "/readyz",
+        access: Probe,
+        returns: Readiness,
+    }
+
+    /// Shows the metrics of the node, for Prometheus.
+    GetMetrics {
+        get_metrics: GET "/metrics",
+        access: Probe,
+        returns: File,
+    }
+
+    /// Shows metrics of single instances. `/metrics` has none of them, to stay small.
+    GetInstanceMetrics {
+        get_instance_metrics: GET "/metrics/instances",
+        access: Probe,
+        query: [
+            instance: u64 = "Only this instance",
+            state: String = "Only instances in this state",
+            limit: u64 = "Maximum number of instances",
+        ],
+        returns: File,
+    }
+
+    /// Shows the progress of the newest batches that are active on this node.
+    GetBatchMetrics {
+        get_batch_metrics: GET "/metrics/batches",
+        access: Probe,
+        returns: File,
+    }
+
+    /// Shows how many requests the API keys sent to this node.
+    GetKeyMetrics {
+        get_key_metrics: GET "/metrics/keys",
+        access: Probe,
+        returns: File,
+    }
+
+    /// Shows the nodes and their shards.
+    GetClusterReport {
+        get_cluster_report: GET "/cluster",
+        access: Probe,
+        returns: ClusterReport,
+    }
+
+    /// Lets the node finish its work and end.
+    Drain {
+        drain: POST "/drain",
+        access: Operator,
+        class: NoTimeout,
+        returns: Nothing,
+    }
+
+    /// Lists all accounts, oldest first.
+    ListAccounts {
+        list_accounts: GET "/accounts",
+        access: Operator,
+        returns: Vec<AccountDetail>,
+    }
+
+    /// Creates an account.
+    CreateAccount {
+        create_account: POST "/accounts",
+        access: Operator,
+        audit: AccountCreated,
+        body: NewAccount,
+        returns: AccountDetail,
+    }
+
+    /// Changes the defaults for messages of an account, and its stop words.
+    ChangeAccount {
+        change_account: PATCH "/accounts",
+        access: Operator,
+        audit: AccountUpdated,
+        body: AccountChange,
+        returns: AccountDetail,
+    }
+
+    /// Suspends an account, or ends that. A repetition completes an interrupted request.
+    SuspendAccount {
+        suspend_account: POST "/accounts/suspension",
+        access: Operator,
+        class: NoTimeout,
+        audit: AccountSuspended,
+        body: Suspension,
+        returns: AccountDetail,
+    }
+
+    /// Lists the users of one account or of all, oldest first.
+    ListAllUsers {
+        list_all_users: GET "/users",
+        access: Operator,
+        query: [account_id: String = "Id or name of an account"],
+        returns: Vec<AccountUser>,
+    }
+
+    /// Creates a user in any account.
+    CreateAccountUser {
+        create_account_user: POST "/users",
+        access: Operator,
+        audit: UserCreated,
+        body: NewAccountUser,
+        returns: AccountUser,
+    }
+
+    /// Writes a consistent copy of the store to a new file.
+    CreateBackup {
+        create_backup: POST "/backup",
+        access: Operator,
+        class: NoTimeout,
+        body: NewBackup,
+        returns: Backup,
+    }
+
+    /// Shows what a release with `resend` would send.
+    PreviewRestore {
+        preview_restore: POST "/restore/preview",
+        access: Operator,
+        class: NoTimeout,
+        returns: RestorePreview,
+    }
+
+    /// Notes how far a carry-over has got, for the preview.
+    NoteSource {
+        note_source: POST "/restore/source",
+        access: Operator,
+        body: Source,
+        returns: Noted,
+    }
+
+    /// Adds the opt-outs, opt-ins and erasures of the store that the restore has replaced.
+    CarryOver {
+        carry_over: POST "/restore/carry-over",
+        access: Operator,
+        class: NoTimeout,
+        audit: RestoreCarriedOver,
+        body: CarryOverRequests,
+        returns: CarriedOver,
+    }
+
+    /// Ends the restore hold. After a restore or import, the node sends nothing until this request.
+    ReleaseRestore {
+        release_restore: POST "/restore/release",
+        access: Operator,
+        class: NoTimeout,
+        audit: RestoreReleased,
+        body: Release,
+        returns: Released,
+    }
+
+    /// Shows the level of the log.
+    GetLogLevel {
+        get_log_level: GET "/log-level",
+        access: Operator,
+        returns: LogLevel,
+    }
+
+    /// Changes the level of the log until the node ends.
+    SetLogLevel {
+        set_log_level: PUT "/log-level",
+        access: Operator,
+        body: NewLevel,
+        returns: LogLevel,
+    }
+}

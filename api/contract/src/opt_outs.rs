@@ -1,0 +1,149 @@
+//! Opt-outs, which the routes call suppressions.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use zajil_model::access::Role::{Admin, Sender, Viewer};
+use zajil_model::phone::Country;
+use zajil_model::suppression::OptOutScope;
+
+use crate::json::JsonValue;
+use crate::lists::Imported;
+use crate::page::Paged;
+use crate::route::Access::KeyOrUser;
+use crate::route::{Content, Grant, Nothing, about, routes};
+use crate::time::ApiTime;
+use crate::validate::typed::{FromValue, request_body};
+use crate::validate::values::{Text, WrittenAddress};
+use crate::validate::{FieldError, field};
+use crate::words::{self, HiddenRows, OptOutSource};
+
+routes! {
+    /// Lists recipients who opted out.
+    ///
+    /// User ids come first, then phone numbers in descending order.
+    ListSuppressions {
+        list_suppressions: GET "/suppressions",
+        access: KeyOrUser(Grant::CONTACTS, Viewer),
+        query: [
+            page: u64 = (about::PAGE),
+            per_page: u64 = (about::PER_PAGE),
+            cursor: String = (about::CURSOR),
+        ],
+        returns: Paged<Suppression>,
+        reference: "Suppressions" [200 = "A page of opt-outs."],
+    }
+
+    /// Opts a recipient out.
+    ///
+    /// After a 201 response, the recipient gets no more messages of the given `scope`. After a 202
+    /// response, the instances and nodes in `missing` may still send one.
+    CreateSuppression {
+        create_suppression: POST "/suppressions",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        audit: SuppressionCreated,
+        body: NewSuppression,
+        returns: Suppression,
+        reference: "Suppressions" [
+            201 = "The opt-out is active.",
+            202 = "The opt-out is stored. The instances and nodes in `missing` have not \
+                confirmed it yet.",
+        ],
+    }
+
+    /// Removes an opt-out.
+    ///
+    /// Removes your entry, and the recipient gets messages again. If they have also opted out
+    /// themselves, that stays, and the response is 409.
+    DeleteSuppression {
+        delete_suppression: DELETE "/suppressions/{phone}",
+        access: KeyOrUser(Grant::CONTACTS, Admin),
+        audit: SuppressionDeleted,
+        path: [phone: String = (about::ADDRESS) (example "+966507654321")],
+        query: [country: String = (about::COUNTRY)],
+        returns: Nothing,
+        reference: "Suppressions" [200 = "The opt-out is removed."],
+    }
+
+    /// Opts out all recipients of a list.
+    ///
+    /// The list is read like that of a batch, and may have 64 MiB. Recipients whom you have entered
+    /// before keep their entry, so an interrupted import can be repeated. After a 201 response, none of
+    /// the recipients gets a message of the given `scope` any more.
+    ImportSuppressions {
+        import_suppressions: POST "/suppressions/import",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        audit: SuppressionCreated,
+        query: [
+            scope: words::OptOutScope = "What the recipients opt out of. Default: all",
+            reason: String = "Reason for the opt-outs, for your records",
+            recipient_column: String = "Column with the phone numbers. Default: the only one \
+                with a usual name",
+            worksheet: String = (about::WORKSHEET),
+            country: String = "Country (ISO 3166) of phone numbers without a country code. \
+                Default: the account's country",
+            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+                a workbook. Default: include",
+        ],
+        upload: [
+            Content::file("application/x-ndjson").example(r#"{"recipient": "+966507654321"}"#),
+            Content::file("text/csv").example("phone\n+966507654321"),
+            Content::file(about::WORKBOOK),
+        ] = about::LIST,
+        returns: Imported,
+        reference: "Suppressions" [
+            201 = "The opt-outs are active.",
+            202 = "The opt-outs are stored. The instances and nodes in `missing` have not \
+                confirmed them yet.",
+        ],
+    }
+}
+
+pub const MAX_REASON: usize = 255;
+
+/// A recipient who opted out.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Suppression {
+    /// Phone number, or the user id of a recipient who hides it.
+    pub phone_number: String,
+    /// What the recipient opted out of: `all` messages or `marketing` only.
+    pub scope: words::OptOutScope,
+    /// Reason for the opt-out, for your records.
+    pub reason: Option<String>,
+    /// Origin of the opt-out: `api`, `dashboard` or `operator`; `reply` or `channel` if the
+    /// recipient chose it.
+    pub source: OptOutSource,
+    /// Time of the opt-out.
+    pub created_at: ApiTime,
+    /// With status 202: the instances and nodes that have not confirmed the opt-out yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
+}
+
+request_body! {
+    /// A recipient who opts out.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "phone_number": "+966507654321", "reason": "Asked by phone" }))]
+    pub struct NewSuppression {
+        /// Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
+        /// country.
+        #[schema(value_type = Option<String>, example = "SA")]
+        country: Option<Country>,
+        /// Phone number, or the user id of a recipient who hides it.
+        #[schema(value_type = String, example = "+966507654321")]
+        phone_number: WrittenAddress,
+        /// Reason for the opt-out, for your records.
+        #[schema(value_type = Option<String>)]
+        reason: Option<Text<0, MAX_REASON>>,
+        /// What the recipient opts out of: `all` messages (default) or `marketing` only.
+        #[schema(value_type = Option<String>, format = "OptOutScope", example = "all")]
+        scope: Option<OptOutScope>,
+    }
+}
+
+impl FromValue for OptOutScope {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(words::OptOutScope::CHOICES)(value)
+    }
+}

@@ -1,0 +1,123 @@
+//! Responses about the overview.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::batches::{BatchPause, BatchSummary};
+use crate::instances::{InstanceName, InstanceSummary};
+use crate::stats::Counts;
+use crate::time::ApiTime;
+
+/// An account at a glance.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Overview {
+    /// Messages that were created on this UTC day, by status.
+    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    pub today: Counts,
+    /// Number of all messages.
+    pub total: u64,
+    /// Messages without a final status, except those of drafts.
+    pub waiting: u64,
+    /// The last hour, oldest first. A node forgets its counts when it ends.
+    pub minutes: Vec<MinuteFigures>,
+    /// Whether `minutes` lacks the counts of a node that does not respond.
+    pub is_partial: bool,
+    /// Number of instances.
+    pub instances: usize,
+    /// The first ten instances with a problem or a warning.
+    pub troubled: Vec<TroubledInstance>,
+    /// Number of all such instances.
+    pub troubled_count: usize,
+    /// Up to ten batches: those that paused by themselves, then running, paused and scheduled ones.
+    pub batches: Vec<CountedBatch>,
+    /// Whether one of the newest ten batches was started.
+    pub has_started_batch: bool,
+    /// Whether an instance is not simulated.
+    pub has_real_instance: bool,
+    /// A simulated instance that can send.
+    pub simulator: Option<InstanceName>,
+}
+
+/// The outcomes of one minute.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct MinuteFigures {
+    /// Start of the minute.
+    pub at: ApiTime,
+    /// Messages that the channel has confirmed.
+    pub sent: u64,
+    /// Messages that have failed.
+    pub failed: u64,
+}
+
+/// An instance that needs attention.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct TroubledInstance {
+    /// The instance.
+    pub instance: InstanceName,
+    /// The first of its `problems`, or else of its `warning_kinds`.
+    pub problem: String,
+}
+
+/// A batch with the numbers of its messages.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CountedBatch {
+    /// The batch itself.
+    #[serde(flatten)]
+    pub batch: BatchSummary,
+    /// Number of messages with each status.
+    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    pub by_status: Counts,
+    /// Why the batch is paused.
+    pub pause: Option<BatchPause>,
+}
+
+/// A page of batches with their progress.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CountedBatches {
+    /// The batches, newest first.
+    pub data: Vec<CountedBatch>,
+    /// Pass this as `cursor` to get the next page.
+    pub next_cursor: Option<String>,
+}
+
+/// An instance with the numbers of its messages.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CountedInstance {
+    /// The instance itself.
+    #[serde(flatten)]
+    pub instance: InstanceSummary,
+    /// Channel of the instance, such as `cloud`.
+    pub transport: String,
+    /// Quality rating of the number, in the channel's own words.
+    pub quality: Option<Box<str>>,
+    /// Messages that were created on this UTC day, by status.
+    #[schema(value_type = std::collections::BTreeMap<String, u64>)]
+    pub today: Counts,
+    /// Messages without a final status, except those of drafts.
+    pub waiting: u64,
+}
+
+/// A page of instances with their figures.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct CountedInstances {
+    /// The instances, oldest first.
+    pub data: Vec<CountedInstance>,
+    /// Pass this as `cursor` to get the next page.
+    pub next_cursor: Option<String>,
+}
+
+impl crate::page::PageOf for CountedBatches {
+    type Entry = CountedBatch;
+
+    fn into_entries(self) -> (Vec<CountedBatch>, Option<String>) {
+        (self.data, self.next_cursor)
+    }
+}
+
+impl crate::page::PageOf for CountedInstances {
+    type Entry = CountedInstance;
+
+    fn into_entries(self) -> (Vec<CountedInstance>, Option<String>) {
+        (self.data, self.next_cursor)
+    }
+}

@@ -1,0 +1,7 @@
+//! Everything about one person: their messages, their export and their erasure.
+
+mod responses;
+mod routes;
+
+pub use responses::*;
+pub use routes::*;

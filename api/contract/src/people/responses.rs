@@ -1,0 +1,133 @@
+//! Responses about people.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::contacts::Contact;
+use crate::inbound::Inbound;
+use crate::instances::InstanceName;
+use crate::messages::MessageDetail;
+use crate::opt_outs::Suppression;
+use crate::time::ApiTime;
+use crate::words::{Direction, OptOutScope, OptOutSource, RequestKind, Status};
+
+/// A person, under all their addresses.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PersonDetail {
+    /// The address that you asked for, then the phone numbers and user ids that WhatsApp has
+    /// reported together with it.
+    pub addresses: Vec<String>,
+    /// Opt-outs that are in force. The person's and yours are separate entries.
+    pub opt_outs: Vec<Suppression>,
+    /// Instances that may send the person free-form messages now, because the person wrote lately.
+    pub windows: Vec<ReplyWindow>,
+    /// Messages to and from the person, newest first.
+    pub messages: Vec<PersonMessage>,
+    /// Pass this as `cursor` to get older messages.
+    pub next_cursor: Option<String>,
+}
+
+/// The time in which an instance may answer a person.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ReplyWindow {
+    /// Instance to which the person wrote.
+    pub instance: InstanceName,
+    /// Time at which the person last wrote to it.
+    pub last_message_at: ApiTime,
+    /// Time at which the window closes.
+    pub open_until: ApiTime,
+}
+
+/// A message to or from a person.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PersonMessage {
+    /// Id of the message. Its details are at `/messages/{id}` or `/messages/inbound/{id}`.
+    pub id: u64,
+    /// `outbound` for a message to the person, `inbound` for one from them.
+    pub direction: Direction,
+    /// Instance that sends or received the message.
+    pub instance: InstanceName,
+    /// Type of the message, such as `text` or `template`.
+    pub message_type: Box<str>,
+    /// Text of the message. For other types, the caption, title, label or emoji.
+    pub content: Option<Box<str>>,
+    /// Status of an outbound message.
+    pub status: Option<Status>,
+    /// Batch or bulk request to which an outbound message belongs.
+    pub batch_id: Option<u64>,
+    /// Id of your message that an inbound one replies to.
+    pub reply_to: Option<u64>,
+    /// Time at which the message was accepted or received.
+    pub created_at: ApiTime,
+    /// Time at which the person sent an inbound message, in whole seconds.
+    pub written_at: Option<ApiTime>,
+}
+
+/// What an erasure has removed.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Erasure {
+    /// Everything up to this time is erased.
+    pub erased_at: ApiTime,
+    /// Messages to the person.
+    pub outbound: usize,
+    /// Those of them that were waiting.
+    pub cancelled: usize,
+    /// Messages from the person.
+    pub inbound: usize,
+    /// Contacts with their phone number.
+    pub contacts: usize,
+    /// Whether an opt-out is in force. Without one, new messages reach the person.
+    pub opted_out: bool,
+    /// With status 202: the instances and nodes that have not confirmed the erasure yet.
+    pub missing: Vec<String>,
+}
+
+/// All that the account holds about a person.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PersonExport {
+    /// The address that you asked for, and those that WhatsApp has reported together with it.
+    pub addresses: Vec<String>,
+    /// Contacts with their phone number.
+    pub contacts: Vec<Contact>,
+    /// Opt-outs, opt-ins and erasures.
+    pub requests: Vec<PersonRequest>,
+    /// Rows of lists that became no message.
+    pub refused_rows: Vec<PersonRow>,
+    /// Messages from the person, newest first. Their files are at `media.url`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = true)]
+    pub inbound: Vec<Inbound>,
+    /// Messages to each address, newest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = true)]
+    pub outbound: Vec<MessageDetail>,
+}
+
+/// An opt-out, opt-in or erasure.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PersonRequest {
+    /// Phone number or user id.
+    pub address: String,
+    /// `opt_out`, `opt_in` or `erasure`.
+    #[schema(value_type = String)]
+    pub kind: RequestKind,
+    /// The messages that it concerns.
+    pub scope: Option<OptOutScope>,
+    /// Who asked for it.
+    pub source: OptOutSource,
+    /// The reason that you gave.
+    pub reason: Option<String>,
+    /// Time of the request.
+    pub at: ApiTime,
+}
+
+/// A refused row of a list.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct PersonRow {
+    /// Id of the batch.
+    pub batch_id: u64,
+    /// Texts by their column.
+    pub cells: BTreeMap<String, String>,
+}

@@ -1,0 +1,59 @@
+//! Routes for people.
+
+use zajil_model::access::Permission;
+use zajil_model::access::Role::{Admin, Viewer};
+
+use super::{Erasure, PersonDetail, PersonExport};
+use crate::route::Access::KeyOrUser;
+use crate::route::{Grant, about, routes};
+
+routes! {
+    /// Shows a person.
+    ///
+    /// Finds them under every notation of their phone number, and under their user id. For an address
+    /// that you never wrote to or heard from, all lists are empty.
+    GetPerson {
+        get_person: GET "/people/{address}",
+        access: KeyOrUser(Grant::READ, Viewer),
+        path: [address: String = (about::ADDRESS) (example "+966501234567")],
+        query: [
+            country: String = (about::COUNTRY),
+            per_page: u64 = "Messages on a page: 50 by default, at most 200",
+            cursor: String = (about::CURSOR),
+        ],
+        returns: PersonDetail,
+        reference: "People" [200 = "The person, with a page of their messages."],
+    }
+
+    /// Erases a person.
+    ///
+    /// Cancels their waiting messages, and removes their messages, files, contact and rows from all
+    /// responses, reports and webhooks. Totals and opt-outs stay. This cannot be undone.
+    ErasePerson {
+        erase_person: DELETE "/people/{address}",
+        access: KeyOrUser(Grant::CONTACTS.for_all_instances(), Admin),
+        audit: PersonErased,
+        path: [address: String = (about::ADDRESS) (example "+966509876543")],
+        query: [country: String = (about::COUNTRY)],
+        returns: Erasure,
+        reference: "People" [
+            200 = "No node shows the person any more.",
+            202 = "The erasure is stored. The instances and nodes in `missing` have not \
+                confirmed it yet.",
+        ],
+    }
+
+    /// Exports all that the account holds about a person.
+    ///
+    /// An API key needs `manage_contacts` and `read_messages`, for all instances.
+    ExportPerson {
+        export_person: GET "/people/{address}/export",
+        access: KeyOrUser(Grant::CONTACTS.for_all_instances().and(Permission::ReadMessages), Admin),
+        class: NoTimeout,
+        audit: PersonExported,
+        path: [address: String = (about::ADDRESS) (example "+966509876543")],
+        query: [country: String = (about::COUNTRY)],
+        returns: PersonExport,
+        reference: "People" [200 = "The data of the person."],
+    }
+}

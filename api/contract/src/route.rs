@@ -1,0 +1,168 @@
+//! Declaration of a route: where it is, who may call it, and what it takes and returns.
+//!
+//! The router, the checks of permissions and roles, the OpenAPI documents and the calls of the
+//! typed client all follow from this one declaration. [`routes!`] has its syntax.
+
+use http::Method;
+use serde::de::DeserializeOwned;
+use zajil_model::access::{Permission, Role};
+
+use crate::words::AuditAction;
+
+pub(crate) mod about;
+mod call;
+mod declare;
+mod description;
+mod fields;
+
+pub use call::{Call, encoded};
+pub(crate) use declare::routes;
+pub use description::{Content, Description, Parameter, Schemas, Success};
+pub use fields::Fields;
+
+/// Start of the paths of the Integration API.
+pub const INTEGRATION: &str = "/integration/v1";
+
+/// Start of the paths of the Dashboard API.
+pub const DASHBOARD: &str = "/api/v1/dashboard";
+
+/// A type that stands for one route.
+pub trait Route: Send + Sync + 'static {
+    /// The field `data` of a successful response.
+    type Data;
+
+    const INFO: &'static RouteInfo;
+}
+
+/// A route whose response a client reads as JSON.
+pub trait JsonRoute: Route<Data: DeserializeOwned + Send> {}
+
+impl<R: Route<Data: DeserializeOwned + Send>> JsonRoute for R {}
+
+/// A route that writes to the audit log.
+pub trait AuditedRoute: Route {
+    const ACTION: AuditAction;
+}
+
+/// The `Data` of a route whose response has only a message.
+pub type Nothing = ();
+
+/// The `Data` of a route whose response is not in the usual envelope, such as a CSV file.
+#[derive(Debug)]
+pub enum File {}
+
+#[derive(Debug)]
+pub struct RouteInfo {
+    /// The `operationId` in the OpenAPI documents.
+    pub name: &'static str,
+    pub method: Method,
+    /// Path below the root of each API that has the route.
+    pub path: &'static str,
+    pub access: Access,
+    pub class: RouteClass,
+    /// `None` for the operations API, which has no OpenAPI document.
+    pub description: Option<Description>,
+}
+
+/// Who may call a route. This also decides which APIs have it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Access {
+    /// An API key in the Integration API.
+    Key(Grant),
+    /// In the Dashboard API, the operator, or a user with at least this role. A viewer reads, a
+    /// sender also writes to people, and an admin manages the account. Reading keys, webhooks and a
+    /// pairing code is for admins, because they give or reveal access.
+    User(Role),
+    /// Both of the above.
+    KeyOrUser(Grant, Role),
+    /// Anybody, in the Dashboard API.
+    Login,
+    /// The operator's token, in the operations API.
+    Operator,
+    /// Anybody who reaches the operations API, such as a health check.
+    Probe,
+}
+
+/// Permissions that an API key needs for a route.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Grant {
+    /// The key needs one of these. An empty list allows every key.
+    pub any_of: &'static [Permission],
+    /// The key needs this one, too.
+    pub also: Option<Permission>,
+    /// Whether the route concerns all instances, and so refuses keys that are limited to some.
+    pub all_instances: bool,
+}
+
+/// Time limit of the requests of a route, and their treatment under overload.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum RouteClass {
+    /// A request ends after `api.request_timeout`.
+    #[default]
+    Ordinary,
+    /// Like `Ordinary`, for requests that accept messages for sending. Under overload, the engine
+    /// refuses these requests first.
+    AcceptsMessages,
+    /// Requests have no time limit, because their duration depends on the amount of data. Uploads
+    /// still need a minimum rate.
+    NoTimeout,
+}
+
+impl Access {
+    /// Returns the start of the route's path in each API that has it.
+    pub const fn roots(self) -> &'static [&'static str] {
+        match self {
+            Self::Key(_) => &[INTEGRATION],
+            Self::User(_) | Self::Login => &[DASHBOARD],
+            Self::KeyOrUser(..) => &[INTEGRATION, DASHBOARD],
+            Self::Operator | Self::Probe => &[""],
+        }
+    }
+
+    /// Returns `None` if no API key can call the route.
+    pub const fn grant(self) -> Option<Grant> {
+        match self {
+            Self::Key(grant) | Self::KeyOrUser(grant, _) => Some(grant),
+            Self::User(_) | Self::Login | Self::Operator | Self::Probe => None,
+        }
+    }
+
+    /// Returns the lowest role, or `None` if the route needs no session.
+    pub const fn role(self) -> Option<Role> {
+        match self {
+            Self::User(role) | Self::KeyOrUser(_, role) => Some(role),
+            Self::Key(_) | Self::Login | Self::Operator | Self::Probe => None,
+        }
+    }
+}
+
+impl Grant {
+    pub const ANY_KEY: Self = Self::any_of(&[]);
+    pub const SEND: Self = Self::any_of(&[Permission::SendMessage]);
+    pub const READ: Self = Self::any_of(&[Permission::ReadMessages]);
+    pub const SEND_OR_READ: Self =
+        Self::any_of(&[Permission::SendMessage, Permission::ReadMessages]);
+    pub const INSTANCES: Self = Self::any_of(&[Permission::ManageInstances]);
+    pub const CONTACTS: Self = Self::any_of(&[Permission::ManageContacts]);
+    pub const TEMPLATES: Self = Self::any_of(&[Permission::ManageTemplates]);
+    /// A webhook can get the events of all instances.
+    pub const WEBHOOKS: Self = Self::any_of(&[Permission::ManageWebhooks]).for_all_instances();
+
+    const fn any_of(any_of: &'static [Permission]) -> Self {
+        Self {
+            any_of,
+            also: None,
+            all_instances: false,
+        }
+    }
+
+    pub(crate) const fn for_all_instances(mut self) -> Self {
+        self.all_instances = true;
+        self
+    }
+
+    pub(crate) const fn and(mut self, also: Permission) -> Self {
+        self.also = Some(also);
+        self
+    }
+}

@@ -1,0 +1,128 @@
+//! The parts of a route's declaration that only the OpenAPI documents need.
+
+use std::borrow::Cow;
+
+use utoipa::openapi::{Ref, RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+use crate::envelope::Data;
+
+/// Named schemas, to which others refer.
+pub type Schemas = Vec<(String, RefOr<Schema>)>;
+
+#[derive(Debug)]
+pub struct Description {
+    /// Lines of the comment. The first paragraph is the summary.
+    pub lines: &'static [&'static str],
+    pub tag: &'static str,
+    pub path: &'static [Parameter],
+    pub query: &'static [Parameter],
+    /// The forms that the body may have. Empty if the route takes none.
+    pub body: &'static [Content],
+    pub about_body: Option<&'static str>,
+    pub successes: &'static [Success],
+    /// Whether a repetition of a POST changes nothing, so that it needs no `Idempotency-Key`.
+    pub is_repeatable: bool,
+}
+
+/// A parameter of the path or the query.
+#[derive(Debug)]
+pub struct Parameter {
+    pub name: &'static str,
+    pub about: &'static str,
+    pub schema: fn() -> RefOr<Schema>,
+    /// A value that works on a new node.
+    pub example: Option<&'static str>,
+    /// Whether a query must have it. A path always has its parameters.
+    pub is_required: bool,
+}
+
+/// A status of a successful response.
+#[derive(Debug)]
+pub struct Success {
+    pub status: u16,
+    pub about: &'static str,
+    pub content: Content,
+}
+
+/// A body of a request or a response.
+#[derive(Debug)]
+pub struct Content {
+    pub media_type: &'static str,
+    /// Returns the schema or a reference, and adds the schemas to which it refers.
+    pub schema: fn(&mut Schemas) -> RefOr<Schema>,
+    /// A body that works on a new node, if the schema has no example.
+    pub example: Option<&'static str>,
+}
+
+impl Parameter {
+    pub(crate) const fn of<T: PartialSchema>(name: &'static str, about: &'static str) -> Self {
+        Self {
+            name,
+            about,
+            schema: T::schema,
+            example: None,
+            is_required: false,
+        }
+    }
+
+    pub(crate) const fn example(mut self, example: &'static str) -> Self {
+        self.example = Some(example);
+        self
+    }
+
+    pub(crate) const fn required(mut self) -> Self {
+        self.is_required = true;
+        self
+    }
+}
+
+impl Content {
+    pub const JSON: &str = "application/json";
+
+    pub const fn json<T: ToSchema>() -> Self {
+        Self::new(Self::JSON, |schemas| refer::<T>(T::name(), schemas))
+    }
+
+    /// A successful response whose `data` is a `T`.
+    pub(crate) const fn data<T: ToSchema>() -> Self {
+        Self::new(Self::JSON, |schemas| {
+            refer::<Data<T>>(format!("Data_{}", T::name()).into(), schemas)
+        })
+    }
+
+    /// Like [`data`](Self::data), for a list or a page `L` of `T`.
+    pub(crate) const fn data_of_many<L: ToSchema, T: ToSchema>() -> Self {
+        Self::new(Self::JSON, |schemas| {
+            let name = format!("Data_{}_{}", L::name(), T::name());
+            refer::<Data<L>>(name.into(), schemas)
+        })
+    }
+
+    pub(crate) const fn form<T: ToSchema>() -> Self {
+        Self::new("multipart/form-data", Self::json::<T>().schema)
+    }
+
+    pub(crate) const fn file(media_type: &'static str) -> Self {
+        Self::new(media_type, |_| String::schema())
+    }
+
+    pub(crate) const fn example(mut self, example: &'static str) -> Self {
+        self.example = Some(example);
+        self
+    }
+
+    const fn new(media_type: &'static str, schema: fn(&mut Schemas) -> RefOr<Schema>) -> Self {
+        Self {
+            media_type,
+            schema,
+            example: None,
+        }
+    }
+}
+
+fn refer<T: ToSchema>(name: Cow<'static, str>, schemas: &mut Schemas) -> RefOr<Schema> {
+    schemas.push((name.to_string(), T::schema()));
+    T::schemas(schemas);
+    Ref::from_schema_name(name).into()
+}

@@ -1,0 +1,64 @@
+//! A JSON object of a request, as a client writes it.
+
+use std::fmt;
+use std::marker::PhantomData;
+
+use serde::{Serialize, Serializer};
+use serde_json::{Map, Value};
+
+/// An object that the node reads as a `T`. `T::fields()` creates it, and each field has a method.
+///
+/// The compiler checks the names of the fields, and the node checks their values. So a client can
+/// pass on what a person has typed, and gets all errors at once. `None` becomes `null`.
+#[must_use]
+pub struct Fields<T>(Map<String, Value>, PhantomData<fn() -> T>);
+
+impl<T> Fields<T> {
+    pub(crate) fn new() -> Self {
+        Self(Map::new(), PhantomData)
+    }
+
+    pub(crate) fn with(mut self, name: &str, value: impl Serialize) -> Self {
+        self.0.insert(name.to_owned(), to_value(value));
+        self
+    }
+
+    /// Calls `set` if there is a value. For updates, in which `null` would clear the field.
+    pub fn given<V>(self, value: Option<V>, set: impl FnOnce(Self, V) -> Self) -> Self {
+        match value {
+            Some(value) => set(self, value),
+            None => self,
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn into_json(self) -> String {
+        Value::Object(self.0).to_string()
+    }
+}
+
+impl<T> Clone for Fields<T> {
+    fn clone(&self) -> Self {
+        Self(self.0.clone(), PhantomData)
+    }
+}
+
+/// Shows only the names, because values may be secret.
+impl<T> fmt::Debug for Fields<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_list().entries(self.0.keys()).finish()
+    }
+}
+
+impl<T> Serialize for Fields<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.0.serialize(serializer)
+    }
+}
+
+pub(super) fn to_value(value: impl Serialize) -> Value {
+    serde_json::to_value(value).expect("the keys of maps in requests are texts")
+}

@@ -1,0 +1,17 @@
+//! Requests that send messages.
+
+mod bulk;
+mod interactive;
+pub(crate) mod options;
+mod requests;
+mod responses;
+mod routes;
+mod values;
+
+pub use bulk::*;
+pub use interactive::*;
+pub use options::*;
+pub use requests::*;
+pub use responses::*;
+pub use routes::*;
+pub use values::*;

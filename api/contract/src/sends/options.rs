@@ -1,0 +1,142 @@
+//! The options that all requests to send a message have, declared once.
+
+use zajil_model::id::ContactId;
+use zajil_model::message::{Lane, OnAmbiguous, Purpose};
+use zajil_model::phone::Country;
+use zajil_model::time::Timestamp;
+
+use super::{ClientRef, ReplyTo, Ttl};
+use crate::validate::values::{IdOrName, WrittenAddress};
+
+/// Defines a request to send a message: its own fields, and the options.
+///
+/// Every such request has `send_at`, `ttl`, `on_ambiguous` and `purpose`. A request for one message
+/// has the groups `sender`, `recipient`, `quote` and `reference` as well. Others name their groups
+/// after `with`.
+macro_rules! send_request {
+    ($(#[$about:meta])* pub struct $name:ident { $($own:tt)* }) => {
+        $crate::sends::options::send_request! {
+            with sender recipient quote reference;
+            $(#[$about])* pub struct $name { $($own)* }
+        }
+    };
+    (
+        with $($group:ident)+;
+        $(#[$about:meta])* pub struct $name:ident $(<$body:lifetime>)? { $($own:tt)* }
+    ) => {
+        $crate::sends::options::send_request! {
+            @add [$($group)+] [$(#[$about])*] $name [$($body)?] [$($own)*] []
+        }
+    };
+    (@add [sender $($rest:ident)*] $about:tt $name:ident $body:tt [$($fields:tt)*] [$($taken:ident)*]) => {
+        $crate::sends::options::send_request! {
+            @add [$($rest)*] $about $name $body [
+                /// Id or name of the instance that sends the message.
+                #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+                instance: $crate::validate::values::IdOrName,
+                $($fields)*
+                /// `normal` (default) or `high`.
+                #[schema(value_type = Option<String>, format = "Priority", example = "normal")]
+                priority: Option<zajil_model::message::Lane>,
+            ] [$($taken)* instance priority]
+        }
+    };
+    (@add [recipient $($rest:ident)*] $about:tt $name:ident $body:tt [$($fields:tt)*] [$($taken:ident)*]) => {
+        $crate::sends::options::send_request! {
+            @add [$($rest)*] $about $name $body [
+                /// Phone number, user id or group. Set either `recipient` or `contact_id`.
+                #[schema(value_type = Option<String>, example = "+966501234567")]
+                recipient: Option<$crate::validate::values::WrittenAddress>,
+                /// Country (ISO 3166) of a `recipient` without a country code. Default: the
+                /// account's country.
+                #[schema(value_type = Option<String>, example = "SA")]
+                country: Option<zajil_model::phone::Country>,
+                /// Id of a contact to send to.
+                #[schema(value_type = Option<u64>)]
+                contact_id: Option<zajil_model::id::ContactId>,
+                $($fields)*
+            ] [$($taken)* recipient country contact_id]
+        }
+    };
+    (@add [quote $($rest:ident)*] $about:tt $name:ident $body:tt [$($fields:tt)*] [$($taken:ident)*]) => {
+        $crate::sends::options::send_request! {
+            @add [$($rest)*] $about $name $body [
+                $($fields)*
+                /// The `message_key` of the message to quote, or the `id` in it.
+                #[schema(value_type = Option<String>)]
+                reply_to: Option<$crate::sends::ReplyTo>,
+            ] [$($taken)* reply_to]
+        }
+    };
+    (@add [reference $($rest:ident)*] $about:tt $name:ident $body:tt [$($fields:tt)*] [$($taken:ident)*]) => {
+        $crate::sends::options::send_request! {
+            @add [$($rest)*] $about $name $body [
+                $($fields)*
+                /// Your reference for this message. Returned in every response about it.
+                #[schema(value_type = Option<String>, max_length = 128)]
+                client_ref: Option<$crate::sends::ClientRef>,
+            ] [$($taken)* client_ref]
+        }
+    };
+    (@add [] [$(#[$about:meta])*] $name:ident [$($body:lifetime)?] [$($fields:tt)*] [$($taken:ident)*]) => {
+        $crate::validate::typed::request_body! {
+            #[derive(utoipa::ToSchema)]
+            $(#[$about])*
+            pub struct $name $(<$body>)? {
+                $($fields)*
+                /// Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.
+                #[schema(value_type = Option<String>, format = DateTime)]
+                send_at: Option<zajil_model::time::Timestamp>,
+                /// Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.
+                #[schema(value_type = Option<u32>, minimum = 60, maximum = 604_800, example = 86_400)]
+                ttl: Option<$crate::sends::Ttl>,
+                /// What to do when the outcome of a send is unknown: `unknown` stops, `resend`
+                /// sends again and may duplicate.
+                #[schema(value_type = Option<String>, format = "OnAmbiguous", example = "unknown")]
+                on_ambiguous: Option<zajil_model::message::OnAmbiguous>,
+                /// What the message is for: `service` (default) or `marketing`, which recipients
+                /// can opt out of. A marketing template is always `marketing`.
+                #[schema(value_type = Option<String>, format = "Purpose", example = "service")]
+                purpose: Option<zajil_model::message::Purpose>,
+            }
+        }
+
+        impl $(<$body>)? $crate::sends::SendBody for $name $(<$body>)? {
+            fn take_options(&mut self) -> $crate::sends::SendOptions {
+                let mut options = $crate::sends::SendOptions {
+                    send_at: self.send_at,
+                    ttl: self.ttl,
+                    on_ambiguous: self.on_ambiguous,
+                    purpose: self.purpose,
+                    ..Default::default()
+                };
+                $(std::mem::swap(&mut options.$taken, &mut self.$taken);)*
+                options
+            }
+        }
+    };
+}
+
+pub(crate) use send_request;
+
+/// Body of a request to send a message.
+pub trait SendBody {
+    /// Moves the options out of the body.
+    fn take_options(&mut self) -> SendOptions;
+}
+
+/// The options of a send. Those that its request does not have are empty.
+#[derive(Debug, Default)]
+pub struct SendOptions {
+    pub instance: IdOrName,
+    pub recipient: Option<WrittenAddress>,
+    pub country: Option<Country>,
+    pub contact_id: Option<ContactId>,
+    pub priority: Option<Lane>,
+    pub send_at: Option<Timestamp>,
+    pub ttl: Option<Ttl>,
+    pub on_ambiguous: Option<OnAmbiguous>,
+    pub purpose: Option<Purpose>,
+    pub reply_to: Option<ReplyTo>,
+    pub client_ref: Option<ClientRef>,
+}

@@ -1,0 +1,124 @@
+//! Value types for the fields of requests that send messages. Each type checks its input.
+
+use zajil_model::id::{ContactId, TemplateId};
+use zajil_model::message::{Lane, OnAmbiguous, Purpose, limits};
+
+use crate::json::JsonValue;
+use crate::validate::typed::FromValue;
+use crate::validate::{FieldError, field};
+use crate::words;
+
+pub const PRIORITIES: &[(&str, Lane)] = &[("high", Lane::High), ("normal", Lane::Normal)];
+
+pub const PURPOSES: &[(&str, Purpose)] = &[
+    ("marketing", Purpose::Marketing),
+    ("service", Purpose::Service),
+];
+
+/// Time to live in seconds.
+#[derive(Clone, Copy, Debug)]
+pub struct Ttl(pub u32);
+
+/// Text of a message.
+#[derive(Debug)]
+pub struct Content(pub String);
+
+/// Values by the names of the variables.
+#[derive(Clone, Debug, Default)]
+pub struct Parameters(pub Vec<(String, String)>);
+
+/// Id of the message to quote: written as its `message_key`, or as the `id` in it.
+#[derive(Debug)]
+pub struct ReplyTo(pub Box<str>);
+
+#[derive(Debug)]
+pub struct ClientRef(pub Box<str>);
+
+impl FromValue for Ttl {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let bounds = (
+            limits::MIN_TTL_SECONDS.into(),
+            limits::MAX_TTL_SECONDS.into(),
+        );
+        let seconds = field::whole(bounds.0, bounds.1)(value)?;
+        Ok(Self(u32::try_from(seconds).unwrap_or_default()))
+    }
+}
+
+impl FromValue for Content {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let text = field::text(0, limits::MAX_CONTENT)(value)?;
+        if text.is_empty() {
+            return Err("is required.".into());
+        }
+        Ok(Self(text))
+    }
+}
+
+impl FromValue for Parameters {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::pairs(value).map(Self)
+    }
+}
+
+impl FromValue for ReplyTo {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let id = match value {
+            JsonValue::Object(members) => {
+                let id = members.into_iter().find(|(name, _)| name == "id");
+                let id = id.ok_or("must have a member id, as every message_key has.")?;
+                field::any_text(id.1)?
+            }
+            other => field::any_text(other)?,
+        };
+        let most = limits::MAX_KEY_ID;
+        if (1..=most).contains(&id.len()) {
+            Ok(Self(id.into()))
+        } else {
+            Err(format!("must have 1 to {most} characters.").into())
+        }
+    }
+}
+
+impl FromValue for ClientRef {
+    const KEEPS_EMPTY: bool = true;
+
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let value = match value {
+            JsonValue::Whole(number) => JsonValue::Text(number.to_string().into()),
+            other => other,
+        };
+        let text = field::text(0, limits::MAX_CLIENT_REF)(value)?;
+        Ok(Self(text.into_boxed_str()))
+    }
+}
+
+impl FromValue for ContactId {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::id(value)
+    }
+}
+
+impl FromValue for TemplateId {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::id(value)
+    }
+}
+
+impl FromValue for Lane {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(PRIORITIES)(value)
+    }
+}
+
+impl FromValue for OnAmbiguous {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(words::OnAmbiguous::CHOICES)(value)
+    }
+}
+
+impl FromValue for Purpose {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        field::choice(PURPOSES)(value)
+    }
+}

@@ -1,0 +1,70 @@
+//! Numbers of messages by status.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use zajil_model::access::Role::Viewer;
+
+use crate::instances::InstanceName;
+use crate::route::Access::KeyOrUser;
+use crate::route::{Grant, about, routes};
+use crate::time::ApiDay;
+use crate::words::Status;
+
+routes! {
+    /// Counts messages by status, for one instance or all.
+    GetStats {
+        get_stats: GET "/stats",
+        access: KeyOrUser(Grant::READ, Viewer),
+        query: [
+            instance: String = (about::ONE_INSTANCE),
+            from: ApiDay = "Created on this UTC day or later",
+            to: ApiDay = "Created before this UTC day",
+        ],
+        returns: Stats,
+        reference: "General" [200 = "The exact numbers."],
+    }
+}
+
+/// Number of messages with each status.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Counts(pub BTreeMap<Status, u64>);
+
+impl Counts {
+    pub fn of(&self, status: &Status) -> u64 {
+        self.0.get(status).copied().unwrap_or(0)
+    }
+
+    pub fn total(&self) -> u64 {
+        self.0.values().sum()
+    }
+}
+
+/// Numbers of messages by status.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Stats {
+    /// Number of all messages.
+    pub total: u64,
+    /// Number of messages with each status.
+    #[schema(value_type = BTreeMap<String, u64>)]
+    pub by_status: Counts,
+    /// Messages of batches that have not started. They count as `pending`.
+    pub draft: u64,
+    /// The same numbers for each instance that has messages.
+    pub instances: Vec<InstanceStats>,
+}
+
+/// Numbers of messages of one instance.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct InstanceStats {
+    /// The instance.
+    pub instance: InstanceName,
+    /// Number of all messages.
+    pub total: u64,
+    /// Number of messages with each status.
+    #[schema(value_type = BTreeMap<String, u64>)]
+    pub by_status: Counts,
+    /// Messages of batches that have not started. They count as `pending`.
+    pub draft: u64,
+}

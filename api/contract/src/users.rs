@@ -1,0 +1,9 @@
+//! Users and their sessions.
+
+mod requests;
+mod responses;
+mod routes;
+
+pub use requests::*;
+pub use responses::*;
+pub use routes::*;

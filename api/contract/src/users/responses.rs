@@ -1,0 +1,68 @@
+//! Responses about users and sessions.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::time::ApiTime;
+use crate::words::Role;
+
+/// A new session.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct Session {
+    /// Send this with further requests, as `Authorization: Bearer TOKEN`.
+    pub token: String,
+    /// Time at which the session ends.
+    pub expires_at: ApiTime,
+    /// The user who signed in.
+    pub user: UserSummary,
+}
+
+/// The signed-in user.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct SignedIn {
+    /// `null` for an operator.
+    pub user: Option<UserSummary>,
+    /// Id of the account.
+    pub account_id: u64,
+    /// What the caller may do. An operator counts as `admin`.
+    pub role: Role,
+    /// Whether the caller may see the cluster.
+    pub operator: bool,
+    /// Time of the node.
+    pub now: ApiTime,
+    /// Time at which the session ends. `null` for an operator.
+    pub expires_at: Option<ApiTime>,
+}
+
+/// A person who signs in.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct AccountUser {
+    /// Id of the user.
+    pub id: u64,
+    /// Id of the account.
+    pub account_id: u64,
+    /// Email address with which the user signs in.
+    pub email: String,
+    /// Name of the user.
+    pub name: String,
+    /// What the user may do.
+    pub role: Role,
+    /// Whether the user cannot sign in.
+    pub disabled: bool,
+    /// Whether the user may see the cluster.
+    pub operator: bool,
+    /// Time at which the user was created.
+    pub created_at: ApiTime,
+}
+
+/// A user.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+#[schema(as = Person)]
+pub struct UserSummary {
+    /// Id of the user.
+    pub id: u64,
+    /// Name of the user.
+    pub name: String,
+    /// Email address of the user.
+    pub email: String,
+}

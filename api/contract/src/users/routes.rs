@@ -1,0 +1,93 @@
+//! Routes for users and sessions.
+
+use zajil_model::access::Role::{Admin, Viewer};
+
+use super::{AccountUser, Credentials, NewUser, PasswordChange, Session, SignedIn, UserChange};
+use crate::route::Access::{self, User};
+use crate::route::{Nothing, routes};
+
+routes! {
+    /// Signs a user in.
+    ///
+    /// After a wrong password, the next attempt must wait longer.
+    Login {
+        login: POST "/auth/login",
+        access: Access::Login,
+        audit: UserLogin,
+        body: Credentials,
+        returns: Session,
+        reference: "Session" [200 = "The new session."],
+    }
+
+    /// Changes your password.
+    ///
+    /// All your sessions end. The response has a new one.
+    ChangePassword {
+        change_password: POST "/auth/password",
+        access: User(Viewer),
+        audit: UserPasswordChanged,
+        body: PasswordChange,
+        returns: Session,
+        reference: "Session" [200 = "The new session."],
+    }
+
+    /// Signs the user out and ends the session.
+    Logout {
+        logout: POST "/auth/logout",
+        access: User(Viewer),
+        audit: UserLogout,
+        returns: Nothing,
+        reference: "Session" [200 = "The token is no longer valid."],
+    }
+
+    /// Shows the signed-in user.
+    GetSignedIn {
+        get_signed_in: GET "/auth/me",
+        access: User(Viewer),
+        returns: SignedIn,
+        reference: "Session" [200 = "The signed-in user."],
+    }
+
+    /// Lists the users of the account, oldest first.
+    ListUsers {
+        list_users: GET "/users",
+        access: User(Admin),
+        returns: Vec<AccountUser>,
+        reference: "Users" [200 = "All users."],
+    }
+
+    /// Creates a user.
+    CreateUser {
+        create_user: POST "/users",
+        access: User(Admin),
+        audit: UserCreated,
+        body: NewUser,
+        returns: AccountUser,
+        reference: "Users" [201 = "The new user."],
+    }
+
+    /// Changes or disables a user, or resets their password.
+    ///
+    /// Of yourself, you can change only the name here.
+    UpdateUser {
+        update_user: PATCH "/users/{id}",
+        access: User(Admin),
+        audit: UserUpdated,
+        path: [id: u64 = "The id of the user"],
+        body: UserChange,
+        returns: AccountUser,
+        reference: "Users" [200 = "The user."],
+    }
+
+    /// Removes a user, and ends their sessions.
+    ///
+    /// API keys that they have created stay valid. `warnings` names them.
+    DeleteUser {
+        delete_user: DELETE "/users/{id}",
+        access: User(Admin),
+        audit: UserRemoved,
+        path: [id: u64 = "The id of the user"],
+        returns: Nothing,
+        reference: "Users" [200 = "The user is removed."],
+    }
+}

@@ -1,0 +1,320 @@
+//! Validation of request bodies and queries, which reports all invalid fields at once.
+//!
+//! An [`ObjectReader`] takes the fields out of an object one by one and checks them with the
+//! parsers in [`field`]. A [`ValidationReport`] collects the errors by path, such as
+//! `messages.3.recipient`. The fields that remain are reported as ignored.
+
+use std::borrow::Cow;
+use std::cell::RefCell;
+
+use zajil_lists::is_time_of_sending;
+
+use crate::json::{self, JsonValue, Member};
+
+pub mod field;
+mod report;
+pub mod short_list;
+pub mod typed;
+pub mod unread;
+pub mod values;
+
+pub use report::{FieldErrors, FieldPath, ValidationReport};
+
+/// Fields of other WhatsApp APIs that change what is sent. They are refused because a message
+/// without their effect would be wrong.
+const UNSUPPORTED_FIELDS: [&str; 5] = [
+    "quoted",
+    "delay",
+    "mentioned",
+    "mentions_everyone",
+    "link_preview",
+];
+
+/// Error as the end of a sentence that begins with the field, such as "must be a string."
+pub type FieldError = Cow<'static, str>;
+
+/// Why a request is refused before anything is looked up.
+#[derive(Debug)]
+pub enum InvalidRequest {
+    /// The body is not JSON, for this reason.
+    Json(String),
+    Fields(FieldErrors),
+}
+
+/// Fields of an object that were not read yet.
+#[derive(Debug)]
+pub struct ObjectReader<'r, 'a> {
+    members: Vec<Member<'a>>,
+    path: FieldPath<'r>,
+    report: &'r RefCell<ValidationReport>,
+}
+
+impl<'r, 'a> ObjectReader<'r, 'a> {
+    /// If the value is not an object, reports an error and reads it as an empty object.
+    pub fn new(
+        value: JsonValue<'a>,
+        path: FieldPath<'r>,
+        report: &'r RefCell<ValidationReport>,
+    ) -> Self {
+        let members = match value.or_empty_object() {
+            JsonValue::Object(members) => members,
+            other => {
+                let error = format!("must be an object, not {}.", other.kind());
+                report.borrow_mut().add_error(path, error);
+                Vec::new()
+            }
+        };
+        Self {
+            members,
+            path,
+            report,
+        }
+    }
+
+    /// Removes a field and returns its value, or `None` if it is absent.
+    fn take_member(&mut self, name: &str) -> Option<JsonValue<'a>> {
+        let at = self.members.iter().position(|(member, _)| member == name)?;
+        Some(self.members.swap_remove(at).1)
+    }
+
+    /// Removes a field and returns its value, or `None` if it is absent or blank.
+    pub fn take(&mut self, name: &str) -> Option<JsonValue<'a>> {
+        self.take_member(name).filter(|value| !value.is_blank())
+    }
+
+    /// Whether a field is present and not blank.
+    pub fn has(&self, name: &str) -> bool {
+        self.members
+            .iter()
+            .any(|(member, value)| member == name && !value.is_blank())
+    }
+
+    /// Reads a field that may be absent or null. `parse` decides about an empty text: an empty secret,
+    /// for example, must not leave the old one in use.
+    pub fn optional<T>(
+        &mut self,
+        name: &str,
+        parse: impl FnOnce(JsonValue<'a>) -> Result<T, FieldError>,
+    ) -> Option<T> {
+        let value = self.take_member(name)?.present()?;
+        parse(value).map_err(|error| self.error(name, error)).ok()
+    }
+
+    pub fn required<T>(
+        &mut self,
+        name: &str,
+        parse: impl FnOnce(JsonValue<'a>) -> Result<T, FieldError>,
+    ) -> Option<T> {
+        match self.take(name) {
+            Some(value) => parse(value).map_err(|error| self.error(name, error)).ok(),
+            None => {
+                self.error(name, "is required.");
+                None
+            }
+        }
+    }
+
+    /// Reads an object with `read`. Returns `None` if it is absent or not an object.
+    pub fn nested<T>(
+        &mut self,
+        name: &str,
+        read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
+    ) -> Option<T> {
+        let value = self.take(name)?.or_empty_object();
+        if !matches!(value, JsonValue::Object(_)) {
+            self.error(name, "must be an object.");
+            return None;
+        }
+        let mut form = ObjectReader::new(value, FieldPath::Member(&self.path, name), self.report);
+        let result = read(&mut form);
+        form.finish();
+        Some(result)
+    }
+
+    /// Reads each item of an array with `read`. Returns `None` if the array is absent or invalid.
+    pub fn items<T>(
+        &mut self,
+        name: &str,
+        mut read: impl FnMut(JsonValue<'a>, FieldPath<'_>, &RefCell<ValidationReport>) -> Option<T>,
+    ) -> Option<Vec<Option<T>>> {
+        let items = crate::validate::field::list(self.take(name)?);
+        let items = items.map_err(|error| self.error(name, error)).ok()?;
+        let path = FieldPath::Member(&self.path, name);
+        let read_one = |(index, item)| read(item, FieldPath::Item(&path, index), self.report);
+        Some(items.into_iter().enumerate().map(read_one).collect())
+    }
+
+    pub fn error(&self, name: &str, error: impl Into<FieldError>) {
+        self.report
+            .borrow_mut()
+            .add_error(FieldPath::Member(&self.path, name), error);
+    }
+
+    pub fn reject_unsupported(&mut self) {
+        if self.members.is_empty() {
+            return;
+        }
+        for name in UNSUPPORTED_FIELDS {
+            if self
+                .take(name)
+                .is_some_and(|it| it != JsonValue::List(Vec::new()))
+            {
+                self.error(name, "is not supported yet.");
+            }
+        }
+    }
+
+    /// Refuses fields such as `sendAt`, which are meant as the time of sending. `name` is the right
+    /// name of this field. If a wrong name were ignored, the message would be sent at once.
+    pub fn refuse_other_times(&mut self, name: &str) {
+        let is_other = |(member, value): &Member<'_>| {
+            member != name && !value.is_blank() && is_time_of_sending(member)
+        };
+        if self.members.is_empty() {
+            return;
+        }
+        let times: Vec<_> = self.members.extract_if(.., |one| is_other(one)).collect();
+        for (other, _) in times {
+            self.error(
+                &other,
+                format!("is not known: the time of sending is {name}."),
+            );
+        }
+    }
+
+    /// Refuses the remaining fields for which `meant` names another.
+    pub fn refuse_similar(&mut self, meant: impl Fn(&str) -> Option<&'static str>) {
+        for (name, value) in std::mem::take(&mut self.members) {
+            match meant(&name).filter(|_| !value.is_blank()) {
+                Some(right) => self.error(
+                    &name,
+                    format!("is not known: the field for this is {right}."),
+                ),
+                None => self.members.push((name, value)),
+            }
+        }
+    }
+
+    /// Refuses the remaining fields, where ignoring one would do harm.
+    pub fn refuse_others(&mut self, error: &'static str) {
+        for (name, _) in std::mem::take(&mut self.members) {
+            self.error(&name, error);
+        }
+    }
+
+    /// Reports the remaining fields as ignored.
+    pub fn finish(self) {
+        for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
+            self.report
+                .borrow_mut()
+                .add_ignored(FieldPath::Member(&self.path, name));
+        }
+    }
+
+    /// Refuses the remaining parameters of a query.
+    fn finish_strict(self) {
+        for (name, _) in self.members.iter().filter(|(_, value)| !value.is_blank()) {
+            self.report.borrow_mut().add_error(
+                FieldPath::Member(&self.path, name),
+                "is not a known filter.",
+            );
+        }
+    }
+}
+
+/// Reads a JSON body with `read`. Returns its result, and a report that may contain errors.
+pub fn body<'a, T>(
+    bytes: &'a [u8],
+    read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
+) -> Result<(T, ValidationReport), InvalidRequest> {
+    let value = json::parse(bytes).map_err(InvalidRequest::Json)?;
+    let report = RefCell::new(ValidationReport::default());
+    let mut form = ObjectReader::new(value, FieldPath::Root, &report);
+    let result = read(&mut form);
+    form.finish();
+    Ok((result, report.into_inner()))
+}
+
+/// Reads the parameters of a query with `read`. Unknown ones are errors, and empty ones absent.
+pub fn parameters<T>(
+    pairs: Vec<(String, String)>,
+    read: impl FnOnce(&mut ObjectReader<'_, '_>) -> T,
+) -> Result<T, InvalidRequest> {
+    let members = pairs.into_iter().map(|(name, text)| {
+        let value = (!text.is_empty()).then(|| JsonValue::Text(text.into()));
+        (name.into(), value.unwrap_or(JsonValue::Null))
+    });
+    let report = RefCell::new(ValidationReport::default());
+    let mut form = ObjectReader {
+        members: members.collect(),
+        path: FieldPath::Root,
+        report: &report,
+    };
+    let result = read(&mut form);
+    form.finish_strict();
+    report.into_inner().into_warnings().map(|_| result)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn all_errors_are_reported_with_their_path() {
+        let bytes = br#"{"name":7,"sections":[{"title":"a"},{"title":null},5],"delay":3}"#;
+
+        let (_, report) = body(bytes, |form| {
+            form.required("name", field::text(1, 10));
+            form.required("instance", field::text(1, 10));
+            form.items("sections", |value, path, report| {
+                let mut form = ObjectReader::new(value, path, report);
+                form.required("title", field::text(1, 5))
+            });
+            form.reject_unsupported();
+        })
+        .unwrap();
+
+        let errors = report.field_errors();
+        let paths: Vec<&str> = errors.keys().map(String::as_str).collect();
+        let expected = [
+            "delay",
+            "instance",
+            "name",
+            "sections.1.title",
+            "sections.2",
+            "sections.2.title",
+        ];
+        assert_eq!(paths, expected);
+        assert_eq!(errors["name"], ["The name field must be a string."]);
+    }
+
+    #[test]
+    fn unknown_fields_are_ignored_and_null_is_absent() {
+        let (name, report) = body(br#"{"sendAt":"x","name":null}"#, |form| {
+            form.optional("name", field::text(1, 3))
+        })
+        .unwrap();
+
+        assert_eq!(name, None);
+        assert_eq!(report.into_warnings().unwrap(), ["ignored: sendAt"]);
+    }
+
+    #[test]
+    fn unknown_filters_are_refused() {
+        let pairs = [("stauts", "sent"), ("page", "2")];
+        let pairs = pairs
+            .map(|(name, text)| (name.into(), text.into()))
+            .to_vec();
+
+        let error =
+            parameters(pairs, |form| form.optional("page", field::whole(1, 9))).unwrap_err();
+
+        let InvalidRequest::Fields(errors) = error else {
+            panic!("a validation error")
+        };
+        assert_eq!(
+            errors["stauts"],
+            ["The stauts field is not a known filter."]
+        );
+    }
+}

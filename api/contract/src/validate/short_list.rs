@@ -1,0 +1,33 @@
+//! Lists of values in request bodies, with a limit for their length.
+
+use crate::json::JsonValue;
+use crate::validate::typed::{FromMember, FromValue, from_parts, read_values};
+use crate::validate::{FieldError, ObjectReader};
+
+/// Maximum number of items. Instances are looked up one by one, and an account rarely has more than
+/// 1,000.
+pub const MAX_ITEMS: usize = 1_000;
+
+/// A list of at most [`MAX_ITEMS`] values.
+#[derive(Debug)]
+pub struct ShortList<T>(pub Vec<T>);
+
+impl<T> Default for ShortList<T> {
+    fn default() -> Self {
+        Self(Vec::new())
+    }
+}
+
+impl<T: FromValue> FromMember for Option<ShortList<T>> {
+    fn from_member(value: Option<JsonValue<'_>>) -> Result<Self, FieldError> {
+        from_parts(value)
+    }
+
+    fn take(form: &mut ObjectReader<'_, '_>, name: &str) -> Self {
+        let items = read_values(form, name)?;
+        if items.len() > MAX_ITEMS {
+            form.error(name, format!("must not have more than {MAX_ITEMS} items."));
+        }
+        Some(ShortList(items.into_iter().flatten().collect()))
+    }
+}

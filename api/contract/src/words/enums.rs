@@ -1,0 +1,153 @@
+//! The enums of responses.
+
+use zajil_model::{
+    access, batch, channel_template, channel_warning, hold, instance, lifecycle, message, pace,
+    pairing, refusal, results, suppression, wait, webhook,
+};
+
+use super::declare::words;
+
+words! {
+    BatchState: batch::BatchState { Draft, Running, Paused, Finished, Cancelled }
+    /// Why the connection of an instance is closed.
+    CloseReason: instance::CloseReason {
+        Disconnected, Offline, Replaced, LoggedOut, Banned, Quarantined, Unpaired,
+        TemporarilyBanned, ClientOutdated, LoginRefused,
+    }
+    /// Why a webhook is disabled.
+    DisabledReason: webhook::DisabledReason { Requested, Gone, Failing }
+    /// What a batch does with a recipient who occurs twice.
+    Duplicates: batch::Duplicates { Skip, Keep }
+    /// Type of an event that a webhook gets.
+    EventType: webhook::EventKind {
+        MessageSent, MessageDelivered, MessageRead, MessageFailed, MessageExpired, MessageCancelled,
+        MessageSuppressed, MessageUnknown, MessageReceived, InstanceConnected, InstanceDisconnected,
+        InstanceRestricted, InstanceWarned, BatchStarted, BatchProgress, BatchFinished,
+        RecipientOptedOut, EndpointTest, EndpointDisabled, EndpointGap,
+    }
+    FailureReason: refusal::Reason {
+        Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
+        AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
+        MissingPermission, PaymentRequired, Dropped,
+    }
+    HoldScope: hold::HoldScope { Account, Instance, Recipient, Template, FirstContacts, Marketing }
+    MessagePriority: message::Lane { High, Normal, Bulk }
+    /// What happens when the outcome of a send is unknown.
+    OnAmbiguous: message::OnAmbiguous { Unknown, Resend }
+    OptOutScope: suppression::OptOutScope { All, Marketing }
+    PairingFailure: pairing::PairingFailure {
+        PasskeyRequired, AccountNotSupported, WrongNumber, NumberInUse, ClientOutdated, Interrupted,
+    }
+    PauseRule: batch::auto_pause::PauseRule { SameFailure, Failed, Limited, OptOuts, Restriction }
+    Permission: access::Permission {
+        SendMessage, ReadMessages, ManageInstances, ManageContacts, ManageTemplates, ManageWebhooks,
+    }
+    PriceCategory: results::PriceCategory {
+        Other, Marketing, MarketingLite, Utility, Authentication, AuthenticationInternational,
+        Service, ReferralConversion,
+    }
+    RateUnit: pace::Per { Second, Minute, Hour }
+    Role: access::Role { Admin, Sender, Viewer }
+    /// Status of a message.
+    Status: lifecycle::Status {
+        Scheduled, Pending, Processing, Sent, Delivered, Read, Failed, Expired, Cancelled,
+        Suppressed, Unknown,
+    }
+    /// The statuses of messages that a webhook gets.
+    StatusEvents: webhook::StatusEvents { Each, Final, None }
+    TemplateCategory: channel_template::TemplateCategory { Marketing, Utility, Authentication }
+    TemplateStatus: channel_template::TemplateStatus {
+        Approved, Pending, Rejected, Paused, Disabled,
+    }
+    WaitReason: wait::WaitReason {
+        Pace, Order, Offline, Cap, Schedule, Paused, Restricted, SendingHours,
+    }
+    WarningKind: channel_warning::WarningKind {
+        BanScheduled, PolicyViolation, NumberQuality, TemplateQuality, AccountAlert,
+    }
+
+    AuditAction {
+        AccountCreated = "account.created", AccountResumed = "account.resumed",
+        AccountSuspended = "account.suspended", AccountUpdated = "account.updated",
+        BatchCancelled = "batch.cancelled", BatchCreated = "batch.created",
+        BatchDownloaded = "batch.downloaded", BatchPaused = "batch.paused",
+        BatchResumed = "batch.resumed", BatchRetried = "batch.retried",
+        BatchSealed = "batch.sealed", BatchStarted = "batch.started",
+        BatchUpdated = "batch.updated", ContactDeleted = "contact.deleted",
+        ContactImported = "contact.imported", InstanceConnected = "instance.connected",
+        InstanceCreated = "instance.created", InstanceDeleted = "instance.deleted",
+        InstanceDisconnected = "instance.disconnected", InstanceLoggedOut = "instance.logged_out",
+        InstancePaced = "instance.paced", InstancePairingCancelled = "instance.pairing_cancelled",
+        InstancePairingStarted = "instance.pairing_started", InstancePaused = "instance.paused",
+        InstancePurged = "instance.purged", InstanceRegistered = "instance.registered",
+        InstanceResumed = "instance.resumed", InstanceUpdated = "instance.updated",
+        KeyCreated = "key.created", KeyRevoked = "key.revoked", KeyRotated = "key.rotated",
+        PersonErased = "person.erased", PersonExported = "person.exported",
+        RestoreCarriedOver = "restore.carried_over", RestoreReleased = "restore.released",
+        SuppressionCreated = "suppression.created", SuppressionDeleted = "suppression.deleted",
+        TemplateCreated = "template.created", TemplateDeleted = "template.deleted",
+        TemplateEdited = "template.edited", TemplateUnpaused = "template.unpaused",
+        UserCreated = "user.created", UserDisabled = "user.disabled", UserEnabled = "user.enabled",
+        UserLogin = "user.login", UserLoginFailed = "user.login_failed", UserLogout = "user.logout",
+        UserPasswordChanged = "user.password_changed", UserPasswordReset = "user.password_reset",
+        UserRemoved = "user.removed", UserUpdated = "user.updated",
+        WebhookCreated = "webhook.created", WebhookDeleted = "webhook.deleted",
+        WebhookDisabled = "webhook.disabled", WebhookEnabled = "webhook.enabled",
+        WebhookSecretRotated = "webhook.secret_rotated", WebhookUpdated = "webhook.updated",
+    }
+    /// Type of an entry of the change feed.
+    ChangeType {
+        MessageStatus = "message.status", MessageReceived = "message.received",
+        InstanceStatus = "instance.status", InstanceWarned = "instance.warned",
+        BatchStatus = "batch.status", RecipientOptedOut = "recipient.opted_out",
+    }
+    ConnectionStatus { Open = "open", Connecting = "connecting", Close = "close" }
+    /// Result of the last attempt to post an event.
+    DeliveryResult {
+        Delivered = "delivered", Failed = "failed", GivenUp = "given_up", Gone = "gone",
+    }
+    Direction { Outbound = "outbound", Inbound = "inbound" }
+    ErrorCode {
+        IdempotencyInFlight = "idempotency_in_flight", IdempotencyMismatch = "idempotency_mismatch",
+        InstanceUnavailable = "instance_unavailable", Internal = "internal",
+        InvalidCredentials = "invalid_credentials", InvalidKey = "invalid_key",
+        InvalidSignature = "invalid_signature", IpNotAllowed = "ip_not_allowed",
+        Malformed = "malformed", MethodNotAllowed = "method_not_allowed",
+        MissingPermission = "missing_permission", NoOpenWindow = "no_open_window",
+        NotFound = "not_found", OutcomeUnknown = "outcome_unknown", RateLimited = "rate_limited",
+        RecipientSuppressed = "recipient_suppressed", RequestTimeout = "request_timeout",
+        RowGap = "row_gap", TooLarge = "too_large", Unavailable = "unavailable",
+        UnsupportedByChannel = "unsupported_by_channel",
+        UnsupportedMediaType = "unsupported_media_type", Validation = "validation",
+        WrongState = "wrong_state",
+    }
+    /// Whether the file of an inbound message is stored.
+    FileStatus { Available = "available", Pending = "pending", Gone = "gone" }
+    /// What happens to the hidden and filtered rows of a workbook.
+    HiddenRows { Skip = "skip", Include = "include" }
+    ListFormat {
+        Csv = "csv", Ndjson = "ndjson", Json = "json", Xlsx = "xlsx", Xls = "xls", Ods = "ods",
+    }
+    MessageType {
+        Audio = "audio", Buttons = "buttons", Contacts = "contacts", Delete = "delete",
+        Document = "document", Edit = "edit", Image = "image", LinkButton = "link_button",
+        List = "list", Location = "location", Poll = "poll", Reaction = "reaction",
+        Sticker = "sticker", Template = "template", Text = "text", Video = "video",
+    }
+    NodeState {
+        Joining = "joining", Live = "live", Draining = "draining", Suspended = "suspended",
+        Fenced = "fenced", Silent = "silent", Dead = "dead",
+    }
+    OptOutSource {
+        Api = "api", Dashboard = "dashboard", Operator = "operator", Reply = "reply",
+        Channel = "channel",
+    }
+    PairingStatus {
+        Starting = "starting", Waiting = "waiting", Paired = "paired", Expired = "expired",
+        Failed = "failed",
+    }
+    PausedBy { Client = "client", Rule = "rule" }
+    /// What a person has asked for.
+    RequestKind { OptOut = "opt_out", OptIn = "opt_in", Erasure = "erasure" }
+    StoreKind { Embedded = "embedded", Cql = "cql" }
+}

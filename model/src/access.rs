@@ -1,0 +1,77 @@
+//! What users and API keys may do.
+
+use serde::{Deserialize, Serialize};
+
+/// Each role may do all that the one before it may.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Role {
+    Viewer,
+    Sender,
+    /// Also the role of stored users who have none.
+    #[default]
+    Admin,
+}
+
+impl Role {
+    pub const ALL: [Self; 3] = [Self::Admin, Self::Sender, Self::Viewer];
+
+    /// Name in the API.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::Viewer => "viewer",
+            Self::Sender => "sender",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Permission {
+    /// Send and cancel messages, and manage batches.
+    SendMessage,
+    /// Read messages and totals.
+    ReadMessages,
+    /// List, pause and resume instances.
+    ManageInstances,
+    /// Manage contacts and suppressions.
+    ManageContacts,
+    ManageTemplates,
+    ManageWebhooks,
+}
+
+impl Permission {
+    pub const ALL: [Self; 6] = [
+        Self::SendMessage,
+        Self::ReadMessages,
+        Self::ManageInstances,
+        Self::ManageContacts,
+        Self::ManageTemplates,
+        Self::ManageWebhooks,
+    ];
+
+    /// Name in the API.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::SendMessage => "send_message",
+            Self::ReadMessages => "read_messages",
+            Self::ManageInstances => "manage_instances",
+            Self::ManageContacts => "manage_contacts",
+            Self::ManageTemplates => "manage_templates",
+            Self::ManageWebhooks => "manage_webhooks",
+        }
+    }
+
+    pub fn parse(word: &str) -> Option<Self> {
+        Self::ALL
+            .into_iter()
+            .find(|permission| permission.label() == word)
+    }
+}
+
+/// Default limit of requests per hour for a key.
+pub const DEFAULT_RATE_LIMIT: u64 = 1_000;
+
+/// Maximum limit of requests per hour for a key.
+pub const MAX_RATE_LIMIT: u64 = 1_000_000_000;

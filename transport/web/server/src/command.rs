@@ -15,6 +15,10 @@ pub(crate) enum Command {
         #[serde(default)]
         kind: AccountKind,
     },
+    Adopt {
+        qr: String,
+        number: String,
+    },
     Unlink {
         number: String,
     },
@@ -64,6 +68,7 @@ impl Command {
     pub(crate) async fn run(self, server: &TestServer) -> Result<Value> {
         match self {
             Self::Scan { qr, number, kind } => server.scan_as(&qr, &number, kind)?,
+            Self::Adopt { qr, number } => server.adopt(&qr, &number)?,
             Self::Unlink { number } => server.unlink(&number),
             Self::Fault { number, fault } => server.fault(&number, fault),
             Self::SetMinimumVersion { version } => server.set_minimum_version(version),

@@ -30,6 +30,8 @@ use crate::{
 pub(crate) const DEVICE_LIST_ID: u32 = 1;
 /// As many as WhatsApp gives.
 const CODES: usize = 6;
+/// The phone itself has the index 0.
+const FIRST_DEVICE: u16 = 1;
 const ACCOUNT_PREFIX: &[u8] = &[6, 0];
 const HOSTED_PREFIX: &[u8] = &[6, 5];
 /// A client that has no name waits ten seconds for the phone's settings at each login.
@@ -87,6 +89,14 @@ impl State {
         Ok(())
     }
 
+    pub(crate) fn adopt(&mut self, qr: &str, number: &str) -> Result<()> {
+        let device = Device::new(Code::parse(qr)?.noise_key, Vec::new());
+        let account = self.account(number);
+        account.last_index = FIRST_DEVICE;
+        account.devices.insert(FIRST_DEVICE, device);
+        Ok(())
+    }
+
     /// Links the device if the stanza is its signature.
     pub(crate) fn finish_pairing(&mut self, key: &str, stanza: &Node) -> Option<()> {
         let signed = stanza.get_optional_child_by_tag(&["pair-device-sign", "device-identity"])?;
@@ -119,6 +129,7 @@ impl State {
 /// The content of a QR code.
 struct Code<'a> {
     pairing: &'a str,
+    noise_key: Vec<u8>,
     identity: Vec<u8>,
     secret: Vec<u8>,
 }
@@ -130,7 +141,7 @@ impl<'a> Code<'a> {
             .map_or(qr, |(_, rest)| rest)
             .split(',')
             .collect();
-        let [reference, _noise_key, identity, secret, ..] = fields[..] else {
+        let [reference, noise_key, identity, secret, ..] = fields[..] else {
             bail!("this is not the text of a pairing code");
         };
         Ok(Self {
@@ -138,6 +149,7 @@ impl<'a> Code<'a> {
                 .split_once('/')
                 .context("the code is from another server")?
                 .0,
+            noise_key: BASE64_STANDARD.decode(noise_key)?,
             identity: BASE64_STANDARD.decode(identity)?,
             secret: BASE64_STANDARD.decode(secret)?,
         })

@@ -92,6 +92,12 @@ impl TestServer {
         self.shared.state.lock().scan(qr, number, kind)
     }
 
+    /// Knows the device that showed this QR code to an earlier server, as the first one of `number`.
+    /// It can log in, but the phones have no sessions with it.
+    pub fn adopt(&self, qr: &str, number: &str) -> Result<()> {
+        self.shared.state.lock().adopt(qr, number)
+    }
+
     /// The phone removes all its devices: a stream error now, and 401 at later logins.
     pub fn unlink(&self, number: &str) {
         self.shared.state.lock().account(number).unlink();

@@ -51,6 +51,13 @@ pub fn without_budget() -> Value {
     json!({ "first_contacts_per_minute": 100_000, "first_contacts_per_day": 100_000 })
 }
 
+/// Returns the options of a single node that uses the server.
+pub fn options_for(server: &TestServer) -> NodeOptions {
+    NodeOptions::new()
+        .with("web.url", server.url())
+        .with("web.client_version", CLIENT_VERSION)
+}
+
 /// Returns a cluster without instances that uses the server, and the folder of its key.
 ///
 /// # Errors
@@ -72,11 +79,9 @@ impl WebNode {
     /// The node does not start.
     pub async fn start(server: TestServer, program: Program) -> Result<Self> {
         let folder = temp_folder()?;
-        let options = NodeOptions::new()
+        let options = options_for(&server)
             .run_as(program)
-            .with("node.first_run", "never")
-            .with("web.url", server.url())
-            .with("web.client_version", CLIENT_VERSION);
+            .with("node.first_run", "never");
         let node = Node::start(&folder.path().join("data"), options.clone()).await?;
         let operator = node.operator();
         let account = operator.create_account("scenario").await;

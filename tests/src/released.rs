@@ -15,7 +15,7 @@ pub mod data;
 mod responses;
 mod script;
 
-pub const VERSIONS: [&str; 2] = ["0.1", "0.2"];
+pub const VERSIONS: [&str; 3] = ["0.1", "0.2", "0.3"];
 
 /// Returns the folder with the interfaces of a version.
 pub fn interface_folder(version: &str) -> PathBuf {

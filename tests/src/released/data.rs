@@ -1,4 +1,4 @@
-//! Writes data with a released version, and reads all of it back through the API of another one.
+//! Reads all data that a released version stored, through the API of another one.
 //!
 //! | file in `tests/data/VERSION` | content |
 //! |---|---|
@@ -8,6 +8,8 @@
 //! | `read_lasting.txt` | requests that read the rows which do not age |
 //! | `read.txt` | requests that read all other rows |
 //! | `responses.ndjson` | the responses of the version |
+//! | `linked_phone/` | the same files for a store with a linked phone, which only a full build opens |
+//! | `linked_phone/folder.tar.gz` | its data folder, because a restore or an import ends the session |
 //!
 //! Sessions, idempotency keys, files and waiting messages end within hours or days. So all
 //! processes run with a clock that is set back to the day on which the data was written. A node
@@ -17,11 +19,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+use tokio::process::Command;
 
-use super::responses::{common, differences};
+use super::responses::differences;
 use super::script::{Names, ScriptRunner};
 use super::{data_folder, read_text};
 use crate::clock::wall_micros;
@@ -33,6 +36,8 @@ use crate::test_run::temp_folder;
 use crate::wait::{await_with_progress, seconds};
 use crate::webhook_receiver::WebhookReceiver;
 
+mod write;
+
 /// Unix time at which the data is written: 2026-06-01 09:00 UTC, far from the end of a day.
 const WRITTEN_AT: i64 = 1_780_304_400;
 
@@ -40,6 +45,8 @@ const WRITTEN_AT: i64 = 1_780_304_400;
 const READ_AT: i64 = WRITTEN_AT + 600;
 
 const LASTING: &str = "read_lasting.txt";
+
+const PACKED_FOLDER: &str = "folder.tar.gz";
 
 /// A corrected result: the button of an authentication template needs no value of its own.
 const CORRECTED: &str = r#"/parameters: ["1","button.0"] → ["1"]"#;
@@ -53,6 +60,8 @@ pub struct StoredData {
     files: PathBuf,
     options: NodeOptions,
     home: TempDir,
+    /// Address of the test server for linked phones.
+    whatsapp: Option<String>,
 }
 
 impl StoredData {
@@ -64,42 +73,30 @@ impl StoredData {
         Self::at(READ_AT, version, program, options)
     }
 
-    /// Sends the requests of `fill.txt` to a single node, and replaces the files that it stores.
-    ///
-    /// # Errors
-    /// A request or a command fails.
-    pub async fn write(version: &str, program: &'static Program) -> Result<()> {
-        let this = Self::at(WRITTEN_AT, version, program, NodeOptions::new())?;
-        let (home, files) = (this.home.path(), &this.files);
-        let names = Names::from([("home".to_owned(), home.display().to_string())]);
-        let (responses, mut names) = this.run(&["fill.txt"], names).await?;
-        let is_refused = |response: &&Value| response["status"].as_u64() >= Some(300);
-        let refused: Value = responses.iter().filter(is_refused).cloned().collect();
-        ensure!(refused == json!([]), "refused: {refused:#}");
-        this.command(&["export", "--out", "export"]).await?;
-
-        for file in ["backup", "export"] {
-            fs::copy(home.join(file), files.join(file))?;
-        }
-        fs::copy(home.join("data/secrets.key"), files.join("secrets.key"))?;
-        names.retain(|name, _| !["home", "receiver"].contains(&name.as_str()));
-        fs::write(files.join("names.json"), format!("{:#}\n", json!(names)))?;
-        Ok(())
+    /// Selects the data with the linked phone. `whatsapp` is the HTTP URL of its test server.
+    #[must_use]
+    pub fn with_linked_phone(mut self, whatsapp: &str) -> Self {
+        self.files.push("linked_phone");
+        self.whatsapp = Some(whatsapp.trim_start_matches("http://").to_owned());
+        self
     }
 
-    /// Replaces `responses.ndjson` with what several results of [`Self::read`] have in common.
+    /// Returns a value that `fill.txt` has kept.
     ///
     /// # Errors
-    /// The file cannot be written.
-    pub fn write_responses(version: &str, runs: Vec<Vec<Value>>) -> Result<()> {
-        let both = |one: Vec<Value>, other: Vec<Value>| {
-            let pairs = one.iter().zip(&other);
-            pairs.map(|(one, other)| common(one, other)).collect()
-        };
-        let responses = runs.into_iter().reduce(both).unwrap_or_default();
-        let lines: Vec<_> = responses.iter().map(Value::to_string).collect();
-        let file = data_folder(version).join("responses.ndjson");
-        Ok(fs::write(file, lines.join("\n") + "\n")?)
+    /// There is none with this name.
+    pub fn kept(&self, name: &str) -> Result<String> {
+        let value = self.names()?.remove(name);
+        value.with_context(|| format!("names.json has no {name}"))
+    }
+
+    /// Puts the data folder in place, as the version left it.
+    ///
+    /// # Errors
+    /// `tar` fails.
+    pub async fn unpack(self) -> Result<Self> {
+        self.tar(&["--extract"]).await?;
+        Ok(self)
     }
 
     /// Fills the store from the backup.
@@ -157,12 +154,11 @@ impl StoredData {
         let key = self.home.path().join("secrets.key");
         copy_secret(&self.files.join("secrets.key"), &key)?;
         self.options = self.options.with("secrets.keys", key.to_string_lossy());
-        let names = serde_json::from_str(&read_text(&self.files.join("names.json"))?)?;
-        let mut responses = self.run(scripts, names).await?.0;
+        let mut responses = self.run(scripts, self.names()?).await?.0;
         // Reading the reports adds entries to the audit log.
         for lines in responses
             .iter_mut()
-            .filter_map(|it| it.pointer_mut("/content/lines")?.as_array_mut())
+            .filter_map(|response| response.pointer_mut("/content/lines")?.as_array_mut())
         {
             lines.retain(|line| line["action"] != "batch.downloaded");
         }
@@ -175,7 +171,22 @@ impl StoredData {
             files: data_folder(version),
             options: options.run_as(Program::Shifted { of, seconds }),
             home: temp_folder()?,
+            whatsapp: None,
         })
+    }
+
+    fn names(&self) -> Result<Names> {
+        let text = read_text(&self.files.join("names.json"))?;
+        Ok(serde_json::from_str(&text)?)
+    }
+
+    async fn tar(&self, arguments: &[&str]) -> Result<()> {
+        let mut tar = Command::new("tar");
+        tar.current_dir(self.home.path()).arg("--gzip");
+        tar.arg("--file").arg(self.files.join(PACKED_FOLDER));
+        let ended = tar.args(arguments).status().await?;
+        ensure!(ended.success(), "{tar:?} ended with {ended}");
+        Ok(())
     }
 
     async fn command(&self, words: &[&str]) -> Result<String> {
@@ -201,6 +212,7 @@ impl StoredData {
         let mut runner = ScriptRunner {
             node: &node,
             cloud_api: &mut cloud_api,
+            whatsapp: self.whatsapp.as_deref(),
             names,
         };
         let mut responses = Vec::new();

@@ -5,6 +5,9 @@ use serde_json::{Map, Value};
 /// Stands for a value that differs from run to run, such as a port or the current time.
 pub(super) const VARIES: &str = "(varies)";
 
+/// Fields with texts for people, whose words may change between versions.
+const EXPLANATIONS: [&str; 2] = ["/message", "/remedy"];
+
 /// Returns what two runs have in common.
 pub(super) fn common(one: &Value, other: &Value) -> Value {
     match (one, other) {
@@ -37,6 +40,11 @@ pub(super) fn differences(place: &str, released: &Value, today: &Value) -> Vec<S
         {
             Vec::new()
         }
+        (Value::String(_), Value::String(_))
+            if EXPLANATIONS.iter().any(|field| place.ends_with(field)) =>
+        {
+            Vec::new()
+        }
         _ if released == today || released == VARIES => Vec::new(),
         _ => vec![format!("{place}: {released} → {today}")],
     }
@@ -66,5 +74,15 @@ mod tests {
         let lost = json!({ "rows": [] });
         let expected = [r#"/rows: [{"name":"Sara"}] → []"#];
         assert_eq!(differences("", &released, &lost), expected);
+    }
+
+    #[test]
+    fn explanations_may_change_but_not_disappear() {
+        let released = json!({ "remedy": "Wait." });
+
+        let reworded = json!({ "remedy": "Try again later." });
+        assert_eq!(differences("", &released, &reworded), [""; 0]);
+        let expected = [r#"/remedy: "Wait." → null"#];
+        assert_eq!(differences("", &released, &json!({})), expected);
     }
 }

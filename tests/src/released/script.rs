@@ -12,8 +12,9 @@
 //! | `varies POINTER` | this part of the response depends on timing, so it is not compared |
 //!
 //! The clients are `customer` (Integration API with `$key`), `operator` (Dashboard API for
-//! `$account`), `operations`, `anyone` (the API without credentials) and `meta` (control routes of
-//! the Graph API simulator). The line `meta is unreachable` disconnects that simulator.
+//! `$account`), `operations`, `anyone` (the API without credentials), `meta` (control routes of the
+//! Graph API simulator) and `whatsapp` (the test server for linked phones). The line
+//! `meta is unreachable` disconnects the Graph API simulator.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -43,6 +44,7 @@ pub(super) type Names = BTreeMap<String, String>;
 pub(super) struct ScriptRunner<'a> {
     pub(super) node: &'a Node,
     pub(super) cloud_api: &'a mut CloudApi,
+    pub(super) whatsapp: Option<&'a str>,
     pub(super) names: Names,
 }
 
@@ -132,6 +134,10 @@ impl ScriptRunner<'_> {
                 options.with("authorization", bearer),
             ),
             "meta" => (format!("{}/simulator", self.cloud_api.address()), options),
+            "whatsapp" => {
+                let address = self.whatsapp.context("the data has no linked phone")?;
+                (address.to_owned(), options)
+            }
             other => bail!("there is no client {other}"),
         };
         let url = format!("http://{base}{}", step.path);

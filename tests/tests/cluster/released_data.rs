@@ -13,17 +13,26 @@ use zajil_tests::released::{data_folder, read_text};
 
 mod tables;
 
-#[tokio::test(flavor = "multi_thread")]
-async fn tables_of_0_2_are_read() -> Result<()> {
-    let Some(cql) = Cql::shared("tables_of_0_2_are_read").await else {
+async fn check_tables(version: &str) -> Result<()> {
+    let Some(cql) = Cql::shared(&format!("tables of {version}")).await else {
         return Ok(());
     };
     let config = ClusterConfig::new(cql, "released tables");
-    let statements = read_text(&data_folder("0.2").join("tables.cql"))?;
+    let statements = read_text(&data_folder(version).join("tables.cql"))?;
     tables::load(&config, &statements).await?;
 
-    let data = StoredData::of("0.2", &Program::UnderTest, config.node_options(1))?;
+    let data = StoredData::of(version, &Program::UnderTest, config.node_options(1))?;
     data.check_lasting().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tables_of_0_2_are_read() -> Result<()> {
+    check_tables("0.2").await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tables_of_0_3_are_read() -> Result<()> {
+    check_tables("0.3").await
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -32,11 +41,12 @@ async fn write_released_data() -> Result<()> {
     let cql = Cql::shared("write_released_data").await;
     let config = ClusterConfig::new(cql.context("no database")?, "released tables");
     let data = |options| StoredData::of(VERSION, &Program::Previous, options);
-    StoredData::write(VERSION, &Program::Previous).await?;
+    let written = StoredData::empty(VERSION, &Program::Previous, NodeOptions::new())?;
+    written.fill().await?;
 
     let restored = data(NodeOptions::new())?.restore().await?.read().await?;
     let imported = data(NodeOptions::new())?.import().await?.read().await?;
-    StoredData::write_responses(VERSION, vec![restored, imported])?;
+    written.write_responses(vec![restored, imported])?;
 
     data(config.node_options(1))?.import().await?;
     let statements = tables::save(&config).await?;

@@ -1,8 +1,8 @@
 //! Compatibility of stored data: backups and exports of released versions still work.
 //!
 //! The files of 0.1 contain six read messages, a waiting one, a scheduled one, a suppression, a
-//! contact, a template, and the draft of a batch with two rows. Those of 0.2 contain every kind of
-//! row: see [`zajil_tests::released::data`].
+//! contact, a template, and the draft of a batch with two rows. Those of later versions contain
+//! every kind of row: see [`zajil_tests::released::data`].
 
 use std::path::{Path, PathBuf};
 
@@ -117,5 +117,17 @@ async fn backup_of_0_2_is_restored_completely() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn export_of_0_2_is_imported_completely() -> Result<()> {
     let data = StoredData::of("0.2", &Program::UnderTest, NodeOptions::new())?;
+    data.import().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn backup_of_0_3_is_restored_completely() -> Result<()> {
+    let data = StoredData::of("0.3", &Program::UnderTest, NodeOptions::new())?;
+    data.restore().await?.check().await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn export_of_0_3_is_imported_completely() -> Result<()> {
+    let data = StoredData::of("0.3", &Program::UnderTest, NodeOptions::new())?;
     data.import().await?.check().await
 }

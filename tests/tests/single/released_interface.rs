@@ -112,10 +112,14 @@ async fn add_operations(node: &Node, responses: &mut Interface) -> Result<()> {
     let address = node.addresses().operations().context("the node runs")?;
     let token = fs::read_to_string(node.folder().join("operator.token"))?;
     let bearer = format!("Bearer {}", token.trim());
-    for (method, path, body) in operator_requests(&node.folder().with_extension("backup")) {
+    let accounts = RequestOptions::empty().with("authorization", &bearer);
+    let (http, url) = (Http::new(), format!("http://{address}/accounts"));
+    let accounts = http.call(Method::GET, &url, accounts).await?.data();
+    let backup = node.folder().with_extension("backup");
+    for (method, path, body) in operator_requests(&accounts[0]["id"], &backup) {
         let options = RequestOptions::json(&body).with("authorization", &bearer);
         let url = format!("http://{address}{path}");
-        let response = Http::new().call(method.clone(), &url, options).await?;
+        let response = http.call(method.clone(), &url, options).await?;
         let document = response.json();
         ensure!(document["warnings"].is_null(), "{path} ignores a field");
         responses.add_json(&format!("{method} {path} {}", response.status), &document);
@@ -123,22 +127,33 @@ async fn add_operations(node: &Node, responses: &mut Interface) -> Result<()> {
     Ok(())
 }
 
-fn operator_requests(backup: &Path) -> [(Method, &'static str, Value); 8] {
+fn operator_requests(account_id: &Value, backup: &Path) -> [(Method, &'static str, Value); 14] {
     let account = json!({ "name": "cafe", "on_ambiguous": "resend", "country": "SA" });
     let change = json!({
         "account_id": "cafe", "on_ambiguous": "unknown", "country": "AE", "stop_words": ["Basta"],
+        "ambiguous_words_stop": "marketing", "opt_out_confirmation": "Goodbye",
+        "max_rate_limit": 1000,
     });
     let user = json!({
         "account_id": "cafe", "email": "sara@example.com",
-        "name": "Sara", "password": "correct horse",
+        "name": "Sara", "password": "correct horse", "role": "sender",
     });
+    let suspension = json!({ "account_id": "cafe", "suspended": true });
+    let carried_over = json!({ "account_id": account_id, "requests": [] });
+    let source = json!({ "name": "folder", "complete": true });
     [
         (Method::POST, "/accounts", account),
         (Method::PATCH, "/accounts", change),
         (Method::POST, "/users", user),
+        (Method::POST, "/accounts/suspension", suspension),
         (Method::GET, "/accounts", json!({})),
         (Method::GET, "/users?account_id=cafe", json!({})),
+        (Method::GET, "/log-level", json!({})),
+        (Method::PUT, "/log-level", json!({ "level": "warn" })),
         (Method::POST, "/backup", json!({ "file": backup })),
+        (Method::POST, "/restore/carry-over", carried_over),
+        (Method::POST, "/restore/source", source),
+        (Method::POST, "/restore/preview", json!({})),
         (Method::POST, "/restore/release", json!({ "resend": false })),
         (Method::POST, "/drain", json!({})),
     ]
@@ -199,9 +214,22 @@ fn released_lines(file: &str) -> Result<Vec<String>> {
     Ok(lines)
 }
 
+/// Splits a command line as a shell does, where single quotes enclose a word with spaces.
+fn words(line: &str) -> Vec<&str> {
+    let mut words = Vec::new();
+    for (index, part) in line.split('\'').enumerate() {
+        if index % 2 == 1 {
+            words.push(part);
+        } else {
+            words.extend(part.split_whitespace());
+        }
+    }
+    words
+}
+
 /// Reads a command line with its settings, without running the command.
 fn read(line: &str) -> Result<()> {
-    let cli = Cli::try_parse_from(line.split_whitespace())?;
+    let cli = Cli::try_parse_from(words(line))?;
     cli.settings.read()?;
     Ok(())
 }

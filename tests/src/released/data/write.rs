@@ -1,0 +1,67 @@
+//! Writes the files in `tests/data`, with the program of a released version.
+
+use std::fs;
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+
+use super::{StoredData, WRITTEN_AT};
+use crate::node::NodeOptions;
+use crate::program::Program;
+use crate::released::responses::common;
+use crate::released::script::Names;
+
+impl StoredData {
+    /// Prepares to write the data of a version, with a single node.
+    ///
+    /// # Errors
+    /// A temporary folder cannot be created.
+    pub fn empty(version: &str, program: &'static Program, options: NodeOptions) -> Result<Self> {
+        Self::at(WRITTEN_AT, version, program, options)
+    }
+
+    /// Sends the requests of `fill.txt`, and replaces the files that the node stores.
+    ///
+    /// # Errors
+    /// A request or a command fails.
+    pub async fn fill(&self) -> Result<()> {
+        let (home, files) = (self.home.path(), &self.files);
+        let names = Names::from([("home".to_owned(), home.display().to_string())]);
+        let (responses, mut names) = self.run(&["fill.txt"], names).await?;
+        let is_refused = |response: &&Value| response["status"].as_u64() >= Some(300);
+        let refused: Value = responses.iter().filter(is_refused).cloned().collect();
+        ensure!(refused == json!([]), "refused: {refused:#}");
+        self.command(&["export", "--out", "export"]).await?;
+
+        for file in ["backup", "export"] {
+            fs::copy(home.join(file), files.join(file))?;
+        }
+        fs::copy(home.join("data/secrets.key"), files.join("secrets.key"))?;
+        names.retain(|name, _| !["home", "receiver"].contains(&name.as_str()));
+        fs::write(files.join("names.json"), format!("{:#}\n", json!(names)))?;
+        Ok(())
+    }
+
+    /// Replaces the archive that [`Self::unpack`] reads.
+    ///
+    /// # Errors
+    /// `tar` fails.
+    pub async fn pack(&self) -> Result<()> {
+        self.tar(&["--create", "--sparse", "data"]).await
+    }
+
+    /// Replaces `responses.ndjson` with what several results of [`Self::read`] have in common.
+    ///
+    /// # Errors
+    /// The file cannot be written.
+    pub fn write_responses(&self, runs: Vec<Vec<Value>>) -> Result<()> {
+        let both = |one: Vec<Value>, other: Vec<Value>| {
+            let pairs = one.iter().zip(&other);
+            pairs.map(|(one, other)| common(one, other)).collect()
+        };
+        let responses = runs.into_iter().reduce(both).unwrap_or_default();
+        let lines: Vec<_> = responses.iter().map(Value::to_string).collect();
+        let file = self.files.join("responses.ndjson");
+        Ok(fs::write(file, lines.join("\n") + "\n")?)
+    }
+}

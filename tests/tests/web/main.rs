@@ -3,5 +3,6 @@
 mod conversation;
 mod limits;
 mod moves;
+mod released_data;
 mod sessions;
 mod support;

@@ -4,8 +4,9 @@ use axum::extract::{Request, State};
 use http::StatusCode;
 use serde::Serialize;
 use utoipa::ToSchema;
-use zajil_actors::batch::{BatchRecord, MAX_TEST_ROW};
+use zajil_actors::batch::BatchRecord;
 use zajil_model::address::Address;
+use zajil_model::batch::MAX_TEST_ROW;
 use zajil_model::message::{Lane, Message};
 
 use super::find_record;

@@ -12,7 +12,7 @@ use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde::{Deserialize, Serialize};
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
-use zajil_storage::{StoreError, StoredFormat, Table};
+use zajil_storage::{StoreError, Table};
 
 use crate::directory::DirectoryError;
 use crate::rows::{Scan, TypedTable};
@@ -91,9 +91,6 @@ impl AuditLog {
         let store = &*self.node.store;
         let at = line.at.as_micros().unsigned_abs();
         let position = (at, self.written.fetch_add(1, Ordering::Relaxed));
-        if self.node.format() < StoredFormat::V3 {
-            return EARLIER_LINES.row(account, position).set(store, line).await;
-        }
         let hour = at / HOUR_MICROS;
         let rows = vec![
             HOURS.row(account, hour).put(&()),

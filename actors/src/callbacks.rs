@@ -16,11 +16,12 @@ use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::instance::{Instance, TransportKind};
-use zajil_model::time::{Day, Mono, Timestamp};
+use zajil_model::time::{Mono, Timestamp};
 use zajil_storage::StoreError;
 use zajil_transport::{Callback, Notice, TransportEvent, Verifier};
 
 use crate::accept::Acceptor;
+use crate::channel::earlier::EarlierIds;
 use crate::channel_templates::ChannelTemplates;
 use crate::directory::Directory;
 use crate::directory::routes::{Route, SignerId, signer_id};
@@ -52,9 +53,6 @@ pub use report::STORE_TIMEOUT;
 const ROUTES_TTL: Duration = Duration::from_secs(5);
 
 const CACHED_APPS: usize = 1_000;
-
-/// Number of days of instances for which a node remembers whether they have ids in format 2.
-const CACHED_DAYS: usize = 100_000;
 
 /// Minimum time between two warnings about the secret of an app. Channels repeat refused posts.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
@@ -197,7 +195,7 @@ pub struct Callbacks {
     apps: Arc<Apps>,
     intakes: Arc<Intakes>,
     periods: Arc<KnownPeriods>,
-    earlier_days: Arc<Cache<(InstanceId, Day), bool>>,
+    earlier_ids: Arc<EarlierIds>,
 }
 
 impl Callbacks {
@@ -222,7 +220,7 @@ impl Callbacks {
             apps: Arc::default(),
             intakes: Arc::default(),
             periods: Arc::default(),
-            earlier_days: Arc::new(Cache::new(CACHED_DAYS)),
+            earlier_ids: Arc::default(),
         }
     }
 

@@ -15,6 +15,7 @@ use zajil_model::refusal::Failure;
 use zajil_transport::secrets::{KeyId, SecretKeys};
 use zajil_transport::{CallbackRoute, Secrets, SecretsError, TransportFactory};
 
+pub(crate) mod earlier;
 pub(crate) mod errors;
 pub(crate) mod ids;
 

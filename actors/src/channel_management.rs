@@ -9,7 +9,7 @@ use zajil_model::channel_template::{ChannelTemplate, HeaderFile, TemplateCommand
 use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::MediaFile;
 use zajil_model::wa_id::WaId;
-use zajil_storage::{StoreError, StoredFormat};
+use zajil_storage::StoreError;
 use zajil_transport::{
     Check, Management, ManagementError, MediaBytes, Secrets, SecretsError, TransportFactory,
 };
@@ -63,11 +63,6 @@ impl ChannelManagement {
             channels: directory.channels().clone(),
             directory,
         }
-    }
-
-    /// Whether all nodes can send the content that version 0.2 does not know.
-    pub fn are_nodes_upgraded(&self) -> bool {
-        self.node.format() >= StoredFormat::V3
     }
 
     /// Checks whether an instance can send and receive.

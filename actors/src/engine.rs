@@ -22,13 +22,14 @@ use crate::runtime::shard_router::ClusterAccess;
 use features::Features;
 
 pub mod dispatch;
+pub(crate) mod earlier;
 mod features;
 mod retention;
 mod server;
 pub(crate) mod shards;
 mod start;
-mod upgrade;
 
+pub use earlier::JoinError;
 pub use server::OwnerRequestServer;
 
 #[derive(Debug)]

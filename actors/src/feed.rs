@@ -15,9 +15,8 @@ use zajil_storage::{Cursor, StatusChange};
 use crate::runtime::context::NodeContext;
 use events::{AccountEvent, EventCursor};
 
-pub(crate) mod all_nodes;
 mod cursor;
-pub(crate) mod event_rows;
+pub(crate) mod earlier;
 pub mod events;
 pub(crate) mod new_shard;
 mod outbox;

@@ -14,7 +14,7 @@ use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
-use zajil_storage::{StoreError, StoredFormat};
+use zajil_storage::StoreError;
 
 use crate::runtime::context::NodeContext;
 use crate::runtime::{Barrier, EngineError};
@@ -107,16 +107,12 @@ impl OptOuts {
     /// entered yet.
     ///
     /// # Errors
-    /// The opt-outs could not be stored, or a node runs version 0.2.
+    /// The opt-outs could not be stored.
     pub async fn suppress_many(
         &self,
         account: AccountId,
         entries: &[Suppression],
     ) -> Result<(usize, Barrier), EngineError> {
-        if self.node.format() < StoredFormat::V3 {
-            let reason = "an import of opt-outs needs this version on all nodes";
-            return Err(EngineError::Unavailable(reason));
-        }
         let (set, mut seen) = (self.list.suppressions(account).await?, BTreeSet::new());
         let request = |entry: &Suppression| {
             let entered = set.consent(&entry.recipient).account;
@@ -205,7 +201,7 @@ impl OptOuts {
         let enter = async move {
             let (mut all, mut missing) = (Vec::new(), BTreeSet::new());
             while !new.is_empty() {
-                opt_outs.store(account, &new).await?;
+                opt_outs.list.store_requests(account, &new).await?;
                 let barrier = opt_outs.confirm_everywhere(account, &new).await;
                 if !barrier.as_ref().is_ok_and(Barrier::is_confirmed) {
                     opt_outs.announce(Announcement::new(account, new.clone()));
@@ -219,15 +215,5 @@ impl OptOuts {
             Ok::<_, EngineError>(Barrier { missing })
         };
         self.node.run_to_end(enter).await?
-    }
-
-    /// Stores requests outside of a log, and applies them on this node.
-    async fn store(
-        &self,
-        account: AccountId,
-        requests: &[OptOutRequest],
-    ) -> Result<(), EngineError> {
-        self.list.store_requests(account, requests).await?;
-        self.mirror(account, requests).await
     }
 }

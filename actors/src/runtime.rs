@@ -9,7 +9,6 @@ pub(crate) mod owned_actors;
 mod results;
 pub(crate) mod shard_locks;
 pub mod shard_router;
-pub(crate) mod stored_format;
 pub mod time_limit;
 pub mod timer;
 

@@ -102,9 +102,6 @@ pub enum EndpointError {
     /// Nothing can be sent again to a disabled endpoint.
     #[error("the webhook is disabled")]
     Disabled,
-    /// A node runs a version that could not serve the endpoint if it became its owner.
-    #[error("not all nodes have this version: upgrade the others first")]
-    EarlierRelease,
     /// The endpoint is moving to another node or is overloaded.
     #[error("{0}")]
     Unavailable(&'static str),

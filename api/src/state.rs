@@ -65,16 +65,6 @@ impl ApiState {
         self.engine.clock().now()
     }
 
-    /// Refuses a change that a node of version 0.2 would ignore.
-    pub(crate) fn ensure_upgraded(&self) -> Result<(), ApiError> {
-        let remedy = "A node of version 0.2 would ignore this setting. Upgrade all nodes first.";
-        if self.engine.is_upgraded() {
-            Ok(())
-        } else {
-            Err(ApiError::WrongState(remedy.into()))
-        }
-    }
-
     /// Waits for a permit to read a workbook or a preview. Keep it until the file is read.
     pub(crate) async fn acquire_read_permit(&self) -> Result<OwnedSemaphorePermit, ApiError> {
         let permit = Arc::clone(&self.whole_files).acquire_owned().await;

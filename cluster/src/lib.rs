@@ -19,6 +19,7 @@
 mod cluster;
 pub mod config;
 mod drain;
+mod earlier;
 mod incarnation;
 mod incarnation_store;
 mod lease;

@@ -22,6 +22,7 @@ use zajil_model::placement::plan::{ClusterView, RECHECK_INTERVAL, ShardPlanner, 
 use zajil_model::placement::unresponsive::UnresponsiveNodes;
 use zajil_model::time::Mono;
 
+use crate::earlier;
 use crate::membership::{MembershipView, PeerUpdate};
 use crate::state::ClusterState;
 
@@ -391,8 +392,11 @@ impl<'a> Reconciler<'a> {
         let mut silent = self.gossip.unresponsive.evaluate(&rows.shards, nodes, now);
         let view = self.shared.ports.membership.peers();
         let me = self.incarnation.me.node;
-        let unheard = |node: &NodeId| *node != me && view.get(*node).is_none();
-        silent.extend(nodes.keys().copied().filter(unheard));
+        let is_unfit = |node: &NodeId| {
+            let peer = view.get(*node);
+            *node != me && peer.is_none_or(|peer| earlier::is_too_old(&peer.version))
+        };
+        silent.extend(nodes.keys().copied().filter(is_unfit));
         silent
     }
 }

@@ -9,8 +9,7 @@
 //!
 //! Requests are counted in memory. Before that, they are *reserved* in the store, in chunks. No
 //! more requests are served than are durably reserved, and a new owner counts the whole reservation
-//! as used. So a crash may cost a client the rest of a chunk, but never allows more requests. Nodes
-//! of version 0.1 use the same reservations, but refuse all requests beyond the limit.
+//! as used. So a crash may cost a client the rest of a chunk, but never allows more requests.
 
 use std::time::Duration;
 
@@ -89,9 +88,7 @@ pub struct Quota {
     pub remaining: u64,
     /// End of the window; a whole second.
     pub reset: Timestamp,
-    /// Time from which a refused request would be allowed. Nodes of version 0.1 do not send
-    /// this field. For them, `reset` applies.
-    #[serde(default)]
+    /// Time from which a refused request would be allowed. `None` if this one is allowed.
     pub retry_at: Option<Timestamp>,
 }
 

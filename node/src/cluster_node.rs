@@ -161,8 +161,8 @@ impl ClusterSetup {
     /// Starts the link and gossip, and joins the cluster. Returns when the node is a member.
     ///
     /// # Errors
-    /// Another process runs as this node, the node does not match the cluster, or an address cannot
-    /// be used.
+    /// Another process runs as this node, the node does not match the cluster or the versions of
+    /// its nodes, or an address cannot be used.
     pub async fn join(
         self,
         engine: &Engine,
@@ -204,6 +204,7 @@ impl ClusterSetup {
         );
         let rows: Arc<dyn OwnershipStore> = Arc::new(rows);
         self.addresses.refresh(&rows).await?;
+        engine.prepare_to_join().await?;
         let api = SocketAddr::new(link.ip(), api.port());
         let ports = ClusterPorts {
             ownership_store: rows.clone(),

@@ -1,4 +1,4 @@
-//! Periodic tasks of a node: metrics, retention, and upgrades of the stored format.
+//! Periodic tasks of a node: metrics, retention, and the conversion of earlier data.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,9 +31,6 @@ const DELETE_EVENTS_INTERVAL: Duration = Duration::from_secs(6 * 3_600);
 /// checks before each run.
 const CHECK_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Interval between checks whether all nodes can read the newest stored format.
-const CHECK_FORMAT_INTERVAL: Duration = Duration::from_secs(2);
-
 /// Interval between attempts to convert the data of earlier versions. Each reads a row per account.
 const CONVERT_INTERVAL: Duration = Duration::from_secs(30);
 
@@ -52,8 +49,8 @@ pub fn start(
     });
     tasks.spawn(stopping.clone().run_until_cancelled_owned(collecting));
 
-    let upgrading = upgrade_stored_format(engine.clone());
-    tasks.spawn(stopping.clone().run_until_cancelled_owned(upgrading));
+    let converting = convert_earlier_data(engine.clone());
+    tasks.spawn(stopping.clone().run_until_cancelled_owned(converting));
 
     let clock = Arc::new(RetentionClock::start(config, clock));
     let watched = Arc::clone(&clock);
@@ -90,16 +87,7 @@ pub fn start(
     tasks.spawn(stopping.clone().run_until_cancelled_owned(deleting));
 }
 
-/// Lets the store write its newest format once all nodes can read it, and converts earlier data.
-async fn upgrade_stored_format(engine: Engine) {
-    loop {
-        match engine.allow_newest_format().await {
-            Ok(true) => break,
-            Ok(false) => tracing::debug!("another node does not read the newest stored format yet"),
-            Err(error) => tracing::debug!(%error, "cannot check which stored formats nodes read"),
-        }
-        sleep(CHECK_FORMAT_INTERVAL).await;
-    }
+async fn convert_earlier_data(engine: Engine) {
     loop {
         match engine.convert_earlier_data().await {
             Ok(true) => return,

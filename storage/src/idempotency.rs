@@ -21,7 +21,7 @@ pub(crate) const EXPIRY: Duration = Duration::from_secs(8 * 86_400);
 /// writes are spread over the database.
 pub const DAY_PARTS: u8 = 16;
 
-/// Returns the key of the response row that any node may write, but only with a condition. Such
+/// Returns the key of the response row that a single node writes, with a condition. Such
 /// rows are listed by day in [`Table::IdempotencyDays`], so that expired ones can be found and
 /// deleted.
 pub fn shared_row_key(key: &KeyHash) -> RowKey {
@@ -39,19 +39,12 @@ pub(crate) fn is_owner_row(key: &RowKey) -> bool {
     key.table == Table::Idempotency && !key.sort.is_empty()
 }
 
-/// Returns the key of a marker row. Once it exists, only the owner of a key's shard writes the
-/// response for that key. All other nodes send their requests with that key to the owner. Nodes of
-/// version 0.1 write responses themselves, so they can no longer join the cluster.
-pub fn owners_decide_row_key() -> RowKey {
-    RowKey::new(Table::Meta, "owners decide about keys", [])
-}
-
 /// Returns the key under which an exported row is imported. The newest response is the one with the
 /// highest sort key, which begins with the epoch. Epochs start again in the new store, so imported
 /// rows get epoch 0, below all rows of new owners. Among themselves, imported rows keep their
 /// order.
 pub(crate) fn imported_row_key(key: RowKey) -> RowKey {
-    // Nodes of version 0.1 store lists in the same table. Their partition keys are shorter.
+    // Version 0.1 stored lists in the same table. Their partition keys are shorter.
     if !is_owner_row(&key) || key.partition.len() != size_of::<KeyHash>() {
         return key;
     }
@@ -68,11 +61,6 @@ pub fn day_entry(day: Day, key: &[u8]) -> RowKey {
 /// Partition key for one part of the list of a day.
 pub fn day_list(day: Day, part: u8) -> Vec<u8> {
     [&day.0.to_be_bytes()[..], &[part]].concat()
-}
-
-/// Partition of [`Table::Idempotency`] where nodes of version 0.1 list the keys of a day.
-pub fn first_release_list(day: Day) -> Vec<u8> {
-    [b"day".as_slice(), &day.0.to_be_bytes()].concat()
 }
 
 #[cfg(test)]

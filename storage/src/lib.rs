@@ -50,4 +50,4 @@ pub use query::{
 pub use row::{Condition, Row, RowKey, RowWrite, Table, WriteResult};
 pub use row_store::RowStore;
 pub use staged::{StageError, StagedFolder};
-pub use store::{Health, Store, StoredFormat};
+pub use store::{Health, Store};

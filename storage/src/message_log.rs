@@ -177,7 +177,7 @@ pub enum Entry {
     },
     /// Rows to write without conditions, together with the rest of the append.
     Rows(Vec<RowWrite>),
-    /// Events for the change feed of an account. Needs [`V3`](crate::StoredFormat::V3).
+    /// Events for the change feed of an account.
     Events {
         /// Account whose readers get the events.
         account: AccountId,

@@ -26,10 +26,6 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
         Ok(())
     }
 
-    /// Allows the store to write this format. The caller has checked that every live node can read
-    /// it.
-    fn allow_format(&self, _format: StoredFormat) {}
-
     /// Describes work that has failed for a while and is being retried, in one sentence each.
     fn stalled(&self) -> Vec<String> {
         Vec::new()
@@ -61,40 +57,4 @@ pub enum Health {
     ReadOnly(String),
     /// Failed permanently. Accepts nothing.
     Failed(String),
-}
-
-/// Version of the stored data that the nodes of a cluster share.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum StoredFormat {
-    /// Format of version 0.1.
-    V1,
-    /// Flushes to a CQL database have write timestamps close to the current time. In `V1`, each
-    /// change of a shard's owner moves the timestamps 12.7 days ahead, until the database refuses
-    /// them.
-    V2,
-    /// Format of version 0.3. It has tables and log records that earlier versions cannot read.
-    V3,
-}
-
-impl StoredFormat {
-    /// Newest format that this build reads.
-    pub const NEWEST: Self = Self::V3;
-
-    /// Number of the format in messages between nodes.
-    pub const fn number(self) -> u32 {
-        match self {
-            Self::V1 => 1,
-            Self::V2 => 2,
-            Self::V3 => 3,
-        }
-    }
-
-    /// Returns the newest format of this build that a reader of this number can read.
-    pub const fn up_to(number: u32) -> Self {
-        match number {
-            0 | 1 => Self::V1,
-            2 => Self::V2,
-            _ => Self::V3,
-        }
-    }
 }

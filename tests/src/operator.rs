@@ -171,10 +171,7 @@ impl Operator {
             let response = self
                 .dashboard(account, Method::POST, "/api-keys", Some(body))
                 .await;
-            // A node of 0.2 takes another for an older one until gossip has brought its address.
-            let is_early = matches!(self.program, Program::Previous)
-                && response.text().contains("needs this version on all nodes");
-            if response.status != 503 && !is_early {
+            if response.status != 503 {
                 break response;
             }
             attempts.pause(&response).await;

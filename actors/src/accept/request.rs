@@ -79,9 +79,7 @@ impl From<StoreError> for AcceptError {
 impl From<OwnerError> for AcceptError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable | OwnerError::EarlierRelease => {
-                Self::Unavailable(OWNER_UNREACHABLE)
-            }
+            OwnerError::Unreachable => Self::Unavailable(OWNER_UNREACHABLE),
             OwnerError::Unknown => Self::OutcomeUnknown,
         }
     }

@@ -45,8 +45,6 @@ impl Batches {
         record: &BatchRecord,
         settings: BatchSettings,
     ) -> Result<BatchUpdate, BatchError> {
-        self.ensure_followed(settings.rules.first_field().or(Some("body")))
-            .await?;
         let (account, id, after) = (record.account, record.id, record.life.commands);
         self.ask_owner(
             id,

@@ -115,25 +115,6 @@ impl NewBatch {
 }
 
 impl Batches {
-    /// Refuses a field that is set, if a node would ignore it.
-    ///
-    /// # Errors
-    /// `Field` while a node of an earlier version is live.
-    pub async fn ensure_followed(&self, name: Option<&'static str>) -> Result<(), BatchError> {
-        match name {
-            Some(name) if !self.0.ports.instances.are_upgraded().await => {
-                let words = name.replace('_', " ");
-                Err(field(
-                    name,
-                    format!(
-                        "The {words} field needs version 0.3 on all nodes: finish the upgrade."
-                    ),
-                ))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// Creates a batch as a draft.
     ///
     /// # Errors
@@ -141,7 +122,6 @@ impl Batches {
     pub async fn create(&self, account: AccountId, new: NewBatch) -> Result<BatchView, BatchError> {
         let now = self.0.ports.clock.now();
         check(&new, now)?;
-        self.ensure_followed(new.rules.first_field()).await?;
         let record = new.into_record(self.0.ports.ids.allocate().await?, account, now);
         let id = record.id;
         match self.store().write(store::new_rows(&record)).await? {

@@ -142,11 +142,6 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
         Some(PartOutlook::of_settings(instance))
     }
 
-    /// Whether every node knows retries and the rules of batches.
-    async fn are_upgraded(&self) -> bool {
-        true
-    }
-
     /// Sends a batch state to an instance, and returns whether the instance has confirmed it. After
     /// the confirmation, the instance submits no message that this state forbids, unless a newer
     /// state allows it. Repeated calls change nothing.

@@ -22,8 +22,7 @@ pub struct AppendBatchRows {
     pub from: u64,
     /// Without rows, the request only returns the progress of the upload.
     pub rows: Vec<Result<NewRow, RowErrors>>,
-    /// Origin of each row. Nodes of earlier versions do not send it.
-    #[serde(default)]
+    /// Origin of each row.
     pub sources: Vec<RowSource>,
 }
 
@@ -40,12 +39,8 @@ impl AppendBatchRows {
     }
 
     fn into_rows(self) -> Vec<UploadRow> {
-        let sources = self
-            .sources
-            .into_iter()
-            .chain(std::iter::repeat_with(RowSource::default));
         let row = |(row, source)| UploadRow { row, source };
-        self.rows.into_iter().zip(sources).map(row).collect()
+        self.rows.into_iter().zip(self.sources).map(row).collect()
     }
 }
 

@@ -153,10 +153,6 @@ impl Batches {
         if now > not_after(&source) {
             return Err(too_old());
         }
-        if !ports.instances.are_upgraded().await {
-            let why = "A retry needs version 0.3 on all nodes: finish the upgrade.";
-            return Err(BatchError::NotPossible(why.to_owned()));
-        }
         for sender in std::mem::take(&mut source.senders) {
             let instance = ports.directory.instance_of(account, sender.instance);
             source.senders.extend(instance.await?.map(|_| sender));

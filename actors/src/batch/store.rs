@@ -82,7 +82,7 @@ pub(super) struct PartProgress {
 #[derive(Serialize, Deserialize)]
 struct PartProgressRow {
     upto: u64,
-    /// `complete_from`. Nodes of version 0.1 do not write it.
+    /// `complete_from`. Version 0.1 did not store it.
     #[serde(default)]
     from: Option<u64>,
     rows: Vec<(u64, u64)>,

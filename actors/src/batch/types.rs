@@ -102,7 +102,7 @@ impl From<DirectoryError> for BatchError {
 impl From<OwnerError> for BatchError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable | OwnerError::EarlierRelease => {
+            OwnerError::Unreachable => {
                 Self::Unavailable("the node that owns the batch cannot be reached")
             }
             // Repeating the request is safe, so its outcome need not be known.

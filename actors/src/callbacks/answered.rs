@@ -35,7 +35,8 @@ impl Callbacks {
                 day,
                 text,
             };
-            if let [Some(id)] = self.our_ids(vec![id]).await?[..] {
+            let found = ids::our_ids(&*self.node.store, &self.earlier_ids, &[id]).await?;
+            if let [Some(id)] = found[..] {
                 return Ok(Some(id));
             }
         }

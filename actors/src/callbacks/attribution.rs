@@ -9,7 +9,7 @@ use zajil_model::opt_out::StopWords;
 use zajil_model::results::{ButtonKey, MessageResult, REPLY_WITHIN, may_be_answered};
 use zajil_model::suppression::Wish;
 use zajil_model::time::Timestamp;
-use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError, StoredFormat};
+use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::Callbacks;
 use super::reply::Reply;
@@ -74,7 +74,7 @@ impl Callbacks {
             .filter(|it| is_response(it))
             .map(Reply::at)
             .min();
-        let Some(first) = first.filter(|_| self.node.format() >= StoredFormat::V3) else {
+        let Some(first) = first else {
             return Ok(Vec::new());
         };
         let from = recent_rows_from(&*self.node.store, instance, first - REPLY_WITHIN).await?;

@@ -11,7 +11,7 @@ use zajil_model::id::RequestId;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Message};
 use zajil_model::opt_out::{StopWords, confirmation};
-use zajil_storage::{StoreError, StoredFormat};
+use zajil_storage::StoreError;
 
 use super::Callbacks;
 use super::reply::Reply;
@@ -19,11 +19,6 @@ use crate::accept::AcceptRequest;
 use crate::rows::read_all;
 
 impl Callbacks {
-    /// Whether all nodes follow an account's choices for ambiguous words and confirmations.
-    pub fn follows_opt_out_rules(&self) -> bool {
-        self.node.format() >= StoredFormat::V3
-    }
-
     /// Returns the confirmations for replies that are not stored yet.
     pub(super) async fn confirmations(
         &self,

@@ -6,17 +6,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rustc_hash::FxHashSet;
-use zajil_model::id::{Epoch, InstanceId, MessageId};
+use zajil_model::id::{Epoch, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Outcome;
 use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{AddressLink, OptOutRequest, Wish};
-use zajil_model::time::{Day, Mono};
-use zajil_storage::{Entry, RowWrite, StoreError, StoredFormat};
+use zajil_model::time::Mono;
+use zajil_storage::{Entry, RowWrite, StoreError};
 
 use super::Callbacks;
 use super::reply::Reply;
-use crate::channel::ids::{self, ChannelId};
+use crate::channel::ids;
 use crate::feed::events::{self, AccountEvent};
 use crate::inbound::{DayCount, InboundRecord, NewMessages};
 use crate::media::download_row;
@@ -29,16 +29,25 @@ const RULES_TTL: Duration = Duration::from_secs(1);
 /// Maximum number of rows in one log record. With the largest messages, these are 3 MiB.
 const RECORD_ROWS: usize = 64;
 
-/// What one group has read and the next can use.
+/// What a group of an instance has read from the store, so that its next group need not.
 #[derive(Debug, Default)]
-pub(super) struct Remembered {
+pub(super) struct GroupCache {
     count: Option<DayCount>,
-    opt_out_rules: Option<(Mono, (StopWords, Option<String>))>,
+    rules: Option<OptOutRules>,
 }
 
-/// Content of an append, besides the rows and events of its opt-outs.
+/// How an account treats replies that ask for silence.
+#[derive(Clone, Debug)]
+struct OptOutRules {
+    read_at: Mono,
+    words: StopWords,
+    /// Text that confirms an opt-out to the person.
+    confirmation: Option<String>,
+}
+
+/// What one append stores. The rows and events of its opt-outs follow from `requests` and `links`.
 #[derive(Default)]
-struct Content<'a> {
+struct GroupAppend<'a> {
     rows: Vec<RowWrite>,
     events: Vec<AccountEvent>,
     outcomes: Vec<Outcome>,
@@ -51,7 +60,7 @@ impl Callbacks {
         &self,
         instance: &Instance,
         mut replies: Vec<Reply>,
-        remembered: &mut Remembered,
+        cache: &mut GroupCache,
     ) -> Result<(), EngineError> {
         let mut seen = FxHashSet::default();
         replies.retain(|reply| seen.insert(reply.channel_id(instance.id).text.to_owned()));
@@ -60,53 +69,44 @@ impl Callbacks {
         let shard = instance.id.shard();
         let epoch = self.node.clocks.ensure_available(shard, 1).await?;
         let channel_ids = replies.iter().map(|reply| reply.channel_id(instance.id));
-        let stored_ids = self.our_ids(channel_ids.collect()).await?;
-        let (words, confirmation) = self.opt_out_rules(instance, remembered).await?;
+        let channel_ids: Vec<_> = channel_ids.collect();
+        let stored_ids = ids::our_ids(&*self.node.store, &self.earlier_ids, &channel_ids).await?;
+        let rules = self.opt_out_rules(instance, cache).await?;
         let links: BTreeSet<_> = replies.iter().flat_map(Reply::links).collect();
         let links: Vec<_> = links.into_iter().collect();
-        let (mut new, mut content) = (Vec::new(), Content::default());
-        for (reply, stored_id) in replies.into_iter().zip(stored_ids) {
-            // Before format 3, events and the opt-outs for version 0.2 are written after the append.
-            // So an interrupted attempt may have stored a reply without them.
-            let needs_events = stored_id.is_none() || self.node.format() < StoredFormat::V3;
-            if needs_events {
-                content.requests.extend(reply.request(&words));
-            }
-            match (stored_id, &reply) {
-                (None, _) => new.push(reply),
-                (Some(message), Reply::Message(_)) if needs_events => {
-                    content.events.push(AccountEvent::Received { message });
-                }
-                (Some(_), _) => {}
-            }
-        }
-        if !(new.is_empty() && content.events.is_empty() && content.requests.is_empty()) {
-            content.links = &links;
+        let with_ids = replies.into_iter().zip(stored_ids);
+        let new = with_ids.filter_map(|(reply, stored_id)| stored_id.is_none().then_some(reply));
+        let new: Vec<_> = new.collect();
+        if !new.is_empty() {
+            let words = &rules.words;
+            let content = GroupAppend {
+                requests: new
+                    .iter()
+                    .filter_map(|reply| reply.request(words))
+                    .collect(),
+                links: &links,
+                ..GroupAppend::default()
+            };
             let is_stop = |request: &&OptOutRequest| matches!(request.wish, Wish::Stop(_));
             let stops = content.requests.iter().filter(is_stop).count();
-            let confirmations = match &confirmation {
-                Some(text) => self.confirmations(instance, &new, &words, text).await?,
+            let confirmations = match &rules.confirmation {
+                Some(text) => self.confirmations(instance, &new, words, text).await?,
                 None => Vec::new(),
             };
-            let appended = self.append_new(
-                (instance, epoch),
-                new,
-                &words,
-                content,
-                remembered.count.take(),
-            );
-            remembered.count = appended.await?;
+            let count = cache.count.take();
+            let appended = self.append_new(instance, epoch, new, words, content, count);
+            cache.count = appended.await?;
             self.instances.count_opt_outs(instance, stops);
             self.confirm(instance, confirmations).await;
         }
         // Also for repeated replies, whose first attempt may have ended before this step.
         let requests = self.opt_outs.carried_by(instance.account, &links).await?;
         if !requests.is_empty() {
-            let content = Content {
+            let content = GroupAppend {
                 requests,
-                ..Content::default()
+                ..GroupAppend::default()
             };
-            self.append((instance, epoch), content).await?;
+            self.append(instance, epoch, content).await?;
         }
         Ok(())
     }
@@ -114,13 +114,14 @@ impl Callbacks {
     /// Returns the number of messages that the instance has afterwards.
     async fn append_new(
         &self,
-        (instance, epoch): (&Instance, Epoch),
+        instance: &Instance,
+        epoch: Epoch,
         mut replies: Vec<Reply>,
         words: &StopWords,
-        mut content: Content<'_>,
+        mut content: GroupAppend<'_>,
         count: Option<DayCount>,
     ) -> Result<Option<DayCount>, EngineError> {
-        let (store, format) = (&*self.node.store, self.node.format());
+        let store = &*self.node.store;
         let answered = read_all(
             replies
                 .iter_mut()
@@ -135,7 +136,7 @@ impl Callbacks {
         for ((reply, reply_to), index) in replies.into_iter().zip(answered).zip(0..) {
             let id = first.plus(index);
             let channel_id = reply.channel_id(instance.id);
-            channel_id.put_ours(id, format, &mut group);
+            channel_id.put_ours(id, &mut group);
             if let Reply::Message(message) = reply {
                 // After an outage, a message and its edit or deletion arrive together.
                 let quoted = message.reply_to.as_ref();
@@ -158,14 +159,13 @@ impl Callbacks {
         let messages = NewMessages {
             instance,
             epoch,
-            format,
             records: &records,
         };
         let count = messages.add_to(&mut group, store, count).await?;
         content.rows = group.prepare(store, &self.periods).await?;
         let received = |record: &InboundRecord| AccountEvent::Received { message: record.id };
         content.events.extend(records.iter().map(received));
-        let appended = self.append((instance, epoch), content).await;
+        let appended = self.append(instance, epoch, content).await;
         // Even a failed append may be durable. A download without a row does nothing.
         files
             .into_iter()
@@ -181,16 +181,17 @@ impl Callbacks {
 
     async fn append(
         &self,
-        (instance, epoch): (&Instance, Epoch),
-        content: Content<'_>,
+        instance: &Instance,
+        epoch: Epoch,
+        content: GroupAppend<'_>,
     ) -> Result<(), EngineError> {
         let (account, shard) = (instance.account, instance.id.shard());
         let (mut rows, mut events) = (content.rows, content.events);
-        let key = (account, self.issue_ids(instance, 1).await?);
-        let added = (&mut rows, &mut events);
+        let id = self.issue_ids(instance, 1).await?;
+        let (requests, links) = (content.requests, content.links);
         let planned = self
             .opt_outs
-            .plan(key, content.requests, content.links, added);
+            .plan(account, id, requests, links, &mut rows, &mut events);
         let planned = planned.await?;
         let mut rows = rows.into_iter().peekable();
         let mut entries = Vec::new();
@@ -200,8 +201,8 @@ impl Callbacks {
         if !content.outcomes.is_empty() {
             entries.push(Entry::Outcomes(content.outcomes));
         }
-        let appended = events::append_with(&self.node, (shard, epoch), entries, account, &events);
-        self.opt_outs.finish_plan(planned, appended.await).await
+        let appended = events::append_with(&self.node, shard, epoch, entries, account, &events);
+        self.opt_outs.finish_plan(planned, appended.await)
     }
 
     /// Returns the first of consecutive ids.
@@ -218,49 +219,20 @@ impl Callbacks {
     async fn opt_out_rules(
         &self,
         instance: &Instance,
-        remembered: &mut Remembered,
-    ) -> Result<(StopWords, Option<String>), EngineError> {
+        cache: &mut GroupCache,
+    ) -> Result<OptOutRules, EngineError> {
         let now = self.node.clock.mono();
-        if let Some((read_at, rules)) = &remembered.opt_out_rules
-            && now.since(*read_at) < RULES_TTL
+        if let Some(rules) = &cache.rules
+            && now.since(rules.read_at) < RULES_TTL
         {
             return Ok(rules.clone());
         }
-        let rules = self.directory.opt_out_rules(instance.account).await?;
-        remembered.opt_out_rules = Some((now, rules.clone()));
-        Ok(rules)
-    }
-
-    pub(super) async fn our_ids(
-        &self,
-        all: Vec<ChannelId<'_>>,
-    ) -> Result<Vec<Option<MessageId>>, StoreError> {
-        let mut has_earlier = BTreeMap::new();
-        for key in all
-            .iter()
-            .map(|id| (id.instance, id.day))
-            .collect::<BTreeSet<_>>()
-        {
-            has_earlier.insert(key, self.has_earlier_ids(key).await?);
-        }
-        let store = &*self.node.store;
-        read_all(
-            all.into_iter()
-                .map(|id| id.ours(store, has_earlier[&(id.instance, id.day)])),
-        )
-        .await
-    }
-
-    /// Whether a day has ids that only format 2 knows. In format 3, that no longer changes.
-    async fn has_earlier_ids(&self, key: (InstanceId, Day)) -> Result<bool, StoreError> {
-        if self.node.format() < StoredFormat::V3 {
-            return Ok(true);
-        }
-        if let Some(known) = self.earlier_days.get(&key) {
-            return Ok(known);
-        }
-        let found = ids::has_earlier_ids(&*self.node.store, key.0, key.1).await?;
-        self.earlier_days.insert_written(key, found);
-        Ok(found)
+        let (words, confirmation) = self.directory.opt_out_rules(instance.account).await?;
+        let rules = OptOutRules {
+            read_at: now,
+            words,
+            confirmation,
+        };
+        Ok(cache.rules.insert(rules).clone())
     }
 }

@@ -12,7 +12,6 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::instance::Instance;
-use zajil_storage::StoredFormat;
 use zajil_transport::TransportEvent;
 
 use super::Callbacks;
@@ -53,8 +52,10 @@ impl OwnerRequest for ReportEvents {
 
 /// The events of a report, by the way in which they are stored.
 #[derive(Default)]
-struct Sorted {
+struct EventsByPath {
+    /// What people sent, for the intake.
     replies: Vec<Reply>,
+    /// Statuses and news of the session, for the actor of the instance.
     for_actor: Vec<TransportEvent>,
 }
 
@@ -77,10 +78,10 @@ impl Callbacks {
             Box::pin(self.store_warning(instance, warning)).await?;
         }
         let templates = self.read_templates(instance, take_templates(&mut events));
-        let sorted = self.sort(events);
+        let by_path = self.split(events);
         let stored = try_join(
-            self.store_replies(instance, sorted.replies),
-            self.store_statuses(instance, sorted.for_actor),
+            self.store_replies(instance, by_path.replies),
+            self.store_statuses(instance, by_path.for_actor),
         );
         let (stored, templates) = join(stored, templates).await;
         stored.and(templates)
@@ -90,32 +91,9 @@ impl Callbacks {
     ///
     /// # Errors
     /// Those of [`Self::store`], or the owner does not respond.
-    pub async fn send_to_owner(&self, mut request: ReportEvents) -> Result<(), EngineError> {
-        if self.node.format() < StoredFormat::V3 {
-            // An owner of version 0.2 could read none of the events.
-            let is_new = |event: &_| {
-                matches!(
-                    event,
-                    TransportEvent::Explained { .. } | TransportEvent::Billed { .. }
-                )
-            };
-            request.events.retain(|event| !is_new(event));
-            for warning in take_warnings(&mut request.events) {
-                self.log_warning(&request.instance, &warning);
-            }
-        }
-        // Changes of templates have a request of their own: an owner of version 0.2 cannot decode
-        // them, and would refuse the other events with them.
-        let (instance, names) = (
-            Arc::clone(&request.instance),
-            take_templates(&mut request.events),
-        );
-        let stored = self
-            .node
-            .shard_router
-            .execute(instance.id.shard(), request, self);
-        let (stored, templates) = join(stored, self.read_templates(&instance, names)).await;
-        stored?.and(templates)
+    pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
+        let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
+        router.execute(shard, request, self).await?
     }
 
     /// Starts the task that stores what linked devices receive. Each waits for its answer, which
@@ -135,28 +113,28 @@ impl Callbacks {
             }));
     }
 
-    fn sort(&self, events: Vec<TransportEvent>) -> Sorted {
-        let mut sorted = Sorted::default();
+    fn split(&self, events: Vec<TransportEvent>) -> EventsByPath {
+        let mut by_path = EventsByPath::default();
         for event in events {
             match event {
-                TransportEvent::Inbound(message) => sorted.replies.push(Reply::Message(message)),
+                TransportEvent::Inbound(message) => by_path.replies.push(Reply::Message(message)),
                 TransportEvent::Preference {
                     sender,
                     stop_marketing,
                     at,
                 } => {
                     let preference = Reply::preference(sender, stop_marketing, at);
-                    sorted.replies.push(preference);
+                    by_path.replies.push(preference);
                 }
                 TransportEvent::Linked(sender) => {
-                    sorted
+                    by_path
                         .replies
                         .push(Reply::link(sender, self.node.clock.now()));
                 }
-                _ => sorted.for_actor.push(event),
+                _ => by_path.for_actor.push(event),
             }
         }
-        sorted
+        by_path
     }
 
     async fn store_statuses(

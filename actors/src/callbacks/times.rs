@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use zajil_model::id::InstanceId;
-use zajil_storage::{StoreError, StoredFormat};
+use zajil_storage::StoreError;
 
 use super::{Callbacks, Dispatched};
 
@@ -15,7 +15,7 @@ impl Callbacks {
     pub(super) fn note_arrival(&self, instance: InstanceId) {
         let (now, noted) = (self.node.clock.mono(), self.arrivals.get(&instance));
         let is_noted = noted.is_some_and(|at| now.since(at) < ARRIVAL_INTERVAL);
-        if is_noted || self.node.format() < StoredFormat::V3 {
+        if is_noted {
             return;
         }
         self.arrivals.insert_written(instance, now);
@@ -33,9 +33,8 @@ impl Callbacks {
         &self,
         dispatched: &mut Dispatched,
     ) -> Result<(), StoreError> {
-        let stores_times = self.node.format() >= StoredFormat::V3;
         for (key @ (_, instance), stated_at, events) in std::mem::take(&mut dispatched.bans) {
-            if !stores_times || self.directory.advance_ban_time(instance, stated_at).await? {
+            if self.directory.advance_ban_time(instance, stated_at).await? {
                 dispatched.events.entry(key).or_default().extend(events);
             }
         }

@@ -31,21 +31,25 @@ impl Callbacks {
         let Some(row) = self.directory.plan_warning(instance, &warning).await? else {
             return Ok(());
         };
-        self.log_warning(instance, &warning);
+        let (kind, text) = (warning.kind.label(), &*warning.text);
+        tracing::warn!(instance = %instance.id, kind, text, "the channel warns the sender");
+        self.node.metrics.channel_warned(warning.kind);
         let shard = instance.id.shard();
-        let log = (shard, self.node.open_epoch(shard).await?);
+        let epoch = self.node.open_epoch(shard).await?;
         let event = AccountEvent::Instance {
             instance: instance.id,
             event: InstanceEvent::Warned(warning),
         };
-        events::append_with(&self.node, log, Vec::new(), instance.account, &[event]).await?;
+        events::append_with(
+            &self.node,
+            shard,
+            epoch,
+            Vec::new(),
+            instance.account,
+            &[event],
+        )
+        .await?;
         self.node.store.write(vec![row]).await?;
         Ok(())
-    }
-
-    pub(super) fn log_warning(&self, instance: &Instance, warning: &ChannelWarning) {
-        let (kind, text) = (warning.kind.label(), &*warning.text);
-        tracing::warn!(instance = %instance.id, kind, text, "the channel warns the sender");
-        self.node.metrics.channel_warned(warning.kind);
     }
 }

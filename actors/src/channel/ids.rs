@@ -5,16 +5,14 @@
 use sha2::{Digest, Sha256};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
-use zajil_storage::{RowStore, StoreError, StoredFormat, Table};
+use zajil_storage::{RowStore, StoreError, Table};
 
-use crate::rows::{ExpiringTable, RowGroup, TypedRow, TypedTable};
+use super::earlier::{self, EarlierIds};
+use crate::rows::{ExpiringTable, RowGroup, read_all};
 
 /// Number of days for which the rows are stored. Meta repeats an event for up to 7 days, and most
 /// replies arrive within that time.
-const RETENTION_DAYS: i32 = 8;
-
-/// Number of expired days that are searched for rows of format 2, which has no list of its days.
-const SEARCHED_DAYS: i32 = 7;
+pub(super) const RETENTION_DAYS: i32 = 8;
 
 /// Length of the hash that replaces a channel's id in the key, because the length of these ids is
 /// not limited.
@@ -24,7 +22,7 @@ const HASH_BYTES: usize = 16;
 /// needs one write: those of about a second.
 pub(super) const NEIGHBOUR_BITS: u32 = 22;
 
-type Hash = [u8; HASH_BYTES];
+pub(super) type Hash = [u8; HASH_BYTES];
 
 /// Our ids by the hash of the channel's id.
 const MESSAGE_IDS: ExpiringTable<(InstanceId, Hash), MessageId> =
@@ -33,12 +31,6 @@ const MESSAGE_IDS: ExpiringTable<(InstanceId, Hash), MessageId> =
 /// The channel's ids by ours.
 const CHANNEL_IDS: ExpiringTable<(InstanceId, MessageId), String> =
     ExpiringTable::new(Table::ChannelIds, "theirs", 1);
-
-/// Both directions in format 2, which has one partition for each instance and day.
-const EARLIER_MESSAGE_IDS: TypedTable<(InstanceId, Day), Hash, MessageId> =
-    TypedTable::plain(Table::ChannelIds, "id of a message");
-const EARLIER_CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> =
-    TypedTable::plain(Table::ChannelIds, "channel's id of a message");
 
 /// The id that the channel gave a message of an instance, and the day on which it was sent.
 #[derive(Clone, Copy, Debug)]
@@ -50,38 +42,16 @@ pub(crate) struct ChannelId<'a> {
 
 impl ChannelId<'_> {
     /// Adds the writes that store our id under this one.
-    pub(crate) fn put_ours(self, id: MessageId, format: StoredFormat, group: &mut RowGroup) {
+    pub(crate) fn put_ours(self, id: MessageId, group: &mut RowGroup) {
         let (hash, sort) = self.key();
         group.put(&MESSAGE_IDS, self.day, hash, sort, &id);
-        if format < StoredFormat::V3 {
-            group.rows.push(self.earlier_row().put(&id));
-        }
     }
 
     /// Adds the writes that store this id under ours.
-    pub(crate) fn put_theirs(self, id: MessageId, format: StoredFormat, group: &mut RowGroup) {
+    pub(crate) fn put_theirs(self, id: MessageId, group: &mut RowGroup) {
         let text = self.text.to_owned();
         let hash = neighbours_hash(self.instance, id);
         group.put(&CHANNEL_IDS, self.day, hash, (self.instance, id), &text);
-        if format < StoredFormat::V3 {
-            let row = EARLIER_CHANNEL_IDS.row((self.instance, self.day), id);
-            group.rows.push(row.put(&text));
-        }
-    }
-
-    /// Returns our id, if it was stored for this day. `has_earlier` is the result of
-    /// [`has_earlier_ids`].
-    pub(crate) async fn ours(
-        self,
-        store: &dyn RowStore,
-        has_earlier: bool,
-    ) -> Result<Option<MessageId>, StoreError> {
-        let (hash, sort) = self.key();
-        let row = MESSAGE_IDS.row(self.day, hash, sort);
-        match row.get_if_intact(store).await? {
-            None if has_earlier => self.earlier_row().get_if_intact(store).await,
-            found => Ok(found),
-        }
     }
 
     fn key(self) -> (u64, (InstanceId, Hash)) {
@@ -90,11 +60,7 @@ impl ChannelId<'_> {
         (first, (self.instance, hash))
     }
 
-    fn earlier_row(self) -> TypedRow<MessageId> {
-        EARLIER_MESSAGE_IDS.row((self.instance, self.day), self.hash())
-    }
-
-    fn hash(self) -> Hash {
+    pub(super) fn hash(self) -> Hash {
         let digest = Sha256::digest(self.text.as_bytes());
         *digest.first_chunk().expect("a digest has 32 bytes")
     }
@@ -104,14 +70,21 @@ const fn neighbours_hash(instance: InstanceId, id: MessageId) -> u64 {
     instance.get() ^ (id.get() >> NEIGHBOUR_BITS)
 }
 
-/// Whether ids of this day are stored in format 2.
-pub(crate) async fn has_earlier_ids(
+/// Returns our id for each id of the channel, if it was stored for that day.
+pub(crate) async fn our_ids(
     store: &dyn RowStore,
-    instance: InstanceId,
-    day: Day,
-) -> Result<bool, StoreError> {
-    let mut scan = EARLIER_MESSAGE_IDS.scan((instance, day));
-    Ok(scan.next(store, 1).await?.is_some())
+    earlier: &EarlierIds,
+    ids: &[ChannelId<'_>],
+) -> Result<Vec<Option<MessageId>>, StoreError> {
+    let mut reads = Vec::new();
+    for id in ids {
+        let (hash, sort) = id.key();
+        let row = MESSAGE_IDS.row(id.day, hash, sort);
+        reads.push(async move { row.get_if_intact(store).await });
+    }
+    let mut found = read_all(reads).await?;
+    earlier.complete(store, ids, &mut found).await?;
+    Ok(found)
 }
 
 /// Returns the channel's id of a message that was sent in the last [`RETENTION_DAYS`] days.
@@ -122,7 +95,7 @@ pub(crate) async fn channel_id_of(
     id: MessageId,
 ) -> Result<Option<Box<str>>, StoreError> {
     for day in kept_days(newest) {
-        let earlier = EARLIER_CHANNEL_IDS.row((instance, day), id);
+        let earlier = earlier::channel_id_row(instance, day, id);
         let current = CHANNEL_IDS.row(day, neighbours_hash(instance, id), (instance, id));
         for row in [current, earlier] {
             if let Some(channel_id) = row.get_if_intact(store).await? {
@@ -145,24 +118,6 @@ pub(crate) async fn delete_expired(store: &dyn RowStore, today: Day) -> Result<(
     CHANNEL_IDS.delete_before(store, oldest_kept).await
 }
 
-/// Deletes the ids that an instance has in format 2: the expired ones, or all if it was deleted.
-pub(crate) async fn delete_earlier(
-    store: &dyn RowStore,
-    instance: InstanceId,
-    today: Day,
-    is_deleted: bool,
-) -> Result<(), StoreError> {
-    let oldest_kept = today.0 - RETENTION_DAYS;
-    let end = if is_deleted { today.0 + 2 } else { oldest_kept };
-    for day in (oldest_kept - SEARCHED_DAYS..end).map(Day) {
-        let partition = (instance, day);
-        EARLIER_MESSAGE_IDS
-            .delete_partition(store, partition)
-            .await?;
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -179,8 +134,8 @@ mod tests {
             },
             RowGroup::default(),
         );
-        channel_id.put_ours(id(3), StoredFormat::V2, &mut group);
-        channel_id.put_theirs(id(3), StoredFormat::V2, &mut group);
+        channel_id.put_ours(id(3), &mut group);
+        channel_id.put_theirs(id(3), &mut group);
 
         let (rows, table, day) = (group.rows, Table::ChannelIds, [0, 0, 0, 2]);
         let hash = 0xba78_16bf_8f01_cfea_4141_40de_5dae_2223_u128.to_be_bytes();
@@ -190,15 +145,13 @@ mod tests {
             &[b"ours", &day, &[5, 208]],
             &[ONE, &hash],
         );
-        assert_key(&rows[1].key, table, &[ONE, &day], &[&hash]);
         assert_key(
-            &rows[2].key,
+            &rows[1].key,
             table,
             &[b"theirs", &day, &[9, 227]],
             &[ONE, THREE],
         );
-        assert_key(&rows[3].key, table, &[ONE, &day], &[THREE]);
         let values: Vec<_> = rows.into_iter().filter_map(|row| row.value).collect();
-        assert_eq!(values, [THREE, THREE, b"abc", b"abc"]);
+        assert_eq!(values, [THREE, b"abc"]);
     }
 }

@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::barrier::Confirmations;
 use zajil_model::instance::{TransportKind, TransportSettings};
-use zajil_storage::StoredFormat;
 use zajil_transport::SecretsError;
 
 use crate::channel_management::ChannelManagement;
@@ -23,7 +22,6 @@ pub struct Support {
 }
 
 impl OwnerRequest for SupportsChannel {
-    /// Nodes of version 0.1 do not know this request and refuse it.
     const METHOD: Method = Method(112);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     type Response = Support;
@@ -54,11 +52,6 @@ impl ChannelManagement {
             return Err(format!("This node has no channel {kind}."));
         };
         let is_device = factory.capabilities(settings).is_device;
-        if is_device && self.node.format() < StoredFormat::V3 {
-            return Err(
-                "Linked phones need version 0.3 on all nodes: finish the upgrade.".to_owned(),
-            );
-        }
         let has_secrets = is_device || factory.fields().iter().any(|field| field.secret);
         let own_key = self.channels.key_id().map(|id| id.to_string());
         if has_secrets && own_key.is_none() {

@@ -9,13 +9,12 @@ use zajil_cluster::link::Method;
 use zajil_model::channel_template::{ChannelTemplate, ReadCause, TemplateChanges, TemplateReads};
 use zajil_model::instance::Instance;
 use zajil_model::time::{Mono, Timestamp};
-use zajil_storage::StoredFormat;
 use zajil_transport::ManagementError;
 
 use super::ChannelTemplates;
 use crate::channel_management::ChannelError;
 use crate::runtime::EngineError;
-use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct ReadTemplates {
@@ -61,8 +60,6 @@ impl OwnerRequest for ReadTemplates {
     const RETRY: RetryPolicy = RetryPolicy::Always;
     /// Meta's maximum of 6,000 templates takes 30 requests.
     const TIMEOUT: Duration = Duration::from_secs(60);
-    /// If the owner has version 0.2, the caller reads the templates.
-    const IS_OPTIONAL: bool = true;
     type Response = Result<(), ReadError>;
     type Owner = ChannelTemplates;
 
@@ -107,15 +104,13 @@ impl ChannelTemplates {
             return Ok(self.add_samples(instance, samples, &cause).await?);
         }
         self.management.ensure_supported(instance)?;
-        let request = || ReadTemplates {
+        let request = ReadTemplates {
             instance: Arc::clone(instance),
-            cause: cause.clone(),
+            cause,
         };
         let router = &self.node.shard_router;
-        let read = match router.execute(instance.id.shard(), request(), self).await {
-            Err(OwnerError::EarlierRelease) => request().execute(self).await,
-            response => response.map_err(EngineError::from)?,
-        };
+        let read = router.execute(instance.id.shard(), request, self).await;
+        let read = read.map_err(EngineError::from)?;
         read.map_err(|error| match error {
             ReadError::Channel(error) => error.into(),
             ReadError::Engine(error) => error.into(),
@@ -160,7 +155,7 @@ impl ChannelTemplates {
         let before = directory.moved_to_marketing(instance).await?;
         let mut moved = before.clone();
         moved.update(&changes);
-        if moved != before && self.node.format() >= StoredFormat::V3 {
+        if moved != before {
             directory
                 .set_moved_to_marketing(instance.id, &moved)
                 .await?;

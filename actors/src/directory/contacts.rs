@@ -160,8 +160,7 @@ impl Directory {
             .sum())
     }
 
-    /// Spreads the further contacts of an account over many partitions, if it has many. Call this
-    /// only when no node of version 0.2 is left.
+    /// Spreads the further contacts of an account over many partitions, if it has many.
     ///
     /// # Errors
     /// An error of the store.

@@ -10,7 +10,7 @@ use super::Engine;
 use crate::channel;
 use crate::devices;
 use crate::directory::DirectoryError;
-use crate::feed::event_rows::EVENTS;
+use crate::feed;
 use crate::inbound;
 use crate::instance::counted_people;
 
@@ -28,7 +28,7 @@ const MAX_FAILED_ACCOUNTS: usize = 10;
 
 impl Engine {
     /// Deletes inbound messages that are older than `retention`, and old events, files, channel ids
-    /// and logs of webhooks.
+    /// and logs of webhooks. Also spreads the contacts of accounts that have grown large.
     ///
     /// # Errors
     /// The data of an account cannot be read or written. The next call deletes the rest.
@@ -40,8 +40,9 @@ impl Engine {
         let mut failures = Vec::new();
         for account in self.directory().accounts().await? {
             // Continue with the other accounts, because an operator may have to repair this one.
-            if let Err(error) = self.delete_old_data(account.id, now, retention).await {
-                tracing::warn!(account = %account.id, %error, "cannot delete the old data of an account");
+            let deleted = self.delete_old_data(account.id, now, retention).await;
+            if let Err(error) = deleted.and(self.spread_contacts(account.id).await) {
+                tracing::warn!(account = %account.id, %error, "cannot maintain the data of an account");
                 failures.push(error);
             }
             if failures.len() == MAX_FAILED_ACCOUNTS {
@@ -75,9 +76,7 @@ impl Engine {
         }
         let store = self.rows();
         let days: Vec<Day> = days_before((now - FEED_RETENTION).day()).collect();
-        for day in &days {
-            EVENTS.delete_partition(store, (account, *day)).await?;
-        }
+        feed::earlier::delete_days(store, account, &days).await?;
         self.webhooks().delete_log(account, &days).await?;
         inbound::delete_old_messages(store, account, (now - retention).day()).await?;
         self.media().delete_expired(account).await?;
@@ -88,8 +87,14 @@ impl Engine {
             tracing::warn!(%account, %error, "cannot complete the erasures of an account yet");
         }
         self.audit_log().delete_expired(account, now).await?;
-        // Imports check this themselves. Contacts that are created one by one grow slowly enough.
-        self.spread_contacts(account).await?;
+        Ok(())
+    }
+
+    /// Imports check this themselves. Contacts that are created one by one grow slowly enough.
+    async fn spread_contacts(&self, account: AccountId) -> Result<(), DirectoryError> {
+        if self.0.node.ownership.owns(account.shard()) {
+            self.directory().spread_contacts(account).await?;
+        }
         Ok(())
     }
 
@@ -110,7 +115,7 @@ impl Engine {
                 if !is_ours || directory.channels().route_of(&instance).is_none() {
                     continue;
                 }
-                channel::ids::delete_earlier(store, instance.id, today, false).await?;
+                channel::earlier::delete_expired(store, instance.id, today).await?;
                 self.media().delete_expired_ids(instance.id).await?;
             }
         }

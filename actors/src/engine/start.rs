@@ -37,7 +37,6 @@ use crate::people::People;
 use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
 use crate::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
 use crate::runtime::shard_router::{RoutedStore, ShardRouter};
-use crate::runtime::stored_format::WrittenFormat;
 use crate::webhooks::Webhooks;
 
 impl Features {
@@ -160,13 +159,12 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         OpenMode::OnDemand => store.clone(),
         OpenMode::ByOwner => Arc::new(RoutedStore::new(store.clone(), shard_router.clone())),
     };
-    let (main, is_alone) = (Handle::current(), shard_router.ownership().is_alone());
+    let main = Handle::current();
     Ok(NodeContext {
         runtimes: Runtimes { sending, main },
         clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
         wa_key: wa_key(store.as_ref()).await?,
         sending_held: AtomicBool::new(restore_hold::is_restored(store.as_ref()).await?),
-        written_format: WrittenFormat::read(store.as_ref(), is_alone).await?,
         ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
         changes: Arc::new(Semaphore::new(MAX_CHANGES)),

@@ -20,7 +20,7 @@ use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DisabledReason, EventKind, Gap};
 use zajil_storage::{Blob, Cursor, Entry, LoggedEvent, StatusCounts, StoreError};
 
-use super::{FeedType, event_rows};
+use super::FeedType;
 use crate::rows;
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
@@ -59,7 +59,6 @@ pub enum InstanceEvent {
     Disconnected(CloseReason),
     /// The channel refuses some kinds of messages for a while.
     Restricted(Hold),
-    /// Stored from format 3 on.
     Warned(ChannelWarning),
 }
 
@@ -175,20 +174,12 @@ impl EventPage {
 /// The entries or the events may not be stored.
 pub(crate) async fn append_with(
     node: &NodeContext,
-    (shard, epoch): (Shard, Epoch),
+    shard: Shard,
+    epoch: Epoch,
     mut entries: Vec<Entry>,
     account: AccountId,
     events: &[AccountEvent],
 ) -> Result<(), EngineError> {
-    if !events.is_empty() && event_rows::are_written(node) {
-        if !entries.is_empty() {
-            let entries = std::mem::take(&mut entries);
-            node.append(shard, epoch, entries).await?;
-        }
-        if event_rows::write(node, account, events).await? {
-            return Ok(());
-        }
-    }
     if !events.is_empty() {
         let events = encode_all(node.clock.now(), events);
         entries.push(Entry::Events { account, events });
@@ -226,14 +217,6 @@ pub struct AppendEvents {
 
 impl AppendEvents {
     pub(super) async fn send(self, node: &NodeContext) -> Result<(), EngineError> {
-        if event_rows::are_written(node) {
-            let decoded = self.events.iter().map(|one| decode(Cursor::default(), one));
-            let events = decoded.map(|decoded| decoded.map(|(_, event)| event));
-            let events = events.collect::<Result<Vec<_>, _>>()?;
-            if event_rows::write(node, self.account, &events).await? {
-                return Ok(());
-            }
-        }
         let shard = home_shard(node, self.account);
         node.shard_router.execute(shard, self, node).await?
     }

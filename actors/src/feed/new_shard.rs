@@ -16,7 +16,7 @@ use super::events::home_shard;
 use super::owned_shards::OwnedShards;
 use super::owners::{MAX_ATTEMPTS, RETRY_DELAY};
 use crate::directory::InstanceFeeds;
-use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 #[async_trait]
 impl InstanceFeeds for Feed {
@@ -25,23 +25,20 @@ impl InstanceFeeds for Feed {
             return Ok(());
         }
         let home = home_shard(&self.0.node, account);
-        let Some(reach) = self
+        let reach = self
             .ask_owner(home, AddFeedShard { account, shard })
-            .await?
-        else {
-            return Ok(());
-        };
+            .await?;
         for _ in 0..MAX_ATTEMPTS {
             let request = AdvanceLog {
                 account,
                 shard,
                 record: reach.record,
             };
-            match self.ask_owner(shard, request).await? {
-                // An append with an earlier position is not finished yet.
-                Some(upto) if upto < reach => tokio::time::sleep(RETRY_DELAY).await,
-                Some(_) | None => return Ok(()),
+            if self.ask_owner(shard, request).await? >= reach {
+                return Ok(());
             }
+            // An append with an earlier position is not finished yet.
+            tokio::time::sleep(RETRY_DELAY).await;
         }
         Err(StoreError::Overloaded)
     }
@@ -57,7 +54,6 @@ pub struct AddFeedShard {
 impl OwnerRequest for AddFeedShard {
     const METHOD: Method = Method(152);
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    const IS_OPTIONAL: bool = true;
     /// A position that no reader with the former list has passed.
     type Response = Result<Cursor, StoreError>;
     type Owner = Feed;
@@ -90,7 +86,6 @@ pub struct AdvanceLog {
 impl OwnerRequest for AdvanceLog {
     const METHOD: Method = Method(153);
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    const IS_OPTIONAL: bool = true;
     /// The position below which the log gets no more items.
     type Response = Result<Cursor, StoreError>;
     type Owner = Feed;
@@ -109,9 +104,8 @@ impl OwnerRequest for AdvanceLog {
 }
 
 impl Feed {
-    /// Sends a request of the feed to the owner of a shard. Returns `None` if that node runs
-    /// version 0.2. Readers then ask all nodes, and the later search finds the shard.
-    async fn ask_owner<Q>(&self, shard: Shard, request: Q) -> Result<Option<Cursor>, StoreError>
+    /// Sends a request of the feed to the owner of a shard.
+    async fn ask_owner<Q>(&self, shard: Shard, request: Q) -> Result<Cursor, StoreError>
     where
         Q: OwnerRequest<Owner = Self, Response = Result<Cursor, StoreError>> + Clone,
     {
@@ -120,9 +114,8 @@ impl Feed {
             match router.execute(shard, request.clone(), self).await {
                 // The shard has left this node during the request.
                 Ok(Err(StoreError::NotOpen(_))) => tokio::time::sleep(RETRY_DELAY).await,
-                Ok(response) => return response.map(Some),
-                Err(OwnerError::EarlierRelease) => return Ok(None),
-                Err(OwnerError::Unreachable | OwnerError::Unknown) => break,
+                Ok(response) => return response,
+                Err(_) => break,
             }
         }
         Err(StoreError::NotOpen(shard))

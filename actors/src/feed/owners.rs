@@ -205,7 +205,7 @@ where
 }
 
 /// Merges pages up to the position to which all of them are complete.
-pub(super) fn merge_pages<T>(
+fn merge_pages<T>(
     pages: impl IntoIterator<Item = ChangePage<T>>,
     query: &FeedQuery,
 ) -> ChangePage<T> {

@@ -2,12 +2,12 @@
 
 use zajil_model::id::AccountId;
 use zajil_storage::{
-    ChangePage, Cursor, FeedItem, FeedQuery, FeedStream, StatusChange, StoreError, StoredFormat,
+    ChangePage, Cursor, FeedItem, FeedQuery, FeedStream, StatusChange, StoreError,
 };
 
 use super::events::{self, AccountEvent, EventCursor, EventPage};
 use super::quiet::Freshness;
-use super::{Feed, FeedCursor, FeedEvent, FeedPage, FeedRequest, FeedType, event_rows};
+use super::{Feed, FeedCursor, FeedEvent, FeedPage, FeedRequest, FeedType, earlier};
 
 /// Number of events that are read at a time for a reader that selects only some types.
 const SEARCH_PAGE: usize = 1_000;
@@ -39,9 +39,6 @@ impl Feed {
     /// # Errors
     /// An error of the store, or `NotOpen` while a shard of the account has no owner.
     pub async fn end(&self, account: AccountId) -> Result<FeedCursor, StoreError> {
-        if !self.is_in_logs() {
-            return self.end_on_all_nodes(account).await;
-        }
         let [statuses, events] = FeedStream::ALL.map(|stream| self.stream_end(stream.of(account)));
         let (statuses, events) = tokio::try_join!(statuses, events)?;
         Ok(FeedCursor {
@@ -62,11 +59,6 @@ impl Feed {
     ) -> Result<ChangePage, StoreError> {
         let query = FeedQuery::new(FeedStream::Statuses.of(account), from, limit);
         self.read_statuses(&query, Freshness::Current).await
-    }
-
-    /// Whether all nodes append events to the logs. Until then, they write [`event_rows`].
-    pub(super) fn is_in_logs(&self) -> bool {
-        self.0.node.format() >= StoredFormat::V3
     }
 
     async fn read_page(
@@ -98,14 +90,10 @@ impl Feed {
         query: &FeedQuery,
         freshness: Freshness,
     ) -> Result<ChangePage, StoreError> {
-        if self.is_in_logs() {
-            Ok(self.stream(query, freshness).await?.into_statuses())
-        } else {
-            self.statuses_of_all_nodes(query).await
-        }
+        Ok(self.stream(query, freshness).await?.into_statuses())
     }
 
-    /// Reads the rows of version 0.2 to their end, and then the logs.
+    /// Reads the [`earlier`] rows to their end, and then the logs.
     async fn read_events(
         &self,
         request: FeedRequest<'_>,
@@ -113,12 +101,7 @@ impl Feed {
     ) -> Result<EventPage, StoreError> {
         let mut page = EventPage::new(request.after.events.unwrap_or_default());
         if page.next.log.is_none() {
-            if !self.is_in_logs() {
-                let now = self.slowest_clock(request.account).await?;
-                event_rows::read_settled(&self.0.node, request, now, &mut page).await?;
-                return Ok(page);
-            }
-            event_rows::read_rest(&self.0.node, request, &mut page).await?;
+            earlier::read(&self.0.node, request, &mut page).await?;
         }
         let is_selective = !FeedType::ALL[1..]
             .iter()

@@ -9,15 +9,19 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
+use zajil_cluster::ShardLocation;
 use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, Epoch, Shard};
+use zajil_model::lease::NodeId;
 use zajil_storage::transfer::FEED_SHARDS;
 use zajil_storage::{StoreError, Table};
 
 use super::Feed;
 use super::events::home_shard;
 use super::owned_shards::OwnedShards;
+use super::owners::ask_node;
 use crate::directory::instance_shards;
 use crate::rows::{SCAN_ROWS, TypedTable};
 use crate::runtime::cache::Cache;
@@ -106,10 +110,10 @@ impl Feed {
         Ok(())
     }
 
-    /// Searches for the shards of an account, unless that is done or not possible yet.
+    /// Searches for the shards of an account, unless that is done.
     pub(super) async fn search_once(&self, account: AccountId) -> Result<(), StoreError> {
         let store = self.0.node.store.as_ref();
-        if self.is_in_logs() && FOUND.row(account, ()).get(store).await?.is_none() {
+        if FOUND.row(account, ()).get(store).await?.is_none() {
             self.search_shards(account).await?;
         }
         Ok(())
@@ -120,15 +124,31 @@ impl Feed {
     async fn search_shards(&self, account: AccountId) -> Result<Vec<Shard>, StoreError> {
         let store = self.0.node.store.as_ref();
         let mut shards = instance_shards(store, account).await?;
-        let (with_items, is_complete) = self.ask_all_nodes(&FindFeedShards { account }).await?;
-        if !is_complete {
+        let request = FindFeedShards { account };
+        let owners = self.owners_of_all_shards().into_iter();
+        let asked = owners.map(|owner| ask_node(self, owner, request.clone()));
+        let mut searched = BTreeSet::new();
+        for response in join_all(asked).await {
+            let (with_items, owned) = response?.unwrap_or_default();
+            shards.extend(with_items);
+            searched.extend(owned);
+        }
+        if searched.len() < usize::from(self.0.node.ownership.shards()) {
             return Err(StoreError::NotOpen(account.shard()));
         }
-        shards.extend(with_items.into_iter().flatten());
         let shards = shards.into_iter().filter(|shard| self.exists(*shard));
         let shards: Vec<Shard> = shards.collect();
         FOUND.row(account, ()).set(store, &shards).await?;
         Ok(shards)
+    }
+
+    fn owners_of_all_shards(&self) -> BTreeSet<NodeId> {
+        let ownership = &self.0.node.ownership;
+        let others = Shard::all().filter_map(|shard| match ownership.locate(shard) {
+            ShardLocation::Remote(owner, _) => Some(owner),
+            ShardLocation::Local(_) | ShardLocation::Moving | ShardLocation::Unowned => None,
+        });
+        others.chain([ownership.node()]).collect()
     }
 
     /// Simulated clusters have only the first few shards.

@@ -2,16 +2,14 @@
 //!
 //! The first bytes of the key's hash select a shard, and the node that owns the shard owns the key.
 
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::MutexGuard;
 use tokio::time::{sleep, timeout};
 use zajil_cluster::ShardLocation;
 use zajil_model::id::{Epoch, Shard};
-use zajil_storage::idempotency::{KeyHash, owners_decide_row_key};
-use zajil_storage::{Condition, Row, RowWrite, StoreError, Table};
+use zajil_storage::idempotency::KeyHash;
+use zajil_storage::{Row, StoreError, Table};
 
 use super::{Idempotency, IdempotencyError};
 use crate::runtime::shard_router::{CALL_RETRY_DELAY, CALL_TIMEOUT, OwnerError, OwnerRequest};
@@ -31,8 +29,6 @@ pub(super) struct KeyOwner {
     locks: Box<[tokio::sync::Mutex<()>]>,
     /// Keys without a response, with the epoch in which they were read.
     pub(super) unused: Mutex<FxHashMap<KeyHash, Epoch>>,
-    /// Whether the store has the marker of [`Idempotency::decides_alone`].
-    decides_alone: AtomicBool,
 }
 
 impl Default for KeyOwner {
@@ -40,7 +36,6 @@ impl Default for KeyOwner {
         Self {
             locks: (0..LOCKS).map(|_| tokio::sync::Mutex::default()).collect(),
             unused: Mutex::default(),
-            decides_alone: AtomicBool::new(false),
         }
     }
 }
@@ -61,55 +56,9 @@ impl KeyOwner {
         }
         unused.insert(key, epoch);
     }
-
-    fn decide_alone(&self) {
-        // Nodes of version 0.1 may have stored responses for these keys since this node read
-        // them.
-        self.unused.lock().clear();
-        self.decides_alone.store(true, Ordering::Release);
-    }
 }
 
 impl Idempotency {
-    /// Lets the owners of keys write unconditionally, from now on and after restarts. Call this
-    /// only when every live node sends its requests to the owners.
-    ///
-    /// # Errors
-    /// An error of the store.
-    pub(crate) async fn let_owners_decide(&self) -> Result<(), StoreError> {
-        if self.decides_alone().await? {
-            return Ok(());
-        }
-        let marker = RowWrite::put(owners_decide_row_key(), Vec::new());
-        let write = vec![marker.when(Condition::Absent)];
-        // A conflict means that another node has already written the marker.
-        self.0.store.write(write).await?;
-        self.0.owner.decide_alone();
-        Ok(())
-    }
-
-    /// Whether the owner of a key writes unconditionally. This is the case once the store has the
-    /// marker that `let_owners_decide` writes. A node without a cluster always writes with a
-    /// condition, because it has no epochs.
-    ///
-    /// Get the epoch of the write before you call this. The marker is stored before the first
-    /// unconditional write. So if an earlier owner has written unconditionally, the new owner finds
-    /// the marker and does the same.
-    pub(super) async fn decides_alone(&self) -> Result<bool, StoreError> {
-        let owner = &self.0.owner;
-        if owner.decides_alone.load(Ordering::Acquire) {
-            return Ok(true);
-        }
-        if self.0.shard_router.ownership().is_alone() {
-            return Ok(false);
-        }
-        let marker = self.0.store.row(&owners_decide_row_key()).await?;
-        if marker.is_some() {
-            owner.decide_alone();
-        }
-        Ok(marker.is_some())
-    }
-
     /// Returns the shard whose owner decides about a key.
     fn shard(&self, key: &KeyHash) -> Shard {
         let number =

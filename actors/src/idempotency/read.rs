@@ -6,7 +6,7 @@ use zajil_storage::StoreError;
 use zajil_storage::idempotency::KeyHash;
 
 use super::{Idempotency, IdempotencyError};
-use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 /// Reads the responses under a key, newest first. An empty response means that the key was
 /// released.
@@ -19,7 +19,6 @@ pub struct ReadStoredResponses {
 impl OwnerRequest for ReadStoredResponses {
     const METHOD: Method = Method(14);
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    const IS_OPTIONAL: bool = true;
     type Response = Result<Vec<Vec<u8>>, StoreError>;
     type Owner = Idempotency;
 
@@ -43,12 +42,6 @@ impl OwnerRequest for ReadStoredResponses {
 impl Idempotency {
     /// Returns the responses under a key, newest first.
     pub(super) async fn read(&self, key: KeyHash) -> Result<Vec<Vec<u8>>, IdempotencyError> {
-        match self.call(&key, &ReadStoredResponses { key }).await {
-            Err(IdempotencyError::Owner(OwnerError::EarlierRelease)) => {
-                let responses = self.responses(&key).await?;
-                Ok(responses.into_iter().map(|row| row.value).collect())
-            }
-            read => read,
-        }
+        self.call(&key, &ReadStoredResponses { key }).await
     }
 }

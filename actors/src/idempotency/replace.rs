@@ -1,16 +1,16 @@
 //! Stores the response of an idempotency key.
 //!
-//! While a node of version 0.1 is live, the owner writes by compare-and-set, as that release
-//! does. After that, it writes unconditionally, because its lease excludes other writers. Each
-//! epoch has its own row, so that a late write of a former owner never hides a newer response.
+//! In a cluster, the owner writes unconditionally, because its lease excludes other writers. Each
+//! epoch has its own row, so that a late write of a former owner never hides a newer response. A
+//! single node has no epochs, and writes by compare-and-set.
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_storage::idempotency::{KeyHash, day_entry, owner_row_key, shared_row_key};
 use zajil_storage::{Condition, Row, RowWrite, StoreError, WriteResult};
 
-use super::{Idempotency, IdempotencyError};
-use crate::runtime::shard_router::{OwnerError, OwnerRequest, RetryPolicy, traffic_class_of};
+use super::Idempotency;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, traffic_class_of};
 
 /// Stores a response under a key if `before` is still the newest response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -28,7 +28,6 @@ impl OwnerRequest for ReplaceStoredResponse {
     const METHOD: Method = Method(15);
     /// When the request is repeated, the owner finds the new response and changes nothing.
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    const IS_OPTIONAL: bool = true;
     /// `false` if the newest response is not `before`.
     type Response = Result<bool, StoreError>;
     type Owner = Idempotency;
@@ -37,21 +36,22 @@ impl OwnerRequest for ReplaceStoredResponse {
         let key = &self.key;
         let (owner, epoch) = (&keys.0.owner, keys.epoch(key)?);
         let _turn = owner.lock(key).await;
-        let decides_alone = keys.decides_alone().await?;
         let is_unused = owner.unused.lock().remove(key) == Some(epoch);
         let responses = if is_unused {
             Vec::new()
         } else {
             keys.responses(key).await?
         };
-        let is_written = match decided(&responses, &self) {
-            Some(is_written) => is_written,
-            None if decides_alone => {
-                let row = RowWrite::put(owner_row_key(key, epoch), self.after.clone());
-                keys.0.store.write(vec![row]).await?;
-                true
-            }
-            None => keys.replace_shared(&responses, &self).await?,
+        let newest = responses.first().map(|row| &row.value);
+        let is_written = if newest != self.before.as_ref() {
+            // The new response is already stored if an earlier confirmation was lost.
+            newest == Some(&self.after)
+        } else if keys.0.shard_router.ownership().is_alone() {
+            keys.replace_shared(&responses, &self).await?
+        } else {
+            let row = RowWrite::put(owner_row_key(key, epoch), self.after.clone());
+            keys.0.store.write(vec![row]).await?;
+            true
         };
         // The write counts only if the lease is still valid now. In that case, every later owner
         // reads the new response.
@@ -69,40 +69,7 @@ impl OwnerRequest for ReplaceStoredResponse {
 }
 
 impl Idempotency {
-    /// Stores a response. Returns `false` if another request was faster.
-    pub(super) async fn replace(
-        &self,
-        request: &ReplaceStoredResponse,
-    ) -> Result<bool, IdempotencyError> {
-        let mut is_written = false;
-        loop {
-            match self.call(&request.key, request).await {
-                Err(IdempotencyError::Owner(OwnerError::EarlierRelease)) if is_written => {
-                    return Ok(true);
-                }
-                Err(IdempotencyError::Owner(OwnerError::EarlierRelease)) => {
-                    if !self.replace_for_owner(request).await? {
-                        return Ok(false);
-                    }
-                    // Send the request once more. If the shard has moved to a node of the current
-                    // release meanwhile, only that node can decide whether the response counts.
-                    is_written = true;
-                }
-                replaced => return replaced,
-            }
-        }
-    }
-
-    /// Stores a response on behalf of an owner that runs version 0.1.
-    async fn replace_for_owner(&self, request: &ReplaceStoredResponse) -> Result<bool, StoreError> {
-        let responses = self.responses(&request.key).await?;
-        match decided(&responses, request) {
-            Some(is_written) => Ok(is_written),
-            None => self.replace_shared(&responses, request).await,
-        }
-    }
-
-    /// Stores a response by compare-and-set, which any node may do.
+    /// Stores a response by compare-and-set.
     async fn replace_shared(
         &self,
         responses: &[Row],
@@ -123,11 +90,4 @@ impl Idempotency {
         listed?;
         Ok(written? == WriteResult::Applied)
     }
-}
-
-/// Returns `None` if the newest response is the one to replace. Otherwise returns whether the new
-/// response is already stored, which happens if an earlier confirmation was lost.
-fn decided(responses: &[Row], request: &ReplaceStoredResponse) -> Option<bool> {
-    let newest = responses.first().map(|row| &row.value);
-    (newest != request.before.as_ref()).then(|| newest == Some(&request.after))
 }

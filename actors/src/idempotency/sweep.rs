@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::idempotency::{DAY_PARTS, RESPONSE_TTL, day_list, first_release_list};
+use zajil_storage::idempotency::{DAY_PARTS, RESPONSE_TTL, day_list};
 use zajil_storage::{Condition, RowWrite, StoreError, Table};
 
 use super::{Idempotency, StoredResponse};
@@ -48,23 +48,20 @@ impl Idempotency {
 
     pub(crate) async fn sweep(&self, now: Timestamp) -> Result<(), StoreError> {
         let newest = (now - RESPONSE_TTL).day().0 - 1;
-        let mut first_release = Ok(());
+        let mut earlier = Ok(());
         for day in (newest - SWEEP_DAYS..=newest).map(Day) {
-            // Nodes of version 0.1 used this list. Cassandra marks deleted rows with
-            // tombstones for ten days, and refuses to read a list with more than 100,000 of them.
-            // Delete the entries of the other lists in spite of such an error.
-            let list = first_release_list(day);
-            let swept = self.sweep_list(Table::Idempotency, list, now).await;
-            first_release = first_release.and(swept);
+            // Cassandra marks deleted rows with tombstones for ten days, and refuses to read a list
+            // with more than 100,000 of them. Sweep the other lists in spite of such an error.
+            earlier = earlier.and(self.sweep_earlier(day, now).await);
             for part in 0..DAY_PARTS {
                 let list = day_list(day, part);
                 self.sweep_list(Table::IdempotencyDays, list, now).await?;
             }
         }
-        first_release
+        earlier
     }
 
-    async fn sweep_list(
+    pub(super) async fn sweep_list(
         &self,
         table: Table,
         partition: Vec<u8>,

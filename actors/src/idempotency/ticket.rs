@@ -101,6 +101,6 @@ impl Ticket {
             before: self.before.clone(),
             after,
         };
-        keys.replace(&request).await
+        keys.call(&request.key, &request).await
     }
 }

@@ -1,5 +1,5 @@
 //! Inbound messages and windows in formats 1 and 2. They stay where they are until retention
-//! deletes them, and are still written while a cluster has nodes of version 0.2.
+//! deletes them.
 
 use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
@@ -8,7 +8,8 @@ use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::tables::{DAYS, day_of};
-use super::{InboundQuery, InboundRecord, by_person, window};
+use super::{InboundQuery, InboundRecord, by_person};
+use crate::directory::Account;
 use crate::rows::{RowGroup, SCAN_ROWS, TypedRow, TypedTable};
 
 /// Number of days after today that are searched for messages. Their ids are ahead if a clock was.
@@ -32,17 +33,6 @@ const INDEXED: TypedTable<AccountId, (), ()> =
 
 pub(super) fn message_row(account: AccountId, id: MessageId) -> TypedRow<InboundRecord> {
     MESSAGES.row((account, day_of(id)), id)
-}
-
-pub(super) fn rows_of(account: AccountId, record: &InboundRecord) -> Vec<RowWrite> {
-    let mut rows = vec![message_row(account, record.id).put(record)];
-    let last_inbound_at = record.message.at;
-    let is_recent = record.received_at.since(last_inbound_at) < window::KEPT / 2;
-    if record.message.is_by_person() && is_recent {
-        let conversation = Conversation { last_inbound_at };
-        rows.extend(conversation_rows(record).map(|row| row.put(&conversation)));
-    }
-    rows
 }
 
 pub(super) fn deletions(
@@ -103,14 +93,15 @@ pub(crate) async fn is_indexed(
     Ok(INDEXED.row(account, ()).get(store).await?.is_some())
 }
 
-/// Adds the earlier messages of an account to the list of days and the index by person. Call this
-/// only when no node of version 0.2 is left. It can be repeated.
+/// Adds the earlier messages of an account to the list of days and the index by person. It can be
+/// repeated.
 pub(crate) async fn index_earlier(
     store: &dyn RowStore,
-    (account, created_at): (AccountId, Timestamp),
+    account: &Account,
     today: Day,
 ) -> Result<(), StoreError> {
-    for day in (created_at.day().0 - 1..=today.0 + DAYS_AHEAD).map(Day) {
+    let (created, account) = (account.created_at.day(), account.id);
+    for day in (created.0 - 1..=today.0 + DAYS_AHEAD).map(Day) {
         let (mut scan, mut page) = (MESSAGES.scan((account, day)), 1);
         while let Some(rows) = scan.next(store, page).await? {
             let mut group = RowGroup::default();

@@ -3,11 +3,11 @@
 use zajil_model::id::Epoch;
 use zajil_model::instance::Instance;
 use zajil_model::time::Day;
-use zajil_storage::{RowStore, RowWrite, StoreError, StoredFormat};
+use zajil_storage::{RowStore, RowWrite, StoreError};
 
 use super::tables::{ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, SLOTS};
 use super::tables::{day_of, message_row, slot_of};
-use super::{InboundRecord, by_person, earlier, votes, window};
+use super::{InboundRecord, by_person, votes, window};
 use crate::rows::RowGroup;
 
 /// Number of messages that an instance got on a day. Only its owner changes it, so the owner need
@@ -23,7 +23,6 @@ pub(crate) struct DayCount {
 pub(crate) struct NewMessages<'a> {
     pub(crate) instance: &'a Instance,
     pub(crate) epoch: Epoch,
-    pub(crate) format: StoredFormat,
     /// With ids that were issued together, and so are of one day.
     pub(crate) records: &'a [InboundRecord],
 }
@@ -46,11 +45,6 @@ impl NewMessages<'_> {
             by_person::add(group, account, record);
             votes::add(group, record);
             window::add(group, record);
-        }
-        if self.format < StoredFormat::V3 {
-            let rows = |record| earlier::rows_of(account, record);
-            group.rows.extend(self.records.iter().flat_map(rows));
-            return Ok(None);
         }
         let row = COUNTS.row((account, day), self.instance.id);
         let before = match known.filter(|known| (known.epoch, known.day) == (epoch, day)) {

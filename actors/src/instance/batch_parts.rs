@@ -6,7 +6,6 @@ use async_trait::async_trait;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::message::MediaFile;
-use zajil_storage::StoredFormat;
 
 use super::Instances;
 use super::commands::part_appended::PartAppended;
@@ -56,12 +55,6 @@ impl BatchInstances for Instances {
         let request = GetPartOutlook { instance, content };
         let outlook = self.node.shard_router.execute(shard, request, self).await;
         outlook.ok().flatten()
-    }
-
-    async fn are_upgraded(&self) -> bool {
-        let readable = self.node.readable_format().await;
-        readable.is_ok_and(|format| format >= StoredFormat::V3)
-            && self.node.allow_format(StoredFormat::V3).await.is_ok()
     }
 
     async fn part_state(

@@ -21,8 +21,6 @@ pub struct UploadAhead {
 impl OwnerRequest for UploadAhead {
     const METHOD: Method = Method(50);
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Optional, because without this request, the first message uploads the file.
-    const IS_OPTIONAL: bool = true;
     type Response = ();
     type Owner = MediaLibrary;
 

@@ -177,7 +177,7 @@ impl OptOuts {
         if further.is_empty() {
             return Ok(confirmed.pending.map(pending::delete));
         }
-        self.store(account, &further).await?;
+        self.list.store_requests(account, &further).await?;
         further.extend(requests.iter().cloned());
         self.announce(Announcement {
             pending: confirmed.pending,

@@ -8,7 +8,6 @@ use zajil_model::barrier::{BarrierStatus, Confirmations};
 use zajil_model::id::AccountId;
 use zajil_model::lease::NodeId;
 use zajil_model::suppression::{Consent, OptOutRequest};
-use zajil_storage::StoredFormat;
 
 use crate::opt_outs::OptOuts;
 use crate::runtime::shard_router::{
@@ -59,9 +58,6 @@ impl OptOuts {
         requests: &[(AccountId, &OptOutRequest)],
         barrier: Option<AccountId>,
     ) -> Result<Vec<String>, OwnerError> {
-        if self.node.format() < StoredFormat::V3 {
-            return self.tell_earlier_version(node, requests).await;
-        }
         let consent = |(account, request): &(AccountId, &OptOutRequest)| {
             (*account, request.recipient.clone(), Consent::of(request))
         };

@@ -53,10 +53,12 @@ impl OptOuts {
     /// shard has issued for this append. Call [`Self::finish_plan`] with its result.
     pub(crate) async fn plan(
         &self,
-        (account, id): (AccountId, MessageId),
+        account: AccountId,
+        id: MessageId,
         mut requests: Vec<OptOutRequest>,
         new_links: &[AddressLink],
-        (rows, events): (&mut Vec<RowWrite>, &mut Vec<AccountEvent>),
+        rows: &mut Vec<RowWrite>,
+        events: &mut Vec<AccountEvent>,
     ) -> Result<PlannedRequests, StoreError> {
         rows.extend(new_links.iter().map(|link| links::put(account, link)));
         if !requests.is_empty() {
@@ -77,7 +79,7 @@ impl OptOuts {
     }
 
     /// Applies planned requests, and begins to tell the other nodes, if their append has succeeded.
-    pub(crate) async fn finish_plan(
+    pub(crate) fn finish_plan(
         &self,
         planned: PlannedRequests,
         appended: Result<(), EngineError>,
@@ -94,7 +96,8 @@ impl OptOuts {
             pending: Some(planned.id),
             ..Announcement::new(planned.account, planned.requests)
         };
-        self.on_appended(stored).await
+        self.on_appended(stored);
+        Ok(())
     }
 
     /// Returns the earlier requests that stored links carry to addresses that lack them. For nearly

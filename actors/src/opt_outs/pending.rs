@@ -63,8 +63,7 @@ impl OptOuts {
                 self.on_appended(Announcement {
                     pending,
                     ..announcement
-                })
-                .await?;
+                });
             }
             page = PAGE_ROWS;
         }
@@ -92,11 +91,9 @@ impl OptOuts {
     }
 
     /// Applies requests that are durable in a log, and begins to tell the other nodes.
-    pub(super) async fn on_appended(&self, stored: Announcement) -> Result<(), EngineError> {
+    pub(super) fn on_appended(&self, stored: Announcement) {
         self.list.add(stored.account, &stored.requests);
-        let mirrored = self.mirror(stored.account, &stored.requests).await;
         self.announce(stored);
-        mirrored
     }
 }
 

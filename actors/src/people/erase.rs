@@ -5,7 +5,7 @@ use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
-use zajil_storage::{ListFilter, StoredFormat, Table};
+use zajil_storage::{ListFilter, Table};
 
 use super::People;
 use super::messages::PAGE;
@@ -72,26 +72,6 @@ impl People {
             })
         };
         self.node.run_to_end(erase).await?
-    }
-
-    /// Fails while a node of version 0.2 would show the person, or their replies cannot be found.
-    pub async fn ensure_indexed(&self, account: AccountId) -> Result<(), ChangeError> {
-        let store = &*self.node.store;
-        if self.node.format() < StoredFormat::V3 {
-            return Err(EngineError::Unavailable("this needs version 0.3 on all nodes").into());
-        }
-        if !inbound::is_indexed(store, account).await?
-            && let Some(stored) = self.directory.account(account).await?
-        {
-            self.opt_outs.convert_earlier(account).await?;
-            inbound::index_earlier(
-                store,
-                (account, stored.created_at),
-                self.node.clock.now().day(),
-            )
-            .await?;
-        }
-        Ok(())
     }
 
     pub(crate) async fn check_erasures(&self, account: AccountId) -> Result<(), ChangeError> {

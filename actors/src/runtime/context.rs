@@ -21,7 +21,6 @@ use zajil_storage::{MessageQueries, Store};
 use super::EngineError;
 use super::ids::ShardClocks;
 use super::shard_router::ShardRouter;
-use super::stored_format::WrittenFormat;
 use crate::metrics::Metrics;
 
 /// Maximum number of changes that run [to their end](NodeContext::run_to_end) at a time: twice the
@@ -59,7 +58,6 @@ pub struct NodeContext {
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
-    pub written_format: WrittenFormat,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,

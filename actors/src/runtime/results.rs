@@ -49,9 +49,7 @@ pub(crate) const OWNER_UNREACHABLE: &str = "the owning node cannot be reached";
 impl From<OwnerError> for EngineError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable | OwnerError::EarlierRelease => {
-                Self::Unavailable(OWNER_UNREACHABLE)
-            }
+            OwnerError::Unreachable => Self::Unavailable(OWNER_UNREACHABLE),
             OwnerError::Unknown => Self::OutcomeUnknown,
         }
     }

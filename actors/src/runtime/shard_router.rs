@@ -54,10 +54,6 @@ pub trait OwnerRequest: Serialize + DeserializeOwned + Send + Sync {
     const RETRY: RetryPolicy;
     /// Time limit for all attempts together.
     const TIMEOUT: Duration = CALL_TIMEOUT;
-    /// Whether the caller can handle an owner that runs an earlier release and does not know the
-    /// request. If so, a call to such an owner fails at once. Otherwise, the call is retried until
-    /// the time limit.
-    const IS_OPTIONAL: bool = false;
     type Response: Serialize + DeserializeOwned + Send;
     /// The part of the engine that executes the request.
     type Owner: Sync;
@@ -105,9 +101,6 @@ pub enum OwnerError {
     /// The request may have been executed.
     #[error("the outcome is unknown: the owning node did not respond")]
     Unknown,
-    /// The owner does not know the request.
-    #[error("the owning node runs an earlier release")]
-    EarlierRelease,
 }
 
 #[derive(Clone)]
@@ -167,8 +160,6 @@ enum CallOutcome<T> {
     Retry,
     /// The request may have been executed.
     Unknown,
-    /// The owner does not know the request, and the request is optional.
-    Unsupported,
 }
 
 impl ShardRouter {
@@ -204,8 +195,7 @@ impl ShardRouter {
     /// the caller must execute it.
     ///
     /// # Errors
-    /// No owner executed the request in time, its outcome is unknown, or the owner does not know an
-    /// optional request.
+    /// No owner executed the request in time, or its outcome is unknown.
     pub async fn call<Q: OwnerRequest>(
         &self,
         shard: Shard,
@@ -240,7 +230,6 @@ impl ShardRouter {
             match outcome {
                 CallOutcome::Answered(response) => return Ok(Routed::Remote(response)),
                 CallOutcome::Retry => {}
-                CallOutcome::Unsupported => return Err(OwnerError::EarlierRelease),
                 CallOutcome::Unknown => match Q::RETRY {
                     RetryPolicy::Never => return Err(OwnerError::Unknown),
                     RetryPolicy::SameOwner => lost_at = Some(location),
@@ -295,7 +284,6 @@ impl ShardRouter {
                 self.ownership().on_redirect(shard, owner, epoch);
                 CallOutcome::Retry
             }
-            Err(LinkError::Unsupported { .. }) if Q::IS_OPTIONAL => CallOutcome::Unsupported,
             Err(error) if error.outcome() == RequestOutcome::NotExecuted => {
                 if matches!(error, LinkError::Unreachable { .. }) {
                     self.ownership().report_unreachable();
@@ -319,12 +307,28 @@ impl ShardRouter {
         request: &Q,
         timeout: Duration,
     ) -> Result<Q::Response, OwnerError> {
-        let link = self
-            .0
-            .cluster_access
-            .link
-            .as_ref()
-            .ok_or(OwnerError::Unreachable)?;
+        let sent = self.send(node, request, timeout).await;
+        let reply = sent.map_err(|error| match error.outcome() {
+            RequestOutcome::NotExecuted => OwnerError::Unreachable,
+            RequestOutcome::Unknown => OwnerError::Unknown,
+        })?;
+        rmp_serde::from_slice(&reply).map_err(|_| OwnerError::Unknown)
+    }
+
+    /// Like [`Self::call_node`], but returns the encoded response, or the exact error.
+    pub(crate) async fn send<Q: OwnerRequest>(
+        &self,
+        node: NodeId,
+        request: &Q,
+        timeout: Duration,
+    ) -> Result<Bytes, LinkError> {
+        let Some(link) = &self.0.cluster_access.link else {
+            return Err(LinkError::Unreachable {
+                node,
+                reason: "this node is not part of a cluster".to_owned(),
+                outcome: RequestOutcome::NotExecuted,
+            });
+        };
         let call = Call {
             header: Header::default(),
             method: Q::METHOD,
@@ -332,14 +336,7 @@ impl ShardRouter {
             timeout,
             traffic_class: request.traffic_class(),
         };
-        let reply = link
-            .call(node, call)
-            .await
-            .map_err(|error| match error.outcome() {
-                RequestOutcome::NotExecuted => OwnerError::Unreachable,
-                RequestOutcome::Unknown => OwnerError::Unknown,
-            })?;
-        rmp_serde::from_slice(&reply).map_err(|_| OwnerError::Unknown)
+        link.call(node, call).await
     }
 }
 

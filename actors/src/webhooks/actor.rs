@@ -270,8 +270,7 @@ impl EndpointState {
         let (node, id) = (&self.work.context.node, self.work.record.id);
         let mut rows = vec![self.progress().put(id)];
         let attempts = self.saver.begin(node.clock.mono());
-        let (now, format) = (node.clock.now(), node.format());
-        rows.extend(delivery_log::put(id, attempts, now, format));
+        rows.extend(delivery_log::put(id, attempts, node.clock.now()));
         let store = Arc::clone(&node.store);
         let write = async move {
             // Two writes, because a database writes partitions in any order.

@@ -37,8 +37,6 @@ impl OwnerRequest for GetProgress {
     const METHOD: Method = Method(62);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     const TIMEOUT: Duration = READ_TIMEOUT;
-    /// Optional, because nodes of version 0.1 have no endpoints.
-    const IS_OPTIONAL: bool = true;
     /// `None` if the endpoint has no actor: it is starting, or was disabled.
     type Response = Option<CurrentProgress>;
     type Owner = Webhooks;

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::EndpointId;
 use zajil_model::time::{Day, Timestamp};
 use zajil_model::webhook::DeliveryOutcome;
-use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, StoredFormat, Table};
+use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, Table};
 
 use super::event::EndpointEvent;
 use super::post::ResponseSummary;
@@ -122,13 +122,12 @@ pub(super) fn put(
     endpoint: EndpointId,
     attempts: &[LoggedDelivery],
     now: Timestamp,
-    format: StoredFormat,
 ) -> Vec<RowWrite> {
     let blocks = (0..).zip(attempts.chunks(BLOCK_SIZE));
     let day_row = |at: Timestamp, serial| BLOCKS.row((endpoint, at.day()), (at, serial));
     let serial = rand::random();
     // A slice is encoded like a `Vec`, and needs no copy of the attempts.
-    if attempts.len() <= MAX_IN_DAY || format < StoredFormat::V3 {
+    if attempts.len() <= MAX_IN_DAY {
         let put = |(number, block): (u32, _)| {
             let at = now + Duration::from_micros(number.into());
             day_row(at, serial).put_bytes(encode(&block))

@@ -4,7 +4,6 @@
 use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{EventKind, Gap, QueuedEvent};
-use zajil_storage::StoredFormat;
 
 use super::actor::EndpointState;
 use super::event::EndpointEvent;
@@ -43,10 +42,6 @@ impl EndpointState {
         let Some(last) = self.last_gap.as_mut().filter(|last| !last.is_queued) else {
             return;
         };
-        // A node of version 0.2 cannot read a progress with this event.
-        if self.work.context.node.format() < StoredFormat::V3 {
-            return;
-        }
         let cursor = EventCursor::at(now);
         let event = EndpointEvent {
             kind: EventKind::EndpointGap,

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use zajil_egress::Target;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::webhook::{EventKind, Selection, StatusEvents};
-use zajil_storage::StoredFormat;
 use zajil_transport::Secrets;
 
 use super::receiver::read_header;
@@ -131,21 +130,6 @@ impl Webhooks {
     pub async fn check_url(&self, url: &Target) -> Result<(), EndpointError> {
         let checked = self.ports()?.client.check(url).await;
         checked.map_err(|error| invalid("url", format!("The url field cannot be used: {error}.")))
-    }
-
-    /// Refuses settings that a node of version 0.2 does not know, while there may be one.
-    pub(super) fn check_format(
-        &self,
-        events_per_post: usize,
-        accept_redirects: bool,
-        events: &BTreeSet<EventKind>,
-    ) -> Result<(), EndpointError> {
-        let is_new =
-            events_per_post > 1 || accept_redirects || events.iter().any(|it| !it.is_in_format_2());
-        if is_new && self.0.context.node.format() < StoredFormat::V3 {
-            return Err(EndpointError::EarlierRelease);
-        }
-        Ok(())
     }
 
     pub(super) async fn check_instances(

@@ -34,14 +34,6 @@ impl Webhooks {
         account: AccountId,
         new: NewEndpoint,
     ) -> Result<(EndpointRecord, EndpointSecret), EndpointError> {
-        if !self.0.context.node.all_have_webhooks().await {
-            return Err(EndpointError::EarlierRelease);
-        }
-        self.check_format(
-            new.events_per_post,
-            new.accept_redirects,
-            &new.selection.events,
-        )?;
         let headers = read_headers(&new.headers)?;
         let instances = &new.selection.instances;
         self.check_instances(account, instances).await?;
@@ -104,12 +96,6 @@ impl Webhooks {
         id: EndpointId,
         change: EndpointChange,
     ) -> Result<EndpointRecord, EndpointError> {
-        let events = change.events.clone().unwrap_or_default();
-        self.check_format(
-            change.events_per_post.unwrap_or(1),
-            change.accept_redirects == Some(true),
-            &events,
-        )?;
         if let Some(url) = &change.url {
             self.check_url(url).await?;
         }

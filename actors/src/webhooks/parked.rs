@@ -6,7 +6,7 @@ use std::sync::Arc;
 use zajil_model::id::EndpointId;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::{BlockKey, ParkedBlock, RECALLED_BLOCKS, Recall, Retry};
-use zajil_storage::{RowStore, RowWrite, StoreError, StoredFormat, Table};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::actor::{EndpointMsg, EndpointState};
 use super::event::EndpointEvent;
@@ -33,12 +33,12 @@ pub(super) struct ParkingWork {
 impl EndpointState {
     /// Returns whether new events will have to wait unless the next write begins now.
     pub(super) fn must_park(&self) -> bool {
-        self.queue.must_park() && self.may_park()
+        self.queue.must_park() && self.parking.is_idle()
     }
 
     /// Parks the retries that are too many. Returns the blocks to store before the progress.
     pub(super) fn park(&mut self) -> Vec<RowWrite> {
-        if self.may_park() {
+        if self.parking.is_idle() {
             let (id, now) = (self.work.record.id, self.work.context.now());
             let blocks = self.queue.park(now, rand::random()).into_iter();
             let put = |it: ParkedBlock<_>| BLOCKS.row((id, it.period), it.key).put(&it.retries);
@@ -107,11 +107,6 @@ impl EndpointState {
                 tracing::warn!(endpoint = %record.id, %error, "cannot read the failed events of a webhook endpoint yet");
             }
         }
-    }
-
-    /// A node of version 0.2 that took the endpoint over would not find parked retries.
-    fn may_park(&self) -> bool {
-        self.parking.is_idle() && self.work.context.node.format() >= StoredFormat::V3
     }
 }
 

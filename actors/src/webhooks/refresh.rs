@@ -26,9 +26,6 @@ impl OwnerRequest for RefreshEndpoint {
     const RETRY: RetryPolicy = RetryPolicy::Always;
     /// The old actor may take two seconds to end.
     const TIMEOUT: Duration = Duration::from_secs(5);
-    /// Optional, because nodes of version 0.1 have no endpoints. If such a node is the owner,
-    /// the next owner reads the stored change.
-    const IS_OPTIONAL: bool = true;
     type Response = Result<(), StoreError>;
     type Owner = Webhooks;
 

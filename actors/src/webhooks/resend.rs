@@ -44,8 +44,6 @@ impl OwnerRequest for ResendEvents {
     const METHOD: Method = Method(61);
     /// Receivers recognize repetitions by their id.
     const RETRY: RetryPolicy = RetryPolicy::Always;
-    /// Optional, because nodes of version 0.1 have no endpoints.
-    const IS_OPTIONAL: bool = true;
     type Response = Result<ResendResponse, StoreError>;
     type Owner = Webhooks;
 

@@ -76,15 +76,6 @@ async fn node_returns_no_changes_of_shards_that_it_lost() {
     assert!(count_changes(owner).await > 0);
 }
 
-/// Starts a cluster that has begun format 3.
-async fn upgraded_cluster(count: u64) -> TestCluster {
-    let cluster = TestCluster::new(count).await;
-    for running in cluster.nodes.values() {
-        assert!(running.engine.allow_newest_format().await.unwrap());
-    }
-    cluster
-}
-
 const fn request(account: AccountId, after: FeedCursor, types: &[FeedType]) -> FeedRequest<'_> {
     FeedRequest {
         account,
@@ -129,9 +120,8 @@ fn inbound(number: usize, at: Timestamp) -> TransportEvent {
     }))
 }
 
-/// Before format 3, a reader asks for the events after the time that it has reached. A node stamps
-/// events with its own clock. If this clock is behind, a new event gets an earlier time than the
-/// reader has reached. The reader must still get this event.
+/// A node stamps events with its own clock. If this clock is behind, a new event gets an earlier
+/// time than the reader has reached. The reader must still get this event.
 #[tokio::test(start_paused = true)]
 async fn events_of_a_node_with_a_late_clock_are_not_skipped() {
     let mut cluster = TestCluster::new(1).await;

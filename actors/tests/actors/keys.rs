@@ -1,5 +1,5 @@
 //! Tests of idempotency keys on several nodes: of the requests with the same key, only one is
-//! executed, even if nodes crash or run an earlier release.
+//! executed, even if nodes crash.
 
 use std::time::Duration;
 
@@ -8,8 +8,7 @@ use crate::support::test_cluster::TestCluster;
 use crate::support::{World, per_second};
 use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
 use zajil_model::id::AccountId;
-use zajil_model::time::Day;
-use zajil_storage::idempotency::{first_release_list, shared_row_key};
+use zajil_storage::idempotency::shared_row_key;
 use zajil_storage::{RowKey, RowWrite, Table};
 
 const BODY: &[u8] = b"{}";
@@ -57,23 +56,18 @@ async fn assert_replayed(cluster: &TestCluster, account: AccountId, key: &str) {
 async fn one_of_two_concurrent_requests_is_executed() {
     let cluster = TestCluster::new(3).await;
     let account = cluster.account().await;
-    for newest_format in [false, true] {
-        if newest_format {
-            cluster.allow_newest_format().await;
-        }
-        for n in 0..20 {
-            let key = format!("twin-{newest_format}-{n}");
-            let (first, second) = (
-                fresh(&cluster, 1, account, &key).await,
-                fresh(&cluster, 2, account, &key).await,
-            );
+    for n in 0..20 {
+        let key = format!("twin-{n}");
+        let (first, second) = (
+            fresh(&cluster, 1, account, &key).await,
+            fresh(&cluster, 2, account, &key).await,
+        );
 
-            first.complete(201, BODY).await.unwrap();
-            let lost = second.complete(201, b"[]").await;
+        first.complete(201, BODY).await.unwrap();
+        let lost = second.complete(201, b"[]").await;
 
-            assert_eq!(lost, Err(IdempotencyError::Lost));
-            assert_replayed(&cluster, account, &key).await;
-        }
+        assert_eq!(lost, Err(IdempotencyError::Lost));
+        assert_replayed(&cluster, account, &key).await;
     }
 }
 
@@ -83,11 +77,6 @@ async fn response_survives_the_owners_of_its_key() {
     let account = cluster.account().await;
     let keys: Vec<String> = (0..40).map(|n| format!("order-{n}")).collect();
     for (n, key) in (0..).zip(&keys) {
-        if n == 20 {
-            // The first 20 keys were written in the older format. For the other 20 keys, node 1
-            // uses the newest format.
-            cluster.engine(1).allow_newest_format().await.unwrap();
-        }
         let ticket = fresh(&cluster, 1 + n % 3, account, key).await;
         ticket.complete(201, BODY).await.unwrap();
     }
@@ -99,10 +88,6 @@ async fn response_survives_the_owners_of_its_key() {
             assert_replayed(&cluster, account, key).await;
         }
     }
-    cluster.allow_newest_format().await;
-    for key in &keys {
-        assert_replayed(&cluster, account, key).await;
-    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -110,22 +95,17 @@ async fn abandoned_request_releases_its_key() {
     let cluster = TestCluster::new(2).await;
     let account = cluster.account().await;
     let instance = cluster.instance(account, "shop", per_second(1.0)).await;
-    for newest_format in [false, true] {
-        if newest_format {
-            cluster.allow_newest_format().await;
-        }
-        let mut refused = fresh(&cluster, 1, account, "refused").await;
-        let reserved = cluster
-            .engine(1)
-            .acceptor()
-            .reserve(&instance, 1, false)
-            .await
-            .unwrap();
-        refused.store_pending(&reserved, 201, BODY).await.unwrap();
-        refused.release().await.unwrap();
+    let mut refused = fresh(&cluster, 1, account, "refused").await;
+    let reserved = cluster
+        .engine(1)
+        .acceptor()
+        .reserve(&instance, 1, false)
+        .await
+        .unwrap();
+    refused.store_pending(&reserved, 201, BODY).await.unwrap();
+    refused.release().await.unwrap();
 
-        drop(fresh(&cluster, 2, account, "refused").await);
-    }
+    drop(fresh(&cluster, 2, account, "refused").await);
 }
 
 #[tokio::test(start_paused = true)]
@@ -133,9 +113,6 @@ async fn new_owner_executes_one_of_two_requests_after_a_refusal() {
     let mut cluster = TestCluster::new(3).await;
     let account = cluster.account().await;
     let instance = cluster.instance(account, "shop", per_second(1.0)).await;
-    // Only node 1 has checked that all nodes support the newest format. The other nodes are like
-    // nodes that have just started.
-    assert!(cluster.engine(1).allow_newest_format().await.unwrap());
     let keys: Vec<String> = (0..40).map(|n| format!("order-{n}")).collect();
     for key in &keys {
         let mut refused = fresh(&cluster, 1, account, key).await;
@@ -162,39 +139,12 @@ async fn new_owner_executes_one_of_two_requests_after_a_refusal() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn first_release_and_later_nodes_agree_on_keys() {
-    let mut cluster = TestCluster::new(1).await;
-    cluster.start_first_release(2).await;
-    cluster.wait_until_balanced().await;
-    let account = cluster.account().await;
-    let allowed = cluster.engine(1).allow_newest_format().await;
-    assert!(!allowed.unwrap(), "node 2 uses compare-and-set");
-    let keys: Vec<String> = (0..20).map(|n| format!("order-{n}")).collect();
-    for (node, key) in (1..=2).cycle().zip(&keys) {
-        let (ticket, duplicate) = (
-            fresh(&cluster, node, account, key).await,
-            fresh(&cluster, 3 - node, account, key).await,
-        );
-        ticket.complete(201, BODY).await.unwrap();
-        let lost = duplicate.complete(201, b"[]").await;
-        assert_eq!(lost, Err(IdempotencyError::Lost));
-    }
-
-    cluster.kill(2);
-    cluster.wait_until_balanced().await;
-    cluster.allow_newest_format().await;
-
-    for key in &keys {
-        assert_replayed(&cluster, account, key).await;
-    }
-}
-
-#[tokio::test(start_paused = true)]
 async fn old_keys_are_deleted_although_an_older_list_is_unreadable() {
     let (faults, store) = store_with_faults();
     let world = World::on(store, per_second(1.0)).await;
     let today = world.clock.now().day();
-    let [unreadable, list] = [10, 9].map(|age| first_release_list(Day(today.0 - age)));
+    let list_of_version_0_1 = |age: i32| [&b"day"[..], &(today.0 - age).to_be_bytes()].concat();
+    let [unreadable, list] = [10, 9].map(list_of_version_0_1);
     faults.fail_reads_of_partition(unreadable);
     let key = [7; 32];
     let rows = [

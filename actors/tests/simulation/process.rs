@@ -27,9 +27,6 @@ use crate::world::SHARDS;
 /// Delay before an engine that failed to start is started again.
 const START_RETRY_DELAY: Duration = Duration::from_millis(500);
 
-/// Interval between checks whether all nodes can read the newest storage format.
-const FORMAT_CHECK_INTERVAL: Duration = Duration::from_secs(5);
-
 /// Time limit of a drain.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -220,17 +217,7 @@ async fn run_node(parameters: StartParameters, inside: Arc<Inside>) {
     // These calls cannot fail, because the cells are set only here.
     drop(inside.cluster.set(cluster.clone()));
     drop(inside.engine.set(engine.clone()));
-    let upgrade = async {
-        while !matches!(engine.allow_newest_format().await, Ok(true)) {
-            tokio::time::sleep(FORMAT_CHECK_INTERVAL).await;
-        }
-        std::future::pending().await
-    };
-    tokio::select! {
-        biased;
-        _ = cluster.run() => {}
-        () = upgrade => {}
-    }
+    cluster.run().await;
     if matches!(
         cluster.wait_ended().await,
         Err(ClusterError::DuplicateNode(_))

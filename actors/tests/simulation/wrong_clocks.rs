@@ -103,12 +103,6 @@ fn new_instance_on_a_node_with_a_late_clock_loses_no_event() {
     world.start(AHEAD);
     world.start(BEHIND);
     world.settle_in();
-    for node in [AHEAD, BEHIND] {
-        let upgrade = world.ask(node, TIMEOUT, |engine| async move {
-            engine.allow_newest_format().await
-        });
-        assert_eq!(upgrade, Some(Ok(true)));
-    }
     world.nodes[&AHEAD].clock.wall_off(240);
     let (account, first) = loop {
         let account = account(&mut world);

@@ -107,10 +107,6 @@ pub(crate) async fn update_account(
         .0
         .map(|prices| prices.map(|it| it.check(&mut report)));
     report.into_warnings()?;
-    api.engine
-        .batches()
-        .ensure_followed(rules.first_field())
-        .await?;
     let change = |settings: &mut CampaignSettings| {
         if rules != before {
             settings.rules = rules.clone();

@@ -216,7 +216,11 @@ pub(crate) async fn create_api_key(
         allowed_ips: body.allowed_ips.unwrap_or_default().0,
         allowed_instances,
     };
-    let (key, text) = api.engine.create_key(caller.account, new).await?;
+    let (key, text) = api
+        .engine
+        .directory()
+        .create_key(caller.account, new)
+        .await?;
     caller
         .audit(&api, "key.created", key.id, Some(key.name.clone()))
         .await;

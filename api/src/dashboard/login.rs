@@ -125,7 +125,6 @@ pub(crate) async fn change_password(
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<PasswordChange>()?;
     let (warnings, directory) = (report.into_warnings()?, api.engine.directory());
-    api.ensure_upgraded()?;
     if let Err(error) = directory
         .check_password(&user.email, &body.current_password.0, caller.address)
         .await

@@ -126,9 +126,7 @@ pub(crate) async fn create(
     password: &str,
     role: Role,
 ) -> Result<Data<AccountUser>, ApiError> {
-    if role != Role::Admin {
-        api.ensure_upgraded()?;
-    }
+    if role != Role::Admin {}
     let user = api
         .engine
         .directory()
@@ -168,7 +166,6 @@ pub(crate) async fn update_user(
     let loses_rights = body.disabled == Some(true) || body.role.is_some_and(|it| it != Role::Admin);
     if loses_rights || body.password.is_some() {
         refuse_self(&caller, id)?;
-        api.ensure_upgraded()?;
     }
     let operator = match (&caller.identity, body.operator) {
         (Identity::Operator, mark) => mark,

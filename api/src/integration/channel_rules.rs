@@ -63,13 +63,10 @@ impl<'a> ChannelRules<'a> {
     }
 
     fn check_link_preview(&self) -> Result<(), ApiError> {
-        let error = if self.capabilities.is_device {
-            "is not supported by linked phones: leave it out."
-        } else if !self.api.engine.channel_management().are_nodes_upgraded() {
-            "needs version 0.3 on all nodes: finish the upgrade."
-        } else {
+        if !self.capabilities.is_device {
             return Ok(());
-        };
+        }
+        let error = "is not supported by linked phones: leave it out.";
         Err(ApiError::field("link_preview", error))
     }
 

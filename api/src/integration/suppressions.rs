@@ -154,7 +154,7 @@ pub(crate) async fn create_suppression(
     let country = send_common::default_country(&api, &caller).await?;
     let (body, mut report) = request.parse::<NewSuppression>()?;
     let recipient = field::read_chat(&body.phone_number.0, body.country.or(country));
-    let recipient = recipient.and_then(|address| storable(&api, address));
+    let recipient = recipient.and_then(storable);
     let recipient = report.check("phone_number", recipient);
     let warnings = report.into_warnings()?;
     let recipient = recipient.ok_or(ApiError::Internal)?;
@@ -188,11 +188,9 @@ pub(crate) async fn create_suppression(
         .await
 }
 
-fn storable(api: &ApiState, address: Address) -> Result<Address, FieldError> {
+fn storable(address: Address) -> Result<Address, FieldError> {
     if address.is_group() {
         Err("must be a person: a group has no opt-outs.".into())
-    } else if address.needs_linked_phone() && !api.engine.callbacks().follows_opt_out_rules() {
-        Err("can be a hidden id only with version 0.3 on all nodes: finish the upgrade.".into())
     } else {
         Ok(address)
     }
@@ -228,8 +226,7 @@ pub(crate) async fn delete_suppression(
 ) -> HandlerResult {
     let country = send_common::default_country(&api, &caller).await?;
     let country = validate::query(url.uri(), |form| send_common::country(form, country))?;
-    let recipient =
-        field::stored_address(&phone, country).and_then(|address| storable(&api, address));
+    let recipient = field::stored_address(&phone, country).and_then(storable);
     let recipient = recipient.map_err(|error| ApiError::field("phone_number", error))?;
     let lifted = api
         .engine

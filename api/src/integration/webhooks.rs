@@ -201,9 +201,6 @@ impl From<EndpointError> for ApiError {
             EndpointError::Disabled => {
                 Self::WrongState("The webhook is disabled. Enable it first.".into())
             }
-            EndpointError::EarlierRelease => Self::WrongState(
-                "This webhook needs this version on all nodes. Upgrade the others first.".into(),
-            ),
             EndpointError::Unavailable(why) => Self::unavailable(why),
             EndpointError::Secrets(error) => {
                 Self::WrongState(format!("The secrets cannot be used: {error}.").into())

@@ -121,13 +121,9 @@ impl AccountChange {
         self.on_ambiguous.is_none()
             && self.stop_words.is_none()
             && self.country.is_none()
-            && !self.needs_upgrade()
-    }
-
-    const fn needs_upgrade(&self) -> bool {
-        self.ambiguous_words_stop.is_some()
-            || self.opt_out_confirmation.is_some()
-            || self.max_rate_limit.is_some()
+            && self.ambiguous_words_stop.is_none()
+            && self.opt_out_confirmation.is_none()
+            && self.max_rate_limit.is_none()
     }
 
     fn apply(&self, account: &mut Account) {
@@ -165,9 +161,6 @@ pub(super) async fn change_account(
         );
     }
     let warnings = report.into_warnings()?;
-    if body.needs_upgrade() {
-        ops.api.ensure_upgraded()?;
-    }
     let named = body.account_id.as_ref().map(|named| named.0.as_str());
     let named = find_account(&ops.api, named, "account_id").await?;
     let directory = ops.api.engine.directory();
@@ -212,7 +205,6 @@ pub(super) async fn suspend(
         report,
     ) = WriteRequest::json(api, request, MAX_BODY).await?.parse()?;
     let mut warnings = report.into_warnings()?;
-    api.ensure_upgraded()?;
     let id = find_account(api, Some(&account_id.0), "account_id")
         .await?
         .id;

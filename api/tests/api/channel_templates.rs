@@ -146,21 +146,6 @@ async fn batch_with_a_missing_card_is_refused() {
     }
 }
 
-#[tokio::test(start_paused = true)]
-async fn new_content_is_refused_until_all_nodes_are_upgraded() {
-    let server = TestServer::without_owners().await;
-    let mut link = text("https://shop.example");
-    link["link_preview"] = json!(true);
-
-    for (path, body) in [
-        ("/batches", carousel(&["{{a}}", "{{b}}"])),
-        ("/messages/send", link),
-    ] {
-        let refused = server.dashboard("POST", path, body).await.text;
-        assert!(refused.contains("version 0.3 on all nodes"), "{refused}");
-    }
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn empty_cell_leaves_no_gap_in_a_link() {
     let server = TestServer::new().await;

@@ -13,6 +13,7 @@ use zajil_model::lease::NodeId;
 
 use super::config::Identity;
 use super::{TrafficClass, tls::PeerCertificateError};
+use crate::earlier;
 
 /// First bytes of every hello. A peer that sends anything else is not a node.
 const MAGIC: [u8; 8] = *b"zajil\x01lk";
@@ -39,7 +40,7 @@ pub(super) struct Hello {
     /// Optional features of the node, one bit each. None is defined yet.
     #[serde(default)]
     pub(super) features: u64,
-    /// For display only.
+    /// Version of the program.
     #[serde(default)]
     pub(super) software: String,
 }
@@ -74,6 +75,8 @@ pub enum HandshakeError {
         "the peer supports protocol versions {oldest} to {newest}, this node {OLDEST} to {NEWEST}"
     )]
     Version { oldest: u16, newest: u16 },
+    #[error("the peer runs version 0.1 or 0.2: stop it, and upgrade one version at a time")]
+    TooOld,
     /// The peer has this node's id, for example because it runs from a copied data folder.
     #[error("the peer has the id of this node ({}): was a data folder copied?", node.0)]
     SameNode { node: NodeId },
@@ -104,12 +107,20 @@ pub enum HandshakeError {
 }
 
 impl HandshakeError {
-    /// Name in metrics and in handshakes.
+    /// The reason that the refused peer gets.
+    pub(super) const fn for_peer(&self) -> &'static str {
+        match self {
+            Self::TooOld => earlier::ADVICE,
+            _ => self.label(),
+        }
+    }
+
+    /// Name in metrics.
     pub const fn label(&self) -> &'static str {
         match self {
             Self::NotANode => "not_a_node",
             Self::OtherCluster { .. } => "cluster",
-            Self::Version { .. } => "version",
+            Self::Version { .. } | Self::TooOld => "version",
             Self::SameNode { .. } => "same_node",
             Self::OtherNode { .. } | Self::WrongTarget { .. } => "other_node",
             Self::UnknownAddress => "nowhere",
@@ -129,6 +140,7 @@ impl HandshakeError {
             Self::NotANode
             | Self::OtherCluster { .. }
             | Self::Version { .. }
+            | Self::TooOld
             | Self::SameNode { .. }
             | Self::Certificate(_)
             | Self::Refused(_)
@@ -167,6 +179,9 @@ impl Hello {
         if self.oldest > NEWEST || self.newest < OLDEST {
             let (oldest, newest) = (self.oldest, self.newest);
             return Err(HandshakeError::Version { oldest, newest });
+        }
+        if earlier::is_too_old(&self.software) {
+            return Err(HandshakeError::TooOld);
         }
         if self.node == me.node.0 {
             return Err(HandshakeError::SameNode { node: me.node });

@@ -44,7 +44,7 @@ pub fn peer(node: u64, incarnation: u64) -> Peer {
             oldest: 1,
             newest: 1,
         },
-        version: "0.1.0".to_owned(),
+        version: env!("CARGO_PKG_VERSION").to_owned(),
     }
 }
 

@@ -20,19 +20,6 @@ pub struct BatchRules {
 }
 
 impl BatchRules {
-    /// Returns the field of a rule that is set.
-    pub fn first_field(&self) -> Option<&'static str> {
-        let fields = [
-            ("sending_hours", self.hours.is_some()),
-            ("end_at", self.end_at.is_some()),
-            ("rate", self.rate.is_some()),
-            ("auto_pause", self.auto_pause != AutoPause::default()),
-        ];
-        fields
-            .into_iter()
-            .find_map(|(name, is_set)| is_set.then_some(name))
-    }
-
     /// Whether rows have to be queued by the zones of their recipients.
     pub fn needs_zones(&self) -> bool {
         self.hours.as_ref().is_some_and(|hours| hours.by_recipient)

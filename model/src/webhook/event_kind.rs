@@ -102,7 +102,7 @@ impl EventKind {
         }
     }
 
-    /// Whether nodes and clients of version 0.2 know the kind.
+    /// Whether clients of version 0.2 know the kind.
     pub const fn is_in_format_2(self) -> bool {
         !matches!(self, Self::InstanceWarned | Self::EndpointGap)
     }

@@ -48,7 +48,7 @@ pub struct EndpointHealth {
     /// Time of the first failure that counts in `failures`.
     failing_since: Option<Timestamp>,
     paused_until: Timestamp,
-    /// Unused, but a node of version 0.2 cannot read the progress without it.
+    /// Unused, but a node of version 0.3 cannot read the progress without it.
     successes_after_pause: u32,
     /// Whether the last post was refused. During a pause that the receiver needs, it stays `false`.
     #[serde(default)]

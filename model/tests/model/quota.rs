@@ -83,19 +83,6 @@ fn request_is_allowed_at_the_stated_reset() {
 }
 
 #[test]
-fn quota_of_the_first_release_is_released_at_its_reset() {
-    let sent = Quota {
-        allowed: false,
-        limit: 10,
-        remaining: 0,
-        reset: at(3_600),
-        retry_at: None,
-    };
-
-    assert_eq!(sent.retry_at(), at(3_600));
-}
-
-#[test]
 fn no_request_is_allowed_before_its_reservation_is_durable() {
     let mut window = QuotaWindow::new();
     let asked = QuotaReservation {

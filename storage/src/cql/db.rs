@@ -3,7 +3,7 @@
 use std::num::NonZeroUsize;
 use std::ops::ControlFlow;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use scylla::client::PoolSize;
@@ -23,7 +23,7 @@ use super::config::{CqlConfig, CqlOpenError, Unreachable};
 use super::request_error::RequestError;
 use super::statements::{Prepared, Profiles, RequestKind, Statements};
 use super::{schema, tls};
-use crate::{StoreError, StoredFormat, metrics};
+use crate::{StoreError, metrics};
 
 /// Number of connections to each processor core of a database server. ScyllaDB calls such a core a
 /// shard. With only one connection, large appends would wait for each other.
@@ -62,8 +62,6 @@ pub(super) struct CqlDatabase {
     stamped: AtomicI64,
     /// Number of requests by kind.
     sent: [AtomicU64; RequestKind::ALL.len()],
-    /// Number of the newest [`StoredFormat`] that all nodes read.
-    format: AtomicU32,
     /// Whether the last attempt to complete interrupted writes failed.
     pub(super) intents_fail: AtomicBool,
     /// Time since which every request has failed, in nanoseconds of the clock; 0 if the last one
@@ -98,7 +96,6 @@ impl CqlDatabase {
             profiles,
             stamped: AtomicI64::new(0),
             sent: Default::default(),
-            format: AtomicU32::new(StoredFormat::V1.number()),
             intents_fail: AtomicBool::new(false),
             failing: AtomicU64::new(0),
         })
@@ -112,16 +109,6 @@ impl CqlDatabase {
             .zip(&self.sent)
             .map(count)
             .collect()
-    }
-
-    /// Format for new data.
-    pub(super) fn format(&self) -> StoredFormat {
-        StoredFormat::up_to(self.format.load(Ordering::Acquire))
-    }
-
-    /// Allows the store to write this format. All nodes must be able to read it.
-    pub(super) fn allow(&self, format: StoredFormat) {
-        self.format.fetch_max(format.number(), Ordering::AcqRel);
     }
 
     /// Returns how long all requests have failed, or `None` if the last one succeeded.

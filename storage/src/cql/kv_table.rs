@@ -152,7 +152,7 @@ impl CqlKv {
         let head = flush_context
             .head_writer
             .update(db, lifetime, Some(inline), |head| {
-                head.commit(flush, db.format(), db.clock.now());
+                head.commit(flush, db.clock.now());
                 head.log_ceiling = last_tick.unwrap_or(head.log_ceiling.max(ceiling));
                 // `flushed_to` advances with the time even if there are no records, so it may
                 // already be above `position`.

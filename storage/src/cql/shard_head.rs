@@ -16,14 +16,12 @@ use super::random::random;
 use super::retry::Retries;
 use super::statements::Prepared;
 use crate::codec::varint::{self, Reader};
-use crate::{StoreError, StoredFormat, metrics};
+use crate::{StoreError, metrics};
 
-/// Stored format of a head without [`ShardHead::next_flush_at`].
+/// Stored format of a head without [`ShardHead::next_flush_at`]. Its next owner stores format 2.
 const FORMAT_1: u8 = 1;
 
-/// Stored format of a head with [`ShardHead::next_flush_at`]. Older builds cannot read it, so they
-/// never acquire the shard. Their flushes would have no effect there, because existing data has
-/// higher timestamps.
+/// Stored format of a head with [`ShardHead::next_flush_at`].
 const FORMAT_2: u8 = 2;
 
 /// Maximum number of attempts to acquire a shard.
@@ -97,11 +95,9 @@ impl ShardHead {
     }
 
     /// Stores a flush as the last committed one.
-    pub(super) fn commit(&mut self, flush: FlushRecord, format: StoredFormat, now: Timestamp) {
+    pub(super) fn commit(&mut self, flush: FlushRecord, now: Timestamp) {
         self.last_flush = flush;
-        if self.next_flush_at.is_some() || format >= StoredFormat::V2 {
-            self.next_flush_at = Some(now.as_micros().max(flush.at + 1));
-        }
+        self.next_flush_at = Some(now.as_micros().max(flush.at + 1));
     }
 
     fn encode(&self) -> Result<Vec<u8>, StoreError> {
@@ -184,13 +180,9 @@ pub(super) struct StoredHead {
 impl StoredHead {
     /// Timestamp for the first flush of the next owner. It is higher than the timestamp of a flush
     /// that the last owner may have started and not committed.
-    fn next_flush_at(&self, format: StoredFormat, now: Timestamp) -> Option<i64> {
-        let latest = match (self.head.next_flush_at, format) {
-            (Some(at), _) => at,
-            (None, StoredFormat::V1) => return None,
-            (None, _) => epoch_timestamp(self.epoch, self.head.last_flush.seq + 1),
-        };
-        Some(now.as_micros().max(latest + 1))
+    fn next_flush_at(&self, now: Timestamp) -> i64 {
+        let begun = self.head.next_flush(self.epoch, 0);
+        now.as_micros().max(begun.at + 1)
     }
 }
 
@@ -277,7 +269,7 @@ pub(super) async fn acquire(
         next.epoch = ours;
         next.seq += 1;
         next.head.owner = owner;
-        next.head.next_flush_at = stored.next_flush_at(db.format(), db.clock.now());
+        next.head.next_flush_at = Some(stored.next_flush_at(db.clock.now()));
         begin(&mut next.head, ours);
         let written = write(db, shard, before.is_some().then_some(&stored), &next, None).await?;
         previous = stored.head;

@@ -20,8 +20,8 @@ use crate::projection::key::QueueKey;
 use crate::{
     Append, AppendCallback, ChangeFeed, ChangePage, ExpiryRange, FeedItem, FeedQuery, Health,
     ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk,
-    Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, StoredFormat, Table, Totals,
-    TotalsFilter, WriteResult,
+    Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter,
+    WriteResult,
 };
 
 /// Additional time that a claim needs under high load, compared with an append. A claim also checks
@@ -362,10 +362,6 @@ impl Store for CqlStore {
             Ok(millis.map(|(millis,)| Timestamp::from_millis(millis)))
         })
         .await
-    }
-
-    fn allow_format(&self, format: StoredFormat) {
-        self.shared.db.allow(format);
     }
 
     fn stalled(&self) -> Vec<String> {

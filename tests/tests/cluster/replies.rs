@@ -123,7 +123,7 @@ async fn upgrade_loses_no_opt_out_and_no_reply() -> Result<()> {
     };
 
     write_stops(0).await;
-    // In the last step, the stored format has changed.
+    // In the last step, a node drains while all others are new.
     for (step, node) in (1..).zip([1, 2, 3, 1]) {
         let (stopped, ()) = tokio::join!(cluster.stop_within(node, seconds(55)), write_stops(step));
         assert!(stopped?.success());

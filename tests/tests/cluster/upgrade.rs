@@ -2,7 +2,7 @@
 //!
 //! The nodes of a cluster are upgraded one by one under load. Repeated requests with an old
 //! `Idempotency-Key` get their stored response. While one old and two new nodes run, each of them
-//! creates, pauses and resumes batches.
+//! creates, pauses and resumes batches. A node that is still old can be started again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -217,17 +217,13 @@ async fn cluster_of_the_previous_version_is_upgraded_under_load() -> Result<()> 
     load.await_successes(30, seconds(60)).await;
 
     let mut recipients = BTreeSet::new();
-    // The second restart of node 1 tests the drain of a new node while node 3 still runs the
-    // previous version.
-    for (step, node) in [1, 2, 1, 3, 1].into_iter().enumerate() {
-        if step == 4 {
-            // After this time, all nodes know that every node can read the newest storage format.
-            // So they write this format.
-            tokio::time::sleep(seconds(10)).await;
-        }
+    // While node 3 is still old, a new node drains, and the old one starts again beside new ones.
+    let (old, new) = (Program::Previous, Program::UnderTest);
+    let restarts = [(1, new), (2, new), (1, new), (3, old), (3, new)];
+    for (step, (node, program)) in restarts.into_iter().enumerate() {
         let ended = cluster.stop_within(node, STOP_TIMEOUT).await?;
         assert!(ended.success(), "node {node} ended with {ended}");
-        cluster.run_next(node, Program::UnderTest);
+        cluster.run_next(node, program);
         cluster.start(node).await?;
         cluster.await_balanced(seconds(60)).await;
         load.await_successes(30, seconds(60)).await;

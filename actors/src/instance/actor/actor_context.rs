@@ -10,7 +10,6 @@ use zajil_model::instance::Instance;
 use zajil_model::refusal::Failure;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wa_id::WaId;
-use zajil_storage::StoredFormat;
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::arrived_events::ArrivedEvents;
@@ -98,11 +97,8 @@ impl ActorContext {
         own_id
     }
 
-    /// Gives a failure the most exact reason that every node can read.
+    /// Gives a failure the most exact reason that the channel knows for it.
     pub(super) fn exact(&self, failure: Failure) -> Failure {
-        if self.context.node.format() < StoredFormat::V3 {
-            return failure;
-        }
         let advice = self
             .context
             .channels

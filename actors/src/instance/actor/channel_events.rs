@@ -11,7 +11,6 @@ use zajil_model::refusal::Refusal;
 use zajil_model::results::MessageResult;
 use zajil_model::retry::throttle_wait;
 use zajil_model::time::Timestamp;
-use zajil_storage::StoredFormat;
 use zajil_transport::{EventBatch, Quality, SessionEvent, TransportEvent};
 
 use crate::instance::actor::InstanceState;
@@ -56,10 +55,8 @@ impl InstanceState {
                 }
             }
             TransportEvent::HeldBack { wa_id, at } => {
-                let is_known = self.me.context.node.format() >= StoredFormat::V3;
-                let event = is_known.then_some(MessageEvent::HeldBack);
                 if let Some(id) = self.me.message_of(wa_id) {
-                    self.on_acked(id, at, event.unwrap_or(MessageEvent::Acked));
+                    self.on_acked(id, at, MessageEvent::HeldBack);
                 }
             }
             TransportEvent::Named {

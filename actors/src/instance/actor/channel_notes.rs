@@ -53,9 +53,9 @@ impl InstanceState {
             day,
             text,
         };
-        let (format, mut rows) = (self.me.context.node.format(), RowGroup::default());
-        channel_id.put_ours(id, format, &mut rows);
-        channel_id.put_theirs(id, format, &mut rows);
+        let mut rows = RowGroup::default();
+        channel_id.put_ours(id, &mut rows);
+        channel_id.put_theirs(id, &mut rows);
         self.outcomes.add_rows(rows);
     }
 

@@ -143,8 +143,9 @@ async fn try_report(
     let changes = status.update(&current, clock.now()).into_iter();
     let changes = changes.map(|event| AccountEvent::Instance { instance, event });
     let (node, changes): (_, Vec<_>) = (&context.node, changes.collect());
-    let log = (handle.shard(), node.open_epoch(handle.shard()).await?);
-    events::append_with(node, log, Vec::new(), handle.account(), &changes).await?;
+    let shard = handle.shard();
+    let epoch = node.open_epoch(shard).await?;
+    events::append_with(node, shard, epoch, Vec::new(), handle.account(), &changes).await?;
     if before.as_ref() != Some(&status) {
         row.set(store, &status).await?;
     }

@@ -22,7 +22,6 @@ impl OwnerRequest for GetPartOutlook {
     const METHOD: Method = Method(16);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     const TIMEOUT: Duration = READ_TIMEOUT;
-    const IS_OPTIONAL: bool = true;
     type Response = Option<PartOutlook>;
     type Owner = Instances;
 

@@ -63,7 +63,7 @@ impl Instances {
         self.node.tasks.spawn(async move {
             let store = &*instances.node.store;
             let today = instances.node.clock.now().day();
-            if let Err(error) = channel::ids::delete_earlier(store, id, today, true).await {
+            if let Err(error) = channel::earlier::delete_all(store, id, today).await {
                 tracing::warn!(%error, instance = %id, "cannot delete the channel ids of an instance");
                 return;
             }

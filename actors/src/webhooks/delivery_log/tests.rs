@@ -39,7 +39,7 @@ pub(in crate::webhooks) fn attempt(serial: u64) -> LoggedDelivery {
 }
 
 async fn write(store: &MemoryStore, attempts: &[LoggedDelivery], now: Timestamp) {
-    let rows = put(endpoint(), attempts, now, StoredFormat::V3);
+    let rows = put(endpoint(), attempts, now);
     store.write(rows).await.unwrap();
 }
 
@@ -48,8 +48,12 @@ async fn pages_return_every_attempt_once_newest_first() {
     let store = MemoryStore::new();
     let attempts: Vec<_> = (0..400).map(attempt).collect();
     write(&store, &attempts[..30], NOW - Duration::from_secs(86_400)).await;
-    let as_released = put(endpoint(), &attempts[30..150], NOW, StoredFormat::V2);
-    store.write(as_released).await.unwrap();
+    // Version 0.2 stored any number of blocks in the partition of the day.
+    for (number, block) in (0..).zip(attempts[30..150].chunks(BLOCK_SIZE)) {
+        let at = NOW + Duration::from_micros(number);
+        let row = BLOCKS.row((endpoint(), at.day()), (at, 7));
+        row.set(&store, &block.to_vec()).await.unwrap();
+    }
     write(&store, &attempts[150..], NOW + Duration::from_secs(1)).await;
 
     let (mut logged, mut before) = (Vec::new(), None);

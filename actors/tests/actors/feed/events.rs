@@ -1,23 +1,22 @@
-//! Tests of the events other than statuses: wrong clocks, the upgrade to format 3, and the outbox.
+//! Tests of the events other than statuses: wrong clocks, rows of version 0.2, and the outbox.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::time::sleep;
+use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::feed::{FeedCursor, FeedEvent, FeedPage, FeedRequest, FeedType};
 use zajil_model::batch::BatchCommand;
+use zajil_model::id::{AccountId, MessageId};
 use zajil_model::lease::NodeId;
 use zajil_model::webhook::EventKind;
-use zajil_storage::MemoryStore;
+use zajil_storage::{MemoryStore, RowKey, RowWrite, Table};
 
-use super::{read_received, receive, request, upgraded_cluster};
+use super::{read_received, receive, request};
 use crate::support::batches::create_batch_on;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, WrongClock, per_second, text};
-
-/// Time after which a row of version 0.2 is readable.
-const SETTLED: Duration = Duration::from_secs(4);
 
 /// Returns the cursor as a client passes it on.
 fn next_of(page: &FeedPage) -> FeedCursor {
@@ -61,18 +60,26 @@ async fn selected_type_is_found_behind_many_other_events() {
     assert_eq!(kinds, [EventKind::InstanceConnected]);
 }
 
+/// Stores the event of an inbound message as version 0.2 did.
+async fn store_event_row(cluster: &TestCluster, account: AccountId, serial: u64) {
+    let (now, message) = (cluster.clock.now(), MessageId::new(serial).unwrap());
+    let partition = [&account.get().to_be_bytes()[..], &now.day().0.to_be_bytes()].concat();
+    let sort = [now.as_micros().to_be_bytes(), serial.to_be_bytes()].concat();
+    let event = rmp_serde::to_vec_named(&AccountEvent::Received { message }).unwrap();
+    let row = RowWrite::put(RowKey::new(Table::Events, partition, sort), event);
+    cluster.store.write(vec![row]).await.unwrap();
+}
+
 #[tokio::test(start_paused = true)]
 async fn cursor_in_the_rows_continues_in_the_logs() {
     let cluster = TestCluster::new(1).await;
     let (engine, account) = (cluster.engine(1), cluster.account().await);
     let instance = cluster.instance(account, "shop", per_second(5.0)).await;
-    receive(engine, &instance, 1).await;
-    sleep(SETTLED).await;
+    store_event_row(&cluster, account, 1).await;
     let first = read_received(engine, account, FeedCursor::default()).await;
     assert_eq!(first.next.events.unwrap().log, None);
 
-    receive(engine, &instance, 2).await;
-    assert!(engine.allow_newest_format().await.unwrap());
+    store_event_row(&cluster, account, 2).await;
     receive(engine, &instance, 3).await;
 
     let (mut all, mut after) = (first.events.clone(), next_of(&first));
@@ -90,23 +97,8 @@ async fn cursor_in_the_rows_continues_in_the_logs() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn node_that_learns_of_format_3_late_loses_no_event() {
-    let cluster = TestCluster::new(2).await;
-    let account = cluster.account().await;
-    let instance = cluster.instance(account, "shop", per_second(5.0)).await;
-    let reader = cluster.engine(cluster.other(&instance));
-    assert!(reader.allow_newest_format().await.unwrap());
-    let before = read_received(reader, account, FeedCursor::default()).await;
-
-    receive(cluster.engine(cluster.owner(&instance)), &instance, 1).await;
-
-    let page = read_received(reader, account, before.next).await;
-    assert_eq!(page.events.len(), 1);
-}
-
-#[tokio::test(start_paused = true)]
 async fn event_of_a_batch_outlives_the_node_that_wrote_it() {
-    let mut cluster = upgraded_cluster(3).await;
+    let mut cluster = TestCluster::new(3).await;
     let account = cluster.account().await;
     let instance = cluster.instance(account, "shop", per_second(5.0)).await;
     let home = cluster.owner_of(account.shard());

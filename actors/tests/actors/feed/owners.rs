@@ -10,7 +10,7 @@ use zajil_model::id::AccountId;
 use zajil_model::instance::Instance;
 use zajil_storage::{RowWrite, Table};
 
-use super::{read_received, receive, request, upgraded_cluster};
+use super::{read_received, receive, request};
 use crate::support::per_second;
 use crate::support::test_cluster::TestCluster;
 
@@ -46,7 +46,7 @@ async fn follow(cluster: &TestCluster, account: AccountId, after: FeedCursor) ->
 
 #[tokio::test(start_paused = true)]
 async fn read_calls_only_the_owners_that_the_account_uses() {
-    let cluster = upgraded_cluster(4).await;
+    let cluster = TestCluster::new(4).await;
     let instance = account_on(&cluster, 2, 3).await;
     receive(cluster.engine(3), &instance, 1).await;
     let first = read_received(cluster.engine(1), instance.account, FeedCursor::default()).await;
@@ -62,7 +62,7 @@ async fn read_calls_only_the_owners_that_the_account_uses() {
 
 #[tokio::test(start_paused = true)]
 async fn shard_without_an_owner_stops_only_its_accounts() {
-    let mut cluster = upgraded_cluster(3).await;
+    let mut cluster = TestCluster::new(3).await;
     let (spared, hit) = (
         account_on(&cluster, 1, 2).await,
         account_on(&cluster, 2, 3).await,
@@ -84,7 +84,7 @@ async fn shard_without_an_owner_stops_only_its_accounts() {
 
 #[tokio::test(start_paused = true)]
 async fn idle_follower_calls_no_node_until_it_is_notified() {
-    let cluster = upgraded_cluster(3).await;
+    let cluster = TestCluster::new(3).await;
     let instance = account_on(&cluster, 2, 3).await;
     let mut after = FeedCursor::default();
     let mut poll = async |seconds| {
@@ -110,7 +110,7 @@ async fn idle_follower_calls_no_node_until_it_is_notified() {
 
 #[tokio::test(start_paused = true)]
 async fn idle_follower_gets_the_events_of_a_new_owner() {
-    let mut cluster = upgraded_cluster(3).await;
+    let mut cluster = TestCluster::new(3).await;
     let instance = account_on(&cluster, 2, 3).await;
     let after = follow(&cluster, instance.account, FeedCursor::default()).await;
 
@@ -125,7 +125,7 @@ async fn idle_follower_gets_the_events_of_a_new_owner() {
 
 #[tokio::test(start_paused = true)]
 async fn idle_follower_learns_of_a_new_shard() {
-    let cluster = upgraded_cluster(3).await;
+    let cluster = TestCluster::new(3).await;
     let account = account_on(&cluster, 2, 2).await.account;
     follow(&cluster, account, FeedCursor::default()).await;
     for number in 0.. {
@@ -151,7 +151,7 @@ async fn idle_follower_learns_of_a_new_shard() {
 
 #[tokio::test(start_paused = true)]
 async fn instances_from_before_the_list_are_found() {
-    let cluster = upgraded_cluster(3).await;
+    let cluster = TestCluster::new(3).await;
     let instance = account_on(&cluster, 2, 3).await;
     let account = instance.account;
     let partition = [&b"feed_shards"[..], &account.get().to_be_bytes()].concat();

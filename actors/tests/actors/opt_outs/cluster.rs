@@ -25,7 +25,6 @@ struct Fixture {
 impl Fixture {
     async fn new() -> Self {
         let cluster = TestCluster::new(3).await;
-        cluster.allow_newest_format().await;
         let account = cluster.account().await;
         let instance = cluster.instance(account, "shop", per_second(0.05)).await;
         let mut nodes = [1, 2, 3];

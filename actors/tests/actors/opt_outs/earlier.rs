@@ -1,15 +1,16 @@
-//! Tests of opt-outs that version 0.2 stored, and of a cluster in which it still runs.
+//! Tests of opt-outs that version 0.2 stored, and of a node that still tells in its way.
 
 use serde_json::json;
 use zajil_actors::engine::dispatch::ApplySuppression;
 use zajil_actors::opt_outs::{Lifted, Suppression};
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, Shard};
+use zajil_model::lease::NodeId;
 use zajil_storage::{RowKey, RowWrite, Store, Table};
 
 use super::ANNA;
 use crate::support::batches::send_request;
-use crate::support::people::{person, report, suppresses, written};
+use crate::support::people::{person, suppresses};
 use crate::support::test_cluster::TestCluster;
 use crate::support::{World, opt_out, per_second};
 
@@ -72,63 +73,21 @@ async fn earlier_link_and_opt_in_still_count() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn mixed_cluster_keeps_the_earlier_rows_true() {
-    // Until the newest format is allowed, these nodes must expect others of version 0.2.
+async fn opt_out_that_a_node_of_0_3_tells_in_format_2_applies() {
     let cluster = TestCluster::new(2).await;
-    let (account, engine) = (cluster.account().await, cluster.engine(1));
-    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
-    let (anna, now) = (person(Some(ANNA), None), cluster.clock.now());
-    let has_row = async || {
-        cluster
-            .store
-            .row(&row_key(account, ANNA))
-            .await
-            .unwrap()
-            .is_some()
-    };
+    let (account, told) = (cluster.account().await, cluster.engine(2));
+    assert!(!suppresses(told, account, ANNA).await);
+    cluster.network.cut(NodeId(1), NodeId(2));
+    let entry = opt_out(ANNA, cluster.clock.now());
+    let stored = cluster.engine(1).opt_outs().suppress(account, entry).await;
+    assert_eq!(stored.unwrap().missing, ["node 2"]);
+    assert!(!suppresses(told, account, ANNA).await);
 
-    report(engine, &instance, [written(&anna, "STOP", now)])
-        .await
-        .unwrap();
-    assert!(has_row().await);
+    let sent = json!({ "account": account, "phone": 966_501_234_567_u64, "is_mirrored": true });
+    let sent = rmp_serde::to_vec_named(&sent).unwrap();
+    let request: ApplySuppression = rmp_serde::from_slice(&sent).unwrap();
+    let shard = Shard::all().find(|shard| told.ownership().owns(*shard));
+    let missing = send_request(told, shard.unwrap(), request).await;
 
-    let later = now + std::time::Duration::from_secs(1);
-    report(engine, &instance, [written(&anna, "START", later)])
-        .await
-        .unwrap();
-    assert!(!has_row().await);
-}
-
-#[tokio::test(start_paused = true)]
-async fn changes_of_an_earlier_node_outlive_the_upgrade() {
-    let cluster = TestCluster::new(1).await;
-    let (account, engine) = (cluster.account().await, cluster.engine(1));
-    let now = cluster.clock.now();
-    engine
-        .opt_outs()
-        .suppress(account, opt_out(ANNA, now))
-        .await
-        .unwrap();
-
-    // A node of version 0.2 lifts one opt-out and enters another.
-    let lift = RowWrite::delete(row_key(account, ANNA));
-    cluster.store.write(vec![lift]).await.unwrap();
-    put_row(&*cluster.store, account, &opt_out(BADR, now)).await;
-    for recipient in [ANNA, BADR] {
-        let request = ApplySuppression {
-            account,
-            recipient: recipient.parse().unwrap(),
-            is_mirrored: false,
-        };
-        assert!(send_request(engine, Shard::of(0), request).await.is_empty());
-    }
-
-    for _ in 0..2 {
-        assert!(
-            !suppresses(engine, account, ANNA).await && suppresses(engine, account, BADR).await
-        );
-        cluster.allow_newest_format().await;
-        assert_eq!(engine.convert_earlier_data().await, Ok(true));
-        engine.opt_outs().list().forget_all();
-    }
+    assert!(missing.is_empty() && suppresses(told, account, ANNA).await);
 }

@@ -11,7 +11,6 @@ use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use zajil_actors::accept::{AcceptError, AcceptRequest};
 use zajil_actors::engine::OwnerRequestServer;
-use zajil_actors::engine::dispatch::{GetStoredFormat, ReadStoredResponses, ReplaceStoredResponse};
 use zajil_actors::engine::{Engine, EnginePorts};
 use zajil_actors::runtime::ids::ReservedIds;
 use zajil_actors::runtime::shard_router::{ClusterAccess, OwnerRequest, StoredOwnership};
@@ -62,25 +61,6 @@ impl CallHandler for NotingCalls {
     }
 }
 
-/// Responds like a node of version 0.1, which does not know the requests of later releases.
-#[derive(Debug)]
-struct FirstRelease(OwnerRequestServer);
-
-#[async_trait]
-impl CallHandler for FirstRelease {
-    async fn serve(&self, from: NodeId, call: IncomingCall) -> Reply {
-        let later = [
-            ReadStoredResponses::METHOD,
-            ReplaceStoredResponse::METHOD,
-            GetStoredFormat::METHOD,
-        ];
-        if later.contains(&call.method) {
-            return Reply::Unsupported;
-        }
-        self.0.serve(from, call).await
-    }
-}
-
 impl TestCluster {
     /// Starts nodes 1 to `count`, and waits until each owns its share of the shards.
     pub(crate) async fn new(count: u64) -> Self {
@@ -107,44 +87,29 @@ impl TestCluster {
     }
 
     pub(crate) async fn start(&mut self, node: u64) {
-        let answers = OwnerRequestServer::default();
-        self.start_with(node, answers.clone(), Arc::new(answers))
-            .await;
+        self.start_as(peer(node, 1)).await;
     }
 
-    /// Starts a node that responds like one of version 0.1.
-    pub(crate) async fn start_first_release(&mut self, node: u64) {
-        let answers = OwnerRequestServer::default();
-        let serve = Arc::new(FirstRelease(answers.clone()));
-        self.start_with(node, answers, serve).await;
-    }
-
-    async fn start_with(
-        &mut self,
-        node: u64,
-        answers: OwnerRequestServer,
-        serve: Arc<dyn CallHandler>,
-    ) {
-        let id = NodeId(node);
-        let serve = Arc::new(NotingCalls(node, self.calls.clone(), serve));
+    /// Starts a node that describes itself so in gossip.
+    pub(crate) async fn start_as(&mut self, peer: Peer) {
+        let node = peer.node.0;
+        let (id, answers) = (NodeId(node), OwnerRequestServer::default());
+        let serve = Arc::new(NotingCalls(
+            node,
+            self.calls.clone(),
+            Arc::new(answers.clone()),
+        ));
         let link = self.network.join(id, serve);
         let ownership = Ownership::shared(id);
-        let engine = Engine::start(EnginePorts {
-            store: self.store.clone(),
-            clock: self.clock.clone(),
-            transports: vec![Arc::new(self.whatsapp.of_node(node))],
-            secrets: secret_keys(),
-            cluster_access: ClusterAccess {
-                ownership: ownership.clone(),
-                link: Some(Arc::new(link)),
-            },
-            seed: node,
-        });
-        let engine = engine.await.unwrap();
+        let access = ClusterAccess {
+            ownership: ownership.clone(),
+            link: Some(Arc::new(link)),
+        };
+        let engine = self.start_engine(access).await;
         let listens = SocketAddr::from(([127, 0, 0, 1], 7_000 + node as u16));
         let membership = self.gossip.join(Peer {
             link: listens,
-            ..peer(node, 1)
+            ..peer
         });
         let ports = zajil_cluster::ClusterPorts {
             ownership_store: Arc::new(StoredOwnership::new(self.store.clone(), self.clock.clone())),
@@ -172,6 +137,20 @@ impl TestCluster {
             },
         );
         self.gossip.spread();
+    }
+
+    /// Starts the engine of a node that has not joined the cluster.
+    pub(crate) async fn start_engine(&self, cluster_access: ClusterAccess) -> Engine {
+        let node = cluster_access.ownership.node().0;
+        let engine = Engine::start(EnginePorts {
+            store: self.store.clone(),
+            clock: self.clock.clone(),
+            transports: vec![Arc::new(self.whatsapp.of_node(node))],
+            secrets: secret_keys(),
+            cluster_access,
+            seed: node,
+        });
+        engine.await.unwrap()
     }
 
     /// Returns the nodes that got a request of this type, once for each, and forgets these calls.
@@ -223,13 +202,6 @@ impl TestCluster {
             .iter()
             .map(|(n, node)| (*n, node.engine.ownership().owned()));
         panic!("not balanced: {:?}", owned.collect::<Vec<_>>());
-    }
-
-    /// Lets all nodes write the newest format, as the program does soon after its start.
-    pub(crate) async fn allow_newest_format(&self) {
-        for running in self.nodes.values() {
-            assert_eq!(running.engine.allow_newest_format().await, Ok(true));
-        }
     }
 
     pub(crate) fn engine(&self, node: u64) -> &Engine {

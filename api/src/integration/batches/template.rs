@@ -96,7 +96,7 @@ pub(crate) async fn find(
     };
     let file = header.choose(api, &slots, report);
     match &chosen.components {
-        Some(components) => check_components(api, slots, components, file.is_some(), report),
+        Some(components) => check_components(slots, components, file.is_some(), report),
         None => check_parameters(&slots, &parameters, report),
     }
     let text = BatchText {
@@ -113,16 +113,12 @@ pub(crate) async fn find(
 
 /// `has_file` says whether a stored file fills the header.
 fn check_components(
-    api: &ApiState,
     mut slots: TemplateSlots,
     components: &Components,
     has_file: bool,
     report: &mut ValidationReport,
 ) {
     let path = format!("{PATH_PREFIX}components");
-    if !api.engine.channel_management().are_nodes_upgraded() {
-        report.add_error(&path, "needs version 0.3 on all nodes: finish the upgrade.");
-    }
     if has_file {
         if !slots
             .missing_parts(&components.0)

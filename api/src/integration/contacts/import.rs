@@ -63,7 +63,10 @@ pub(crate) async fn import_contacts(
         let read = |row| imported.read(row, &mut reader, |row| contact(&row, group));
         let contacts: Vec<_> = block.into_iter().filter_map(read).collect();
         let count = contacts.len() as u64;
-        api.engine.spread_contacts(caller.account).await?;
+        api.engine
+            .directory()
+            .spread_contacts(caller.account)
+            .await?;
         let added = api
             .engine
             .directory()

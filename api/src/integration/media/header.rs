@@ -51,10 +51,6 @@ impl HeaderFields<'_> {
             }
             file.choice.filename = Some(name);
         }
-        if !api.engine.channel_management().are_nodes_upgraded() {
-            let error = "needs version 0.3 on all nodes: upgrade them, or use a URL as `header`.";
-            report.add_error(&file.paths[0], error);
-        }
         Some(file)
     }
 

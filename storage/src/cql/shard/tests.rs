@@ -312,7 +312,6 @@ fn late_record_of_a_sealed_epoch_is_ignored() {
 #[test]
 fn flush_timestamps_stay_current_after_many_moves() {
     testing::TestKeyspace::with(async |keyspace| {
-        keyspace.db.allow(crate::StoredFormat::V2);
         let (shard, open_context) = (Shard::new(18).unwrap(), keyspace.open_context());
         let epoch = Some(Epoch(100_000));
         let acquired = OpenShard::acquire(&open_context, shard, epoch, Arc::default());

@@ -65,10 +65,10 @@ fn flush_timestamps_rise_and_stay_near_the_present() {
     for epoch in 901..100_000 {
         // The previous owner started a flush and died.
         let begun = stored.head.next_flush(stored.epoch, 0).at;
-        stored.head.next_flush_at = stored.next_flush_at(StoredFormat::V2, now);
+        stored.head.next_flush_at = Some(stored.next_flush_at(now));
         stored.epoch = Epoch(epoch);
         let flush = stored.head.next_flush(stored.epoch, 0);
-        stored.head.commit(flush, StoredFormat::V2, now);
+        stored.head.commit(flush, now);
 
         assert!(last < begun && begun < flush.at, "epoch {epoch}");
         last = flush.at;
@@ -78,18 +78,14 @@ fn flush_timestamps_rise_and_stay_near_the_present() {
 }
 
 #[test]
-fn flush_timestamps_keep_format_1_until_all_nodes_read_format_2() {
+fn flush_after_format_1_follows_timestamps_that_ran_ahead() {
     let now = Timestamp::from_seconds(1_800_000_000);
-    let mut stored = StoredHead {
-        epoch: Epoch(5),
-        head: flushed(7, 5),
+    let stored = StoredHead {
+        epoch: Epoch(2_000),
+        head: flushed(7, 2_000),
         ..StoredHead::default()
     };
-
-    assert_eq!(stored.next_flush_at(StoredFormat::V1, now), None);
-    let flush = stored.head.next_flush(Epoch(6), 0);
-    stored.head.commit(flush, StoredFormat::V1, now);
-
-    assert_eq!(flush.at, epoch_timestamp(Epoch(6), 8));
     assert_eq!(stored.head.encode().unwrap()[0], FORMAT_1);
+
+    assert_eq!(stored.next_flush_at(now), epoch_timestamp(Epoch(2_000), 9));
 }

@@ -10,11 +10,11 @@ use zajil_cluster::ShardLocation;
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{MessageId, Shard};
 use zajil_model::message::Chunk;
-use zajil_storage::{MessageQueries as _, MessageRecord, StoreError};
+use zajil_storage::{MessageRecord, StoreError};
 
 use super::RoutedStore;
 use crate::runtime::context::NodeContext;
-use crate::runtime::shard_router::{OwnerError, OwnerRequest, READ_TIMEOUT, RetryPolicy, Routed};
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy, Routed};
 
 /// Maximum number of requests that one call sends to other nodes at once.
 const MAX_REMOTE_READS: usize = 8;
@@ -55,8 +55,6 @@ impl OwnerRequest for ReadMessages {
     const METHOD: Method = Method(140);
     const RETRY: RetryPolicy = RetryPolicy::Always;
     const TIMEOUT: Duration = READ_TIMEOUT;
-    /// Nodes of version 0.2 know only [`ReadMessage`].
-    const IS_OPTIONAL: bool = true;
     type Response = Messages;
     type Owner = NodeContext;
 
@@ -115,13 +113,6 @@ impl RoutedStore {
             .await
         {
             Ok(Routed::Remote(answer)) => answer,
-            Err(OwnerError::EarlierRelease) => {
-                let mut messages = Vec::with_capacity(ids.len());
-                for id in ids {
-                    messages.push(self.message(id).await?);
-                }
-                Ok(messages)
-            }
             Ok(Routed::Local(_)) | Err(_) => self.inner.messages(&ids).await,
         }
     }

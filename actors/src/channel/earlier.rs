@@ -1,0 +1,153 @@
+//! Channel ids in format 2, which has one partition for each instance and day. They are read until
+//! they expire.
+
+use std::ops::Range;
+
+use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::time::Day;
+use zajil_storage::{RowStore, StoreError, Table};
+
+use super::ids::{ChannelId, Hash, RETENTION_DAYS};
+use crate::rows::{TypedRow, TypedTable, read_all};
+use crate::runtime::cache::Cache;
+
+/// Number of expired days that are searched for rows, because there is no list of their days.
+const SEARCHED_DAYS: i32 = 7;
+
+/// Number of days of instances for which a node remembers whether they have rows.
+const CACHED_DAYS: usize = 100_000;
+
+/// Both directions share their partitions.
+const MESSAGE_IDS: TypedTable<(InstanceId, Day), Hash, MessageId> =
+    TypedTable::plain(Table::ChannelIds, "id of a message");
+const CHANNEL_IDS: TypedTable<(InstanceId, Day), MessageId, String> =
+    TypedTable::plain(Table::ChannelIds, "channel's id of a message");
+
+/// Remembers which days have rows, so that the replies of all other days need no second read.
+#[derive(Debug)]
+pub(crate) struct EarlierIds(Cache<(InstanceId, Day), bool>);
+
+impl Default for EarlierIds {
+    fn default() -> Self {
+        Self(Cache::new(CACHED_DAYS))
+    }
+}
+
+impl EarlierIds {
+    /// Looks up the ids that format 3 lacks. `found` has an entry for each of `ids`.
+    pub(super) async fn complete(
+        &self,
+        store: &dyn RowStore,
+        ids: &[ChannelId<'_>],
+        found: &mut [Option<MessageId>],
+    ) -> Result<(), StoreError> {
+        let mut reads = Vec::new();
+        for (id, found) in ids.iter().zip(found) {
+            if found.is_none() && self.has_rows(store, *id).await? {
+                let row = MESSAGE_IDS.row((id.instance, id.day), id.hash());
+                reads.push(async move { row.get_if_intact(store).await.map(|ours| *found = ours) });
+            }
+        }
+        read_all(reads).await.map(drop)
+    }
+
+    async fn has_rows(&self, store: &dyn RowStore, id: ChannelId<'_>) -> Result<bool, StoreError> {
+        let partition = (id.instance, id.day);
+        if let Some(known) = self.0.get(&partition) {
+            return Ok(known);
+        }
+        let has_rows = MESSAGE_IDS.scan(partition).next(store, 1).await?.is_some();
+        self.0.insert_written(partition, has_rows);
+        Ok(has_rows)
+    }
+}
+
+/// Returns the row with the channel's id of a message that was sent on a day.
+pub(super) fn channel_id_row(instance: InstanceId, day: Day, id: MessageId) -> TypedRow<String> {
+    CHANNEL_IDS.row((instance, day), id)
+}
+
+pub(crate) async fn delete_expired(
+    store: &dyn RowStore,
+    instance: InstanceId,
+    today: Day,
+) -> Result<(), StoreError> {
+    delete_days(
+        store,
+        instance,
+        first_searched(today)..today.0 - RETENTION_DAYS,
+    )
+    .await
+}
+
+/// Includes tomorrow, because the clock of the channel may be ahead.
+pub(crate) async fn delete_all(
+    store: &dyn RowStore,
+    instance: InstanceId,
+    today: Day,
+) -> Result<(), StoreError> {
+    delete_days(store, instance, first_searched(today)..today.0 + 2).await
+}
+
+const fn first_searched(today: Day) -> i32 {
+    today.0 - RETENTION_DAYS - SEARCHED_DAYS
+}
+
+async fn delete_days(
+    store: &dyn RowStore,
+    instance: InstanceId,
+    days: Range<i32>,
+) -> Result<(), StoreError> {
+    for day in days.map(Day) {
+        MESSAGE_IDS.delete_partition(store, (instance, day)).await?;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_storage::MemoryStore;
+
+    use super::*;
+    use crate::channel::ids::{channel_id_of, our_ids};
+    use crate::rows::testing::{ONE, THREE, assert_key, id};
+
+    #[tokio::test]
+    async fn ids_of_format_2_are_found_until_they_expire() {
+        let (store, instance, day) = (MemoryStore::new(), id(1), Day(2));
+        let [stored, other] = ["abc", "xyz"].map(|text| ChannelId {
+            instance,
+            day,
+            text,
+        });
+        let ours = MESSAGE_IDS.row((instance, day), stored.hash());
+        let theirs = channel_id_row(instance, day, id(3));
+        let hash = 0xba78_16bf_8f01_cfea_4141_40de_5dae_2223_u128.to_be_bytes();
+        assert_key(
+            &ours.key,
+            Table::ChannelIds,
+            &[ONE, &[0, 0, 0, 2]],
+            &[&hash],
+        );
+        assert_key(
+            &theirs.key,
+            Table::ChannelIds,
+            &[ONE, &[0, 0, 0, 2]],
+            &[THREE],
+        );
+        let rows = vec![ours.put(&id(3)), theirs.put(&"abc".to_owned())];
+        store.write(rows).await.unwrap();
+        let (earlier, ids) = (EarlierIds::default(), [other, stored]);
+
+        delete_expired(&store, instance, Day(10)).await.unwrap();
+        assert_eq!(
+            our_ids(&store, &earlier, &ids).await,
+            Ok(vec![None, Some(id(3))])
+        );
+        let channel_id = channel_id_of(&store, instance, day, id(3)).await;
+        assert_eq!(channel_id, Ok(Some("abc".into())));
+
+        delete_expired(&store, instance, Day(11)).await.unwrap();
+        assert_eq!(our_ids(&store, &earlier, &ids).await, Ok(vec![None, None]));
+    }
+}

@@ -1,0 +1,26 @@
+//! Idempotency keys of earlier versions: the lists of 0.1, and the mark that 0.3 looks for.
+
+use zajil_model::time::{Day, Timestamp};
+use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table};
+
+use super::Idempotency;
+
+impl Idempotency {
+    /// Stores the mark from which nodes of version 0.3 write responses as this version does: without
+    /// a condition, in a row for each epoch.
+    pub(crate) async fn mark_owners_decide(&self) -> Result<(), StoreError> {
+        let key = RowKey::new(Table::Meta, "owners decide about keys", []);
+        if self.0.store.row(&key).await?.is_none() {
+            // A conflict means that another node was faster.
+            let mark = RowWrite::put(key, Vec::new()).when(Condition::Absent);
+            self.0.store.write(vec![mark]).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the expired responses that version 0.1 has listed for a day.
+    pub(super) async fn sweep_earlier(&self, day: Day, now: Timestamp) -> Result<(), StoreError> {
+        let list = [b"day".as_slice(), &day.0.to_be_bytes()].concat();
+        self.sweep_list(Table::Idempotency, list, now).await
+    }
+}

@@ -40,7 +40,7 @@ const CHUNK_BYTES: usize = 48 << 10;
 /// Maximum number of attempts to accept messages while their shard moves from or to this node.
 const MAX_ATTEMPTS: usize = 4;
 
-const MOVING: AcceptError = AcceptError::Unavailable("the instance is moving to another node");
+const MOVING: AcceptError = AcceptError::unavailable("the instance is moving to another node");
 
 enum AcceptRoute {
     /// This node owns the instance, and keeps its shard until the messages are accepted.

@@ -235,9 +235,6 @@ impl Batches {
     }
 
     /// Returns the batches of an account, newest first, and their exact number.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn list(
         &self,
         account: AccountId,

@@ -36,7 +36,10 @@ impl fmt::Debug for Channels {
 
 impl Channels {
     pub fn new(factories: Vec<Arc<dyn TransportFactory>>, keys: SecretKeys) -> Self {
-        let factories = factories.into_iter().map(|it| (it.kind(), it)).collect();
+        let factories = factories
+            .into_iter()
+            .map(|factory| (factory.kind(), factory))
+            .collect();
         Self(Arc::new(ChannelsInner { factories, keys }))
     }
 

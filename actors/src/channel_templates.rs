@@ -20,7 +20,7 @@ use crate::instance::Instances;
 use crate::runtime::EngineError;
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
-use read::Turn;
+use read::ReadLock;
 
 mod change;
 pub(crate) mod read;
@@ -45,7 +45,7 @@ pub struct ChannelTemplates {
     management: ChannelManagement,
     instances: Instances,
     /// On the owner.
-    turns: Arc<Cache<InstanceId, Turn>>,
+    read_locks: Arc<Cache<InstanceId, ReadLock>>,
     /// On the owner: the start of the last read that has succeeded.
     read_at: Arc<Cache<InstanceId, Timestamp>>,
     /// When this node last asked for a read in the background, and whether because of the age.
@@ -64,7 +64,7 @@ impl ChannelTemplates {
             directory,
             management,
             instances,
-            turns: Arc::new(Cache::new(CACHE_CAPACITY)),
+            read_locks: Arc::new(Cache::new(CACHE_CAPACITY)),
             read_at: Arc::new(Cache::new(CACHE_CAPACITY)),
             asked_at: Arc::new(Cache::new(CACHE_CAPACITY)),
         }
@@ -82,7 +82,10 @@ impl ChannelTemplates {
         language: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ChannelError> {
         let stored = self.stored(instance, Some(name), language).await?;
-        if stored.iter().any(|it| it.status.takes_messages()) {
+        if stored
+            .iter()
+            .any(|template| template.status.takes_messages())
+        {
             self.read_in_background(instance, ReadCause::Age);
             return Ok(stored);
         }
@@ -135,7 +138,7 @@ impl ChannelTemplates {
                 error,
                 ChannelError::Channel(ManagementError::Refused { .. })
             ) {
-                return Err(EngineError::Unavailable(
+                return Err(EngineError::unavailable(
                     "a changed template is not read yet",
                 ));
             }
@@ -150,7 +153,8 @@ impl ChannelTemplates {
         language: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, EngineError> {
         let mut templates = self.directory.channel_templates(instance.id, name).await?;
-        templates.retain(|it| language.is_none_or(|language| *it.language == *language));
+        templates
+            .retain(|template| language.is_none_or(|language| *template.language == *language));
         Ok(templates)
     }
 

@@ -206,7 +206,7 @@ impl DirectoryError {
 pub(crate) fn to_engine_error(error: DirectoryError, unavailable: &'static str) -> EngineError {
     match error {
         DirectoryError::Store(error) => EngineError::Store(error),
-        _ => EngineError::Unavailable(unavailable),
+        _ => EngineError::unavailable(unavailable),
     }
 }
 

@@ -19,12 +19,12 @@ mod cursor;
 pub(crate) mod earlier;
 pub mod events;
 pub(crate) mod new_shard;
-mod outbox;
 mod owned_shards;
 pub(crate) mod owners;
 pub(crate) mod quiet;
 mod read;
 pub(crate) mod shards;
+mod unsent;
 
 pub use cursor::FeedCursor;
 
@@ -36,7 +36,7 @@ struct FeedInner {
     node: Arc<NodeContext>,
     shards: shards::AccountShards,
     quiet: quiet::QuietFeeds,
-    outbox: outbox::Outbox,
+    unsent: unsent::UnsentEvents,
 }
 
 impl Feed {
@@ -45,7 +45,7 @@ impl Feed {
             node,
             shards: shards::AccountShards::new(),
             quiet: quiet::QuietFeeds::new(),
-            outbox: outbox::Outbox::default(),
+            unsent: unsent::UnsentEvents::default(),
         }))
     }
 

@@ -159,7 +159,7 @@ impl Idempotency {
     /// Starts a request. Waits up to 2 s for a running duplicate.
     ///
     /// # Errors
-    /// `Overloaded` if too many requests are running, or an error of the store or the owner.
+    /// `Overloaded` if too many requests are running, `Owner` if the owner of the key is silent.
     pub async fn begin(
         &self,
         scope: Scope<'_>,

@@ -41,8 +41,6 @@ pub struct InboundRecord {
     pub batch: Option<BatchId>,
 }
 
-/// # Errors
-/// An error of the store.
 pub async fn find(
     store: &dyn RowStore,
     account: AccountId,

@@ -163,9 +163,6 @@ impl OptOuts {
     }
 
     /// Returns an address and those that are linked to it, each in one notation.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn addresses_of(
         &self,
         account: AccountId,

@@ -12,5 +12,5 @@ pub mod shard_router;
 pub mod time_limit;
 pub mod timer;
 
+pub(crate) use results::OWNER_UNREACHABLE;
 pub use results::{Barrier, EngineError};
-pub(crate) use results::{OWNER_UNREACHABLE, StaticText, deserialize_static};

@@ -11,6 +11,7 @@
 //! store of events. A crash loses no event: events that were not confirmed are posted again under
 //! the same id.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -104,11 +105,17 @@ pub enum EndpointError {
     Disabled,
     /// The endpoint is moving to another node or is overloaded.
     #[error("{0}")]
-    Unavailable(&'static str),
+    Unavailable(Cow<'static, str>),
     #[error("the secrets of the webhook cannot be used: {0}")]
     Secrets(#[from] SecretsError),
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+impl EndpointError {
+    pub(crate) const fn unavailable(reason: &'static str) -> Self {
+        Self::Unavailable(Cow::Borrowed(reason))
+    }
 }
 
 /// The webhook endpoints of all accounts.
@@ -189,7 +196,7 @@ impl Webhooks {
 
     fn ports(&self) -> Result<&EndpointPorts, EndpointError> {
         let ports = self.0.context.ports.get();
-        ports.ok_or(EndpointError::Unavailable("the node is starting"))
+        ports.ok_or(EndpointError::unavailable("the node is starting"))
     }
 
     /// Ends all actors after they have stored their progress.

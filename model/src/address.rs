@@ -105,7 +105,7 @@ impl Address {
     pub fn opt_out_spellings(&self) -> impl Iterator<Item = Self> {
         let this = self.clone();
         let phones = self.phone().into_iter().flat_map(Phone::opt_out_spellings);
-        let others = phones.map(Self::Phone).filter(move |it| *it != this);
+        let others = phones.map(Self::Phone).filter(move |other| *other != this);
         std::iter::once(self.clone()).chain(others)
     }
 

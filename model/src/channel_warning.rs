@@ -93,7 +93,9 @@ impl RecentWarnings {
     }
 
     pub fn shown_at(self, now: Timestamp) -> impl Iterator<Item = ChannelWarning> {
-        self.0.into_iter().filter(move |it| it.is_recent(now))
+        self.0
+            .into_iter()
+            .filter(move |warning| warning.is_recent(now))
     }
 }
 

@@ -52,6 +52,7 @@ impl FailureCounts {
     }
 
     fn position(&self, failure: Failure) -> Result<usize, usize> {
-        self.0.binary_search_by_key(&failure, |one| one.failure)
+        self.0
+            .binary_search_by_key(&failure, |counted| counted.failure)
     }
 }

@@ -134,7 +134,10 @@ impl FirstContacts {
     /// Stops counting the people of more than a day ago.
     pub fn advance(&mut self, now: Timestamp) {
         while let Some(&(at, person)) = self.order.front() {
-            let is_counted = self.people.get(&person).is_some_and(|it| it.at == at);
+            let is_counted = self
+                .people
+                .get(&person)
+                .is_some_and(|counted| counted.at == at);
             if is_counted && at + COUNTED_FOR > now {
                 return;
             }
@@ -150,7 +153,8 @@ impl FirstContacts {
 
     /// Returns `None` if there is no limit, or none is known.
     pub fn usage(&self, now: Timestamp) -> Option<FirstContactUsage> {
-        let frees = |entry: Option<&(Timestamp, u64)>| entry.map_or(now, |it| it.0 + COUNTED_FOR);
+        let frees =
+            |entry: Option<&(Timestamp, u64)>| entry.map_or(now, |oldest| oldest.0 + COUNTED_FOR);
         Some(FirstContactUsage {
             limit: self.limit.filter(|limit| *limit != UNLIMITED)?,
             used: u32::try_from(self.people.len()).unwrap_or(u32::MAX),
@@ -202,7 +206,7 @@ impl FirstContacts {
         if self.order.len() > 2 * self.people.len() + COUNTED_WITHOUT_LIMIT {
             let people = &self.people;
             self.order
-                .retain(|(at, person)| people.get(person).is_some_and(|it| it.at == *at));
+                .retain(|(at, person)| people.get(person).is_some_and(|counted| counted.at == *at));
         }
         Some((person, counted.at))
     }

@@ -173,11 +173,12 @@ impl Holds {
     pub fn is_repeated_by(&self, hold: &Hold) -> bool {
         const SAME_MOMENT: std::time::Duration = std::time::Duration::from_secs(2);
         let code = hold.failure.code;
-        let is_cause = |it: &&Hold| it.is_same(hold) && code != 0 && it.failure.code == code;
+        let is_cause =
+            |other: &&Hold| other.is_same(hold) && code != 0 && other.failure.code == code;
         self.0
             .iter()
             .filter(is_cause)
-            .any(|it| hold.until <= it.until + SAME_MOMENT)
+            .any(|other| hold.until <= other.until + SAME_MOMENT)
     }
 
     /// Lifts the hold that Zajil itself set when the limit for first contacts was reached. Returns

@@ -117,7 +117,7 @@ struct Phrases(Vec<String>);
 
 impl Phrases {
     fn of(written: &[impl AsRef<str>]) -> Self {
-        let all = written.iter().filter_map(|it| normalized(it.as_ref()));
+        let all = written.iter().filter_map(|word| normalized(word.as_ref()));
         Self(all.filter(|phrase| !phrase.is_empty()).collect())
     }
 
@@ -157,7 +157,7 @@ fn is_start(phrase: &str, written: &str) -> bool {
 /// between count, because an account's own stop word may contain a polite one.
 fn without_polite_words(reply: &str) -> impl Iterator<Item = &str> {
     fn shortest<'a>(strip: impl Fn(&str) -> Option<&'a str>) -> Option<&'a str> {
-        let rests = BUILT_IN.polite.0.iter().filter_map(|it| strip(it));
+        let rests = BUILT_IN.polite.0.iter().filter_map(|polite| strip(polite));
         rests.min_by_key(|rest| rest.len())
     }
     let tails = successors(Some(reply), |&text| {
@@ -177,9 +177,10 @@ fn normalized(text: &str) -> Option<String> {
         return None;
     }
     let text = folded(text);
-    let parts = text.split(|it: char| !it.is_alphanumeric() && !is_combining_mark(it));
+    let parts =
+        text.split(|character: char| !character.is_alphanumeric() && !is_combining_mark(character));
     let mut words: Vec<_> = parts
-        .filter(|it| it.contains(char::is_alphanumeric))
+        .filter(|part| part.contains(char::is_alphanumeric))
         .collect();
     words.dedup();
     Some(words.join(" "))

@@ -165,7 +165,7 @@ impl fmt::Display for Masked {
 
 /// Masks what may be a phone number in a text of the channel. Its ids have 15 digits or more.
 pub(crate) fn mask_numbers(text: &str) -> String {
-    let parts = text.split_inclusive(|it: char| !it.is_ascii_digit());
+    let parts = text.split_inclusive(|character: char| !character.is_ascii_digit());
     let mask = |part: &str| match part.bytes().take_while(u8::is_ascii_digit).count() {
         digits @ 8..=14 => format!("…{}", &part[digits - 4..]),
         _ => part.to_owned(),

@@ -12,7 +12,9 @@ pub fn current(mut votes: Vec<InboundMessage>) -> Vec<InboundMessage> {
     votes.retain(|vote| {
         // One vote may name a hidden id, and the next one the number as well.
         let addresses = vote.sender.addresses();
-        let known = addresses.filter(|one| !seen.insert(one.clone())).count();
+        let known = addresses
+            .filter(|address| !seen.insert(address.clone()))
+            .count();
         known == 0 && !vote.options.is_empty()
     });
     votes

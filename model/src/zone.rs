@@ -116,8 +116,8 @@ mod tests {
     #[test]
     fn stored_numbers_keep_their_zones() {
         let bytes = TABLE.names[..631].iter().flat_map(|name| name.bytes());
-        let hash = bytes.fold(0_u32, |hash, it| {
-            hash.wrapping_mul(31).wrapping_add(it.into())
+        let hash = bytes.fold(0_u32, |hash, byte| {
+            hash.wrapping_mul(31).wrapping_add(byte.into())
         });
         assert_eq!(hash, 4_228_966_699);
     }

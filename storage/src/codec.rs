@@ -84,7 +84,7 @@ pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>, StoreError> {
     for entry in entries {
         match entry {
             Entry::Accept(chunk) if chunk.is_empty() => {
-                return Err(StoreError::Invalid("a chunk without messages"));
+                return Err(StoreError::Invalid("a chunk without messages".into()));
             }
             Entry::Accept(chunk) => chunk::encode(chunk, &mut records)?,
             Entry::Outcomes(outcomes) if outcomes.is_empty() => {}
@@ -118,7 +118,7 @@ pub(crate) fn encode(entries: Vec<Entry>) -> Result<Vec<Encoded>, StoreError> {
             Entry::ImportedChanges { changes, .. } if changes.is_empty() => {}
             Entry::ImportedChanges { account, changes } => {
                 if !feed::is_one_stream(&changes) {
-                    return Err(StoreError::Invalid("changes of several streams"));
+                    return Err(StoreError::Invalid("changes of several streams".into()));
                 }
                 records.push(encode_record(Record::ImportedChanges(account, changes)));
             }

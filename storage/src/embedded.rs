@@ -243,7 +243,7 @@ impl EmbeddedStore {
         self.shared.space_monitor.stop();
         for thread in [threads.projector, threads.flusher, threads.watcher] {
             if thread.join().is_err() {
-                let error = crate::StoreError::Invalid("a thread panicked");
+                let error = crate::StoreError::Invalid("a thread panicked".into());
                 self.shared.fail("run its threads", &error);
             }
         }

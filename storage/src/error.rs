@@ -1,5 +1,7 @@
 //! Error type of all [`Store`](crate::Store) implementations.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, Shard};
 
@@ -29,28 +31,34 @@ pub enum StoreError {
     /// The disk or the database failed. The outcome of the call is unknown.
     #[error("cannot {operation}: {reason}")]
     Io {
-        #[serde(deserialize_with = "deserialize_static")]
-        operation: StaticText,
+        operation: Cow<'static, str>,
         reason: String,
     },
     /// Stored data is damaged or has an unknown format.
     #[error("corrupt {what}: {detail}")]
     Corrupt {
-        #[serde(deserialize_with = "deserialize_static")]
-        what: StaticText,
+        what: Cow<'static, str>,
         detail: String,
     },
     /// A bug in the caller.
     #[error("invalid call: {0}")]
-    Invalid(#[serde(deserialize_with = "deserialize_static")] StaticText),
+    Invalid(Cow<'static, str>),
 }
 
-/// Text that is compiled into the program. The alias hides the reference from serde's derive macro,
-/// which would otherwise try to borrow the text from the input.
-type StaticText = &'static str;
+#[cfg(test)]
+mod tests {
+    use super::*;
 
-/// Reads the text of an error that another node sent, and replaces it with a fixed one, because a
-/// received text is not `'static`. The other node has logged the details.
-fn deserialize_static<'de, D: serde::Deserializer<'de>>(text: D) -> Result<&'static str, D::Error> {
-    String::deserialize(text).map(|_| "do that on another node")
+    #[test]
+    fn error_of_another_node_keeps_its_text() {
+        let error = StoreError::Io {
+            operation: "read a row".into(),
+            reason: "timeout".to_owned(),
+        };
+        let sent = rmp_serde::to_vec_named(&error).unwrap();
+
+        let received: StoreError = rmp_serde::from_slice(&sent).unwrap();
+
+        assert_eq!(received.to_string(), "cannot read a row: timeout");
+    }
 }

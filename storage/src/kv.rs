@@ -121,12 +121,12 @@ pub(crate) trait Kv: Send + Sync + fmt::Debug + 'static {
     /// only some of them.
     fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError>;
 
-    /// Like [`commit`](Self::commit), but may write in small steps. Calls `rest` between the steps
-    /// to pause, so that other work does not have to wait for the whole commit.
+    /// Like [`commit`](Self::commit), but may write in small steps. Calls `pause` between the steps,
+    /// so that other work does not have to wait for the whole commit.
     ///
     /// The last write must set the log position of the projection, which marks the commit as
     /// complete.
-    fn commit_in_steps(&self, writes: Vec<KvWrite>, _rest: &dyn Fn()) -> Result<(), StoreError> {
+    fn commit_in_steps(&self, writes: Vec<KvWrite>, _pause: &dyn Fn()) -> Result<(), StoreError> {
         self.commit(writes)
     }
 

@@ -38,7 +38,7 @@ struct MemoryChunks(RwLock<BTreeMap<u64, Arc<Chunk>>>);
 impl ChunkSource for MemoryChunks {
     fn chunk(&self, lsn: u64, _len: u32) -> Result<Arc<Chunk>, StoreError> {
         let missing = || StoreError::Corrupt {
-            what: "log",
+            what: "log".into(),
             detail: format!("no record {lsn}"),
         };
         self.0.read().get(&lsn).cloned().ok_or_else(missing)
@@ -380,7 +380,9 @@ impl Store for MemoryStore {
     }
 
     async fn backup(&self, _file: &Path) -> Result<(), StoreError> {
-        Err(StoreError::Invalid("a store in memory has no backup"))
+        Err(StoreError::Invalid(
+            "a store in memory has no backup".into(),
+        ))
     }
 
     fn health(&self) -> Health {

@@ -5,8 +5,10 @@
 //! reflect. So a start replays only the newest part of the log, however large the backlog is.
 //!
 //! Messages are stored in blocks. A block contains consecutive chunks of one queue, with the states
-//! of their messages. Each queue has a head, which is a summary of the queue.
+//! of their messages; a slot is one chunk within its block. Each queue has a head, which is a
+//! summary of the queue, and counts of its messages for each day.
 
+use std::borrow::Cow;
 use std::sync::atomic::AtomicU64;
 
 use parking_lot::{Mutex, RwLock};
@@ -83,7 +85,8 @@ impl Default for Budgets {
 }
 
 /// Error of every apply and flush after an append was applied only partly.
-const PARTIAL_APPEND: StoreError = StoreError::Invalid("an append was applied only partly");
+const PARTIAL_APPEND: StoreError =
+    StoreError::Invalid(Cow::Borrowed("an append was applied only partly"));
 
 #[derive(Debug)]
 pub(crate) struct Projection<K, C> {

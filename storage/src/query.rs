@@ -137,10 +137,12 @@ impl Totals {
     /// Puts the instances into the order of a request.
     pub(crate) fn order_by(&mut self, instances: &[InstanceId]) {
         let places: FxHashMap<_, usize> = instances.iter().copied().zip(0..).collect();
-        self.by_instance.sort_by_cached_key(|it| places.get(&it.0));
+        self.by_instance
+            .sort_by_cached_key(|counts| places.get(&counts.0));
         self.failures_by_instance
-            .sort_by_key(|it| places.get(&it.0));
-        self.zones.sort_by_key(|it| places.get(&it.instance));
+            .sort_by_key(|counts| places.get(&counts.0));
+        self.zones
+            .sort_by_key(|counts| places.get(&counts.instance));
     }
 
     pub const fn of(&self, status: Status) -> u64 {

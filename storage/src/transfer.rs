@@ -68,7 +68,7 @@ pub fn time_of_mark(value: &[u8]) -> Result<Timestamp, StoreError> {
     text.parse()
         .map(Timestamp::from_micros)
         .map_err(|_| StoreError::Corrupt {
-            what: "time of the restore",
+            what: "time of the restore".into(),
             detail: text.into_owned(),
         })
 }

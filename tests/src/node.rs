@@ -340,7 +340,6 @@ impl Node {
             self.addresses.clone(),
             token.expect("a started node made a token").trim(),
         )
-        .of(self.options.program)
     }
 
     /// Sends a GET request to the operations API.

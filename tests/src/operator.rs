@@ -9,7 +9,6 @@ use crate::clock::Stopwatch;
 use crate::customer::Customer;
 use crate::http::{Http, RequestOptions, Response};
 use crate::node::NodeAddresses;
-use crate::program::Program;
 use crate::wait::seconds;
 
 /// Highest possible quota of an API key, in requests per hour.
@@ -55,7 +54,6 @@ pub struct Operator {
     node: NodeAddresses,
     token: String,
     http: Http,
-    program: Program,
 }
 
 impl Operator {
@@ -64,14 +62,7 @@ impl Operator {
             node,
             token: token.to_owned(),
             http: Http::new(),
-            program: Program::default(),
         }
-    }
-
-    /// Names the program that the node runs.
-    #[must_use]
-    pub fn of(self, program: Program) -> Self {
-        Self { program, ..self }
     }
 
     /// Sends a POST request to the operations API.

@@ -77,7 +77,7 @@ impl AdmissionControl {
     pub fn acquire(&self, account: AccountId, bytes: usize) -> Result<AcceptPermit, AcceptError> {
         let inner = &self.0;
         if self.is_closed() {
-            return Err(AcceptError::Unavailable("the node is draining"));
+            return Err(AcceptError::unavailable("the node is draining"));
         }
         let limit = inner.limit.load(Ordering::Acquire);
         {
@@ -148,7 +148,7 @@ impl AdmissionControl {
     }
 }
 
-const TOO_MANY: AcceptError = AcceptError::Unavailable("too many requests are being accepted");
+const TOO_MANY: AcceptError = AcceptError::unavailable("too many requests are being accepted");
 
 impl AcceptPermit {
     /// Counts messages that are durable.

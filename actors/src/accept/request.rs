@@ -1,5 +1,6 @@
 //! A request to accept messages, and the reasons for which it is refused.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -9,8 +10,8 @@ use zajil_model::instance::{CloseReason, Instance};
 use zajil_model::message::{Lane, Message};
 use zajil_storage::StoreError;
 
+use crate::runtime::OWNER_UNREACHABLE;
 use crate::runtime::shard_router::OwnerError;
-use crate::runtime::{OWNER_UNREACHABLE, StaticText, deserialize_static};
 
 /// Maximum time for which the API waits until accepted messages are durable. Commits take far less.
 /// After this time, the outcome is reported as unknown, so that a hanging disk does not block
@@ -40,7 +41,7 @@ pub enum AcceptError {
     AccountOverloaded,
     /// The node is overloaded or draining, or the owner cannot be reached.
     #[error("{0}")]
-    Unavailable(#[serde(deserialize_with = "deserialize_static")] StaticText),
+    Unavailable(Cow<'static, str>),
     /// The shard has moved, and nothing was accepted.
     #[error("the instance is moving to another node")]
     Moved,
@@ -56,6 +57,10 @@ pub enum AcceptError {
 }
 
 impl AcceptError {
+    pub(crate) const fn unavailable(reason: &'static str) -> Self {
+        Self::Unavailable(Cow::Borrowed(reason))
+    }
+
     /// Whether it is certain that nothing was accepted.
     pub fn is_certain(&self) -> bool {
         *self != Self::OutcomeUnknown
@@ -66,7 +71,7 @@ impl From<StoreError> for AcceptError {
     fn from(error: StoreError) -> Self {
         match error {
             StoreError::Full => Self::Full,
-            StoreError::Overloaded => Self::Unavailable("too many writes are waiting"),
+            StoreError::Overloaded => Self::unavailable("too many writes are waiting"),
             StoreError::Fenced { .. } | StoreError::NotOpen(_) => Self::Moved,
             StoreError::Closed
             | StoreError::Io { .. }
@@ -79,7 +84,7 @@ impl From<StoreError> for AcceptError {
 impl From<OwnerError> for AcceptError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable => Self::Unavailable(OWNER_UNREACHABLE),
+            OwnerError::Unreachable => Self::unavailable(OWNER_UNREACHABLE),
             OwnerError::Unknown => Self::OutcomeUnknown,
         }
     }

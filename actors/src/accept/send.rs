@@ -96,7 +96,7 @@ impl Acceptor {
             }
             self.node.clocks.ensure_available(shard, ticks).await?;
         }
-        Err(AcceptError::Unavailable("too many messages at once"))
+        Err(AcceptError::unavailable("too many messages at once"))
     }
 
     /// Assigns ids and appends the messages. Both happen under one lock, so that the messages of an

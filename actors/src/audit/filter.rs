@@ -21,11 +21,11 @@ impl AuditFilter {
     /// Ignores the times, which select the lines that are read.
     pub(super) fn matches(&self, line: &AuditLine) -> bool {
         let is = |wanted: &Option<String>, value: &str, other: Option<&str>| {
-            wanted.as_ref().is_none_or(|it| {
+            wanted.as_ref().is_none_or(|wanted| {
                 other
                     .into_iter()
                     .chain([value])
-                    .any(|value| it.eq_ignore_ascii_case(value))
+                    .any(|value| wanted.eq_ignore_ascii_case(value))
             })
         };
         is(&self.action, &line.action, line.action.split('.').next())

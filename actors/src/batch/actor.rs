@@ -114,7 +114,7 @@ impl Actor for BatchActor {
                 if state.waiting.len() < MAX_QUEUED_COMMANDS {
                     state.waiting.push_back(job);
                 } else {
-                    let busy = BatchError::Unavailable("too many commands for one batch");
+                    let busy = BatchError::unavailable("too many commands for one batch");
                     job.answer(Err(busy));
                 }
             }
@@ -282,7 +282,7 @@ impl BatchActor {
             Ok(WriteResult::Conflict {
                 current: Some(_), ..
             }) => {
-                let error = BatchError::Unavailable("other requests keep changing the batch");
+                let error = BatchError::unavailable("other requests keep changing the batch");
                 self.fail(myself, state, job, error);
             }
             Ok(WriteResult::Conflict { current: None, .. }) => {

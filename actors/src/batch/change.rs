@@ -174,6 +174,6 @@ fn check_new_start(
     let Some(at) = at else { return Ok(()) };
     // The batch is cancelled at a fixed age, so the limit counts from its creation.
     check_due("start_at", at, record.ttl_seconds, record.life.created_at)
-        .map_err(|it| field("start_at", it))?;
+        .map_err(|fault| field("start_at", fault))?;
     retry::check_start(record, at.max(now))
 }

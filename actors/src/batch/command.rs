@@ -119,7 +119,7 @@ impl Batches {
                 Err(_) => break,
             }
         }
-        Err(BatchError::Unavailable("the batch does not respond"))
+        Err(BatchError::unavailable("the batch does not respond"))
     }
 
     pub(super) async fn ask_owner<R>(

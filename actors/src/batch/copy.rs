@@ -41,7 +41,7 @@ impl OwnerRequest for CopyRows {
         match batches.begin_upload(self.account, self.id, 0).await {
             Ok(mut upload) => upload.append_copies(self.rows).await,
             Err(BatchError::RowGap { .. }) => {
-                Err(BatchError::Unavailable("another request copies the rows"))
+                Err(BatchError::unavailable("another request copies the rows"))
             }
             Err(error) => Err(error),
         }
@@ -69,7 +69,7 @@ pub(super) fn convert(
     let progress = &mut converted.progress;
     for row in rows
         .into_iter()
-        .filter(|it| Some(it.source) > before.copied)
+        .filter(|copied| Some(copied.source) > before.copied)
     {
         if suppressed.suppresses(&row.message.recipient, record.text.purpose()) {
             progress.suppressed += 1;

@@ -126,7 +126,7 @@ impl Batches {
         let id = record.id;
         match self.store().write(store::new_rows(&record)).await? {
             WriteResult::Applied => {}
-            WriteResult::Conflict { .. } => return Err(BatchError::Unavailable("the id is taken")),
+            WriteResult::Conflict { .. } => return Err(BatchError::unavailable("the id is taken")),
         }
         notify::upload_file(&self.0.ports, &record);
         let mono = self.0.ports.clock.mono();

@@ -14,9 +14,6 @@ use super::{BatchRecord, Batches};
 impl Batches {
     /// Returns how many messages wait for the start of their batch, by instance. Counts only the
     /// instances and days of `filter`.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn draft_messages(
         &self,
         account: AccountId,

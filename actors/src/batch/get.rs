@@ -91,15 +91,15 @@ impl Batches {
     }
 
     async fn failures(&self, counts: &FailureCounts) -> Result<Vec<BatchFailure>, StoreError> {
-        let explained = counts.iter().map(|it| async move {
+        let explained = counts.iter().map(|counted| async move {
             Ok::<_, StoreError>(BatchFailure {
-                failure: it.failure,
-                count: it.count,
-                error: errors::of(self.store(), it.example, it.failure).await?,
+                failure: counted.failure,
+                count: counted.count,
+                error: errors::of(self.store(), counted.example, counted.failure).await?,
             })
         });
         let mut failures = read_all(explained).await?;
-        failures.sort_by_key(|it| Reverse(it.count));
+        failures.sort_by_key(|failure| Reverse(failure.count));
         Ok(failures)
     }
 }

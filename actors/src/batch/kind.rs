@@ -166,7 +166,7 @@ impl OwnedActors<BatchKind> {
         };
         served()?;
         let opened = self.open(id, loaded);
-        let (open, _) = opened.ok_or(BatchError::Unavailable("the node is stopping"))?;
+        let (open, _) = opened.ok_or(BatchError::unavailable("the node is stopping"))?;
         // Check again: the shard may have been closed before this batch was added to the open ones.
         served().inspect_err(|_| open.actor.stop(None))?;
         Ok(open)

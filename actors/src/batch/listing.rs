@@ -41,7 +41,7 @@ impl Batches {
             .page(self.store(), read)
             .await?;
         let mut next = records.get(read - 1).map(|last| last.id);
-        records.retain(|it| state.is_none_or(|state| it.life.state == state));
+        records.retain(|record| state.is_none_or(|state| record.life.state == state));
         if records.len() > limit {
             records.truncate(limit);
             next = records.last().map(|last| last.id);
@@ -55,16 +55,16 @@ impl Batches {
         account: AccountId,
         limit: usize,
     ) -> Result<Vec<BatchRecord>, StoreError> {
-        let prominence = |it: &BatchRecord| {
+        let prominence = |record: &BatchRecord| {
             Prominence::of(
-                it.life.state,
-                it.start_at.is_some(),
-                it.pause_cause.is_some(),
+                record.life.state,
+                record.start_at.is_some(),
+                record.pause_cause.is_some(),
             )
         };
         let mut records = self.unfinished(account).await?;
-        records.retain(|it| prominence(it).is_some());
-        records.sort_by_key(|it| (prominence(it), Reverse(it.id)));
+        records.retain(|record| prominence(record).is_some());
+        records.sort_by_key(|record| (prominence(record), Reverse(record.id)));
         records.truncate(limit);
         Ok(records)
     }

@@ -31,9 +31,14 @@ impl Outlooks {
         if record.life.state.is_ended() {
             return Ok(Self::default());
         }
-        let template = record.text.channel_template.as_ref().map(|it| &it.template);
+        let template = record
+            .text
+            .channel_template
+            .as_ref()
+            .map(|sent| &sent.template);
         let content = &PartContent {
-            template: template.map(|it| (it.name.to_string(), it.language.to_string())),
+            template: template
+                .map(|template| (template.name.to_string(), template.language.to_string())),
             purpose: record.text.purpose(),
         };
         let asked = record.senders.iter().map(|sender| async move {

@@ -124,7 +124,8 @@ impl BatchPreview {
         self.refused
             .extend(converted.refused.into_iter().take(room));
         let people = converted.messages.iter().flat_map(|(instance, rows)| {
-            rows.iter().map(|(_, it)| (*instance, it.recipient.clone()))
+            rows.iter()
+                .map(|(_, row)| (*instance, row.recipient.clone()))
         });
         let room = SAMPLED_PEOPLE - self.people.len();
         self.people.extend(people.take(room));

@@ -43,9 +43,9 @@ impl Batches {
                     && let Some(last) = rows.last()
                 {
                     after = Some(last.row);
-                    let own = rows
-                        .into_iter()
-                        .filter(|row| names(&batch, row, |it| keys.contains(&it.opt_out_key())));
+                    let own = rows.into_iter().filter(|row| {
+                        names(&batch, row, |address| keys.contains(&address.opt_out_key()))
+                    });
                     found.extend(own.map(|row| (batch.id, row)));
                 }
             }
@@ -102,7 +102,7 @@ impl Batches {
                 .map(|row| row.value())
                 .collect::<Result<_, _>>()?;
             if set.has_erasure_since(at) {
-                found.retain(|row| !names(batch, row, |it| set.is_erased(it, at)));
+                found.retain(|row| !names(batch, row, |address| set.is_erased(address, at)));
             }
         }
         Ok(found)
@@ -117,7 +117,8 @@ fn names(batch: &BatchRecord, row: &RefusedRow, is_person: impl Fn(&Address) -> 
         text.split(['|', ',', ';', ':', '/', '"', '\t', '\n'])
             .chain([text.as_str()])
     });
-    let is_named =
-        |text: &str| Address::read_chat(text, batch.country).is_ok_and(|it| is_person(&it));
+    let is_named = |text: &str| {
+        Address::read_chat(text, batch.country).is_ok_and(|address| is_person(&address))
+    };
     parts.any(|part| is_named(part.trim()) || is_named(&format!("+{}", part.trim())))
 }

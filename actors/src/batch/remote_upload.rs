@@ -98,7 +98,7 @@ impl Batches {
         from_row: u64,
     ) -> Result<LocalUpload, BatchError> {
         let permit = Arc::clone(&self.0.uploads).try_acquire_owned();
-        let permit = permit.map_err(|_| BatchError::Unavailable("too many uploads at once"))?;
+        let permit = permit.map_err(|_| BatchError::unavailable("too many uploads at once"))?;
         let open = self.find(account, id).await?;
         LocalUpload::begin(self.clone(), &open, permit, from_row).await
     }

@@ -71,7 +71,7 @@ impl Batches {
                 ended_by: now,
                 generation: source
                     .retry_of
-                    .map_or(1, |it| it.generation.saturating_add(1)),
+                    .map_or(1, |retry| retry.generation.saturating_add(1)),
             },
             source,
             earlier: retries.unwrap_or_default(),
@@ -163,7 +163,12 @@ impl Batches {
 
     /// Refuses rows whose stored parameters no longer fit their template.
     async fn check_template(&self, source: &BatchRecord) -> Result<(), BatchError> {
-        let Some(sent) = source.text.channel_template.as_ref().map(|it| &it.template) else {
+        let Some(sent) = source
+            .text
+            .channel_template
+            .as_ref()
+            .map(|sent| &sent.template)
+        else {
             return Ok(());
         };
         let (directory, slots) = (&self.0.ports.directory, TemplateSlots::of(sent));
@@ -171,8 +176,12 @@ impl Batches {
             let stored = directory
                 .channel_templates(sender.instance, Some(&sent.name))
                 .await?;
-            let current = stored.iter().find(|it| it.language == sent.language);
-            if current.is_some_and(|it| !slots.has_same_variables(&TemplateSlots::of(it))) {
+            let current = stored
+                .iter()
+                .find(|template| template.language == sent.language);
+            if current
+                .is_some_and(|template| !slots.has_same_variables(&TemplateSlots::of(template)))
+            {
                 let why = "The template has other variables now. Send the rows as a new batch: the \
                            report of this one lists them.";
                 return Err(BatchError::NotPossible(why.to_owned()));
@@ -231,7 +240,7 @@ impl Batches {
         let is_taken = plan
             .earlier
             .iter()
-            .any(|it| due_at(&it.selection).is_some());
+            .any(|retry| due_at(&retry.selection).is_some());
         due_at(&plan.selection).filter(|_| !is_taken)
     }
 
@@ -287,7 +296,7 @@ pub(super) fn check_start(record: &BatchRecord, now: Timestamp) -> Result<(), Ba
 
 fn check(plan: &RetryPlan, start_at: Option<Timestamp>) -> Result<RetryOf, BatchError> {
     if plan.rows.is_empty() {
-        let taken = plan.earlier.last().map(|it| it.batch);
+        let taken = plan.earlier.last().map(|retry| retry.batch);
         let taken = taken.map(|id| format!(" Batch {id} is an earlier retry."));
         return Err(BatchError::NotPossible(format!(
             "No row is left to send again.{} Failures that stay until you remove their cause are \

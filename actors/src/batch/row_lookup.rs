@@ -56,15 +56,15 @@ impl Batches {
                 .into_iter()
                 .flatten()
                 .collect();
-            let is_last = |it: &MessageRecord| {
-                it.message().list_position.is_none()
-                    || row_of(it) == row
-                    || row_of(it) > row + 2 * BLOCK_ROWS as u32
+            let is_last = |record: &MessageRecord| {
+                record.message().list_position.is_none()
+                    || row_of(record) == row
+                    || row_of(record) > row + 2 * BLOCK_ROWS as u32
             };
             let is_done = ids.is_empty() || records.iter().any(is_last);
             first = records
                 .into_iter()
-                .filter(|it| row_of(it) >= row)
+                .filter(|record| row_of(record) >= row)
                 .chain(first)
                 .min_by_key(row_of);
             if is_done {

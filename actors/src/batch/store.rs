@@ -132,7 +132,7 @@ impl PartProgress {
                 rows,
             }),
             _ => Err(StoreError::Corrupt {
-                what: "progress of a batch part",
+                what: "progress of a batch part".into(),
                 detail: "no rows, or invalid ids".to_owned(),
             }),
         }
@@ -203,7 +203,7 @@ pub(crate) async fn recent_rows_from(
     let oldest_possible = since - MAX_BATCH_AGE;
     if newest
         .get(RECENT_BATCHES - 1)
-        .is_some_and(|it| it.life.created_at > oldest_possible)
+        .is_some_and(|record| record.life.created_at > oldest_possible)
     {
         return Ok(Some(oldest_possible));
     }
@@ -218,7 +218,7 @@ pub(crate) async fn recent_rows_from(
     Ok(newest
         .iter()
         .filter(has_sent)
-        .map(|it| it.life.created_at - CLOCK_SKEW)
+        .map(|record| record.life.created_at - CLOCK_SKEW)
         .min())
 }
 
@@ -234,9 +234,6 @@ pub(super) async fn next_active(
 
 /// Returns the state of a batch for the instances that send it, or `None` if the batch does not
 /// exist.
-///
-/// # Errors
-/// An error of the store.
 pub async fn part_state(
     store: &dyn RowStore,
     batch: BatchId,
@@ -279,10 +276,14 @@ impl BatchRecord {
     pub(super) fn part_rate(&self, instance: InstanceId) -> Option<PartRate> {
         let rate = self.rules.rate?;
         let weights: Vec<_> = self.senders.iter().map(|sender| sender.weight).collect();
-        Some(rate.of_part(
-            &weights,
-            self.senders.iter().position(|it| it.instance == instance)?,
-        ))
+        Some(
+            rate.of_part(
+                &weights,
+                self.senders
+                    .iter()
+                    .position(|sender| sender.instance == instance)?,
+            ),
+        )
     }
 
     pub(super) fn totals_filter(&self) -> TotalsFilter {

@@ -1,5 +1,7 @@
 //! Request, response and error types for batches.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use zajil_model::refusal::{ChannelError, Failure};
@@ -23,9 +25,9 @@ use super::reports::BatchEvents;
 use crate::directory::{Directory, DirectoryError};
 use crate::metrics::AcceptedMetrics;
 use crate::opt_outs::OptOutList;
+use crate::runtime::Barrier;
 use crate::runtime::ids::{IdGenerator, ShardClocks};
 use crate::runtime::shard_router::{OwnerError, ShardRouter};
-use crate::runtime::{Barrier, StaticText, deserialize_static};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum BatchError {
@@ -35,7 +37,7 @@ pub enum BatchError {
     Field {
         /// Name of the field in the API.
         #[serde(deserialize_with = "known_field")]
-        field: StaticText,
+        field: FieldName,
         /// A sentence for users.
         message: String,
     },
@@ -61,10 +63,19 @@ pub enum BatchError {
     Moved,
     /// The batch is overloaded, or the node is stopping.
     #[error("{0}")]
-    Unavailable(#[serde(deserialize_with = "deserialize_static")] StaticText),
+    Unavailable(Cow<'static, str>),
     #[error(transparent)]
     Store(#[from] StoreError),
 }
+
+impl BatchError {
+    pub(crate) const fn unavailable(reason: &'static str) -> Self {
+        Self::Unavailable(Cow::Borrowed(reason))
+    }
+}
+
+/// The alias keeps serde from borrowing the name from its input.
+type FieldName = &'static str;
 
 /// Reads the name of an invalid field in an error of another node. Owners check only these.
 fn known_field<'de, D: serde::Deserializer<'de>>(name: D) -> Result<&'static str, D::Error> {
@@ -103,7 +114,7 @@ impl From<OwnerError> for BatchError {
     fn from(error: OwnerError) -> Self {
         match error {
             OwnerError::Unreachable => {
-                Self::Unavailable("the node that owns the batch cannot be reached")
+                Self::unavailable("the node that owns the batch cannot be reached")
             }
             // Repeating the request is safe, so its outcome need not be known.
             OwnerError::Unknown => Self::Store(StoreError::Closed),

@@ -141,7 +141,7 @@ impl LocalUpload {
     ) -> Result<UploadProgress, BatchError> {
         if rows.len() > BLOCK_ROWS {
             return Err(BatchError::Store(StoreError::Invalid(
-                "more rows than a block holds",
+                "more rows than a block holds".into(),
             )));
         }
         if self.record.retry_of.is_some() {
@@ -172,7 +172,7 @@ impl LocalUpload {
     async fn begin_block(&mut self) -> Result<(BlockLock, Progress), BatchError> {
         let block = Arc::new(Arc::clone(&self.shared.block).lock_owned().await);
         if self.shared.closed.load(Ordering::Acquire) {
-            return Err(BatchError::Unavailable("the batch is being closed"));
+            return Err(BatchError::unavailable("the batch is being closed"));
         }
         if !self.shared.record().life.takes_rows() {
             return Err(BatchError::TakesNoRows);

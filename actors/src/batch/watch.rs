@@ -77,11 +77,13 @@ impl BatchWatch {
             let failures = totals
                 .failures_by_instance
                 .iter()
-                .find(|it| it.0 == *instance);
+                .find(|counted| counted.0 == *instance);
             let part = sample(
                 counts,
                 0,
-                failures.map(|it| it.1.clone()).unwrap_or_default(),
+                failures
+                    .map(|counted| counted.1.clone())
+                    .unwrap_or_default(),
             );
             let watch = self.parts.entry(*instance).or_default();
             cause = cause.or(watch.judge(part, &AutoPause::default(), advice));
@@ -104,7 +106,7 @@ impl BatchWatch {
             let added = before.map(|before| now.opt_outs.saturating_sub(before.opt_outs));
             self.outcomes.add_opt_outs(added.unwrap_or(0));
             let is_new = |has: fn(Seen) -> bool| has(now) && !before.is_some_and(has);
-            if is_new(|it| it.is_restricted) || is_new(|it| it.is_rated_low) {
+            if is_new(|signs| signs.is_restricted) || is_new(|signs| signs.is_rated_low) {
                 cause = Some(PauseCause {
                     rule: PauseRule::Restriction,
                     failure: outlook.restriction,

@@ -52,7 +52,7 @@ impl UnsettledZones {
         let mut others: FxHashMap<_, _> = totals
             .by_instance
             .iter()
-            .map(|(id, it)| (*id, rate::unsettled(it)))
+            .map(|(id, counts)| (*id, rate::unsettled(counts)))
             .collect();
         for zone in &totals.zones {
             others
@@ -62,7 +62,7 @@ impl UnsettledZones {
         let queues = totals
             .zones
             .iter()
-            .map(|it| (it.instance, Some(it.zone), it.unsettled));
+            .map(|counts| (counts.instance, Some(counts.zone), counts.unsettled));
         let queues = queues.chain(
             others
                 .into_iter()
@@ -125,8 +125,11 @@ impl BatchRecord {
             return Ok(None);
         }
         let is_zone = |(name, text): &&(String, String)| {
-            let letters = name.bytes().filter(|it| !b" _-".contains(it));
-            letters.map(|it| it.to_ascii_lowercase()).eq(*b"timezone") && !text.trim().is_empty()
+            let letters = name.bytes().filter(|byte| !b" _-".contains(byte));
+            letters
+                .map(|letter| letter.to_ascii_lowercase())
+                .eq(*b"timezone")
+                && !text.trim().is_empty()
         };
         let wrong = || {
             fault(

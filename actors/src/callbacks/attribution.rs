@@ -52,7 +52,7 @@ impl Callbacks {
             results(reply, words).for_each(|result| after.add(result, at));
             let news = after
                 .since(row.state.results)
-                .filter(|it| seen.insert((id, *it)));
+                .filter(|result| seen.insert((id, *result)));
             found
                 .outcomes
                 .extend(
@@ -71,7 +71,7 @@ impl Callbacks {
     ) -> Result<Vec<Option<MessageRecord>>, StoreError> {
         let first = replies
             .iter()
-            .filter(|it| is_response(it))
+            .filter(|reply| is_response(reply))
             .map(Reply::at)
             .min();
         let Some(first) = first else {
@@ -118,9 +118,10 @@ impl Callbacks {
             };
             let messages = self.node.store.list(request).await?.messages.into_iter();
             // The channel also reports an old choice when it refuses a row because of it.
-            let rows = messages.filter(|it| {
-                it.chunk.queue.batch().is_some()
-                    && (!is_choice || matches!(it.state.status, Status::Delivered | Status::Read))
+            let rows = messages.filter(|record| {
+                record.chunk.queue.batch().is_some()
+                    && (!is_choice
+                        || matches!(record.state.status, Status::Delivered | Status::Read))
             });
             let sent = rows.filter_map(|row| Some((may_be_answered(&row.state, reply.at())?, row)));
             if let Some((_, row)) = sent.max_by_key(|(at, _)| *at) {
@@ -149,9 +150,9 @@ fn results(reply: &Reply, words: &StopWords) -> impl Iterator<Item = MessageResu
     };
     let stop = reply
         .request(words)
-        .filter(|it| matches!(it.wish, Wish::Stop(_)));
+        .filter(|request| matches!(request.wish, Wish::Stop(_)));
     let button = message
-        .and_then(|it| it.template_button())
+        .and_then(|message| message.template_button())
         .map(ButtonKey::of);
     let all = [
         message.map(|_| MessageResult::Replied),

@@ -153,7 +153,11 @@ impl Callbacks {
             }
         }
         let has_file = |record: &&InboundRecord| record.message.media.is_some();
-        let files: Vec<_> = records.iter().filter(has_file).map(|one| one.id).collect();
+        let files: Vec<_> = records
+            .iter()
+            .filter(has_file)
+            .map(|record| record.id)
+            .collect();
         let downloads = files.iter().map(|id| download_row(instance, *id));
         group.rows.extend(downloads);
         let messages = NewMessages {
@@ -175,7 +179,7 @@ impl Callbacks {
         attribution
             .outcomes
             .iter()
-            .for_each(|it| self.node.metrics.outcome(&it.event));
+            .for_each(|outcome| self.node.metrics.outcome(&outcome.event));
         Ok(count)
     }
 

@@ -85,7 +85,7 @@ impl Callbacks {
             let intake = intakes.entry(instance.id).or_default();
             if !intake.load.admit(replies.len(), !requests.is_empty()) {
                 self.node.metrics.replies_refused(replies.len());
-                return Err(EngineError::Unavailable(
+                return Err(EngineError::unavailable(
                     "too many replies wait to be stored",
                 ));
             }

@@ -67,12 +67,15 @@ impl Callbacks {
                 continue;
             };
             let state = store.message(id).await?.map(|record| record.state);
-            let Some(sent_at) = state.filter(|it| it.attempts > 1).and_then(|it| it.sent_at) else {
+            let Some(sent_at) = state
+                .filter(|state| state.attempts > 1)
+                .and_then(|state| state.sent_at)
+            else {
                 continue;
             };
             let accepted = ids::channel_id_of(store, instance.id, sent_at.day(), id).await?;
             if accepted.is_some_and(|accepted| accepted != *channel_id) {
-                let is_its_refusal = |it: &&_| matches!(it, TransportEvent::Refused { wa_id, .. } if wa_id == failed);
+                let is_its_refusal = |event: &&_| matches!(event, TransportEvent::Refused { wa_id, .. } if wa_id == failed);
                 let first = at - events[..at].iter().rev().take_while(is_its_refusal).count();
                 events.drain(first..=at);
                 at = first;
@@ -100,7 +103,8 @@ impl Callbacks {
             return Ok(None);
         };
         let record = self.node.store.message(id).await?;
-        let record = record.filter(|it| it.chunk.instance == instance.id && !it.state.by_channel);
+        let record = record
+            .filter(|record| record.chunk.instance == instance.id && !record.state.by_channel);
         let Some(record) = record else {
             return Ok(None);
         };

@@ -23,7 +23,10 @@ pub(super) enum Reply {
 
 impl Reply {
     pub(super) fn preference(sender: Sender, stop_marketing: bool, at: Timestamp) -> Self {
-        let addresses: Vec<_> = sender.addresses().map(|one| one.to_string()).collect();
+        let addresses: Vec<_> = sender
+            .addresses()
+            .map(|address| address.to_string())
+            .collect();
         let key = format!("{addresses:?} {stop_marketing} {}", at.as_micros());
         let wish = if stop_marketing {
             Wish::Stop(OptOutScope::Marketing)
@@ -39,7 +42,10 @@ impl Reply {
     }
 
     pub(super) fn link(sender: Sender, at: Timestamp) -> Self {
-        let addresses: Vec<_> = sender.addresses().map(|one| one.to_string()).collect();
+        let addresses: Vec<_> = sender
+            .addresses()
+            .map(|address| address.to_string())
+            .collect();
         Self::Notice {
             sender,
             wish: None,
@@ -95,7 +101,10 @@ impl Reply {
             return Vec::new();
         };
         let links = self.links();
-        let mut requests: Vec<_> = links.iter().filter_map(|one| one.carry(&request)).collect();
+        let mut requests: Vec<_> = links
+            .iter()
+            .filter_map(|link| link.carry(&request))
+            .collect();
         requests.push(request);
         requests
     }

@@ -29,7 +29,7 @@ pub(crate) async fn of(
     }
     let (day, hash) = place(id);
     let bytes = ERRORS.row(day, hash, id).get(store).await?;
-    let error = bytes.and_then(|it| decode::<ChannelError>("error of a channel", &it).ok());
+    let error = bytes.and_then(|bytes| decode::<ChannelError>("error of a channel", &bytes).ok());
     Ok(error.filter(|error| error.code == failure.code))
 }
 

@@ -4,10 +4,11 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::barrier::Confirmations;
 use zajil_model::instance::{TransportKind, TransportSettings};
+use zajil_model::lease::NodeId;
 use zajil_transport::SecretsError;
 
 use crate::channel_management::ChannelManagement;
-use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+use crate::runtime::shard_router::{OwnerError, OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct SupportsChannel {
@@ -76,27 +77,64 @@ impl ChannelManagement {
                 .shard_router
                 .call_node(node, &request, READ_TIMEOUT)
                 .await;
-            match support {
-                Ok(Support {
-                    has_channel: true,
-                    key,
-                }) if !has_secrets || key == own_key => {}
-                Ok(Support {
-                    has_channel: true, ..
-                }) => {
-                    return Err(format!(
-                        "Node {} has another key for secrets: give all nodes the same key file.",
-                        node.0
-                    ));
-                }
-                Ok(_) | Err(_) => {
-                    return Err(format!(
-                        "Node {} does not support the channel {kind} yet: upgrade all nodes first.",
-                        node.0
-                    ));
-                }
-            }
+            let own_key = own_key.as_deref().filter(|_| has_secrets);
+            check_response(node, kind, own_key, support)?;
         }
         Ok(())
+    }
+}
+
+/// `own_key` is the key for secrets that the node must have, if the channel needs one.
+fn check_response(
+    NodeId(node): NodeId,
+    kind: TransportKind,
+    own_key: Option<&str>,
+    response: Result<Support, OwnerError>,
+) -> Result<(), String> {
+    let Ok(support) = response else {
+        return Err(format!(
+            "Node {node} does not respond, so it is unknown whether it has the channel {kind}: \
+             check `zajil cluster status`, and try again."
+        ));
+    };
+    if !support.has_channel {
+        return Err(format!(
+            "Node {node} does not support the channel {kind}: run the full program on all nodes."
+        ));
+    }
+    if own_key.is_some() && support.key.as_deref() != own_key {
+        return Err(format!(
+            "Node {node} has another key for secrets: give all nodes the same key file."
+        ));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn check(response: Result<Support, OwnerError>) -> Result<(), String> {
+        check_response(NodeId(2), TransportKind::SIMULATOR, Some("a"), response)
+    }
+
+    #[test]
+    fn silent_node_is_not_said_to_lack_the_channel() {
+        for error in [OwnerError::Unreachable, OwnerError::Unknown] {
+            let reason = check(Err(error)).unwrap_err();
+            assert!(reason.starts_with("Node 2 does not respond"), "{reason}");
+        }
+    }
+
+    #[test]
+    fn node_needs_the_channel_and_the_same_key() {
+        let with = |has_channel, key: &str| {
+            let key = Some(key.to_owned());
+            check(Ok(Support { has_channel, key }))
+        };
+
+        assert_eq!(with(true, "a"), Ok(()));
+        assert!(with(false, "a").unwrap_err().contains("does not support"));
+        assert!(with(true, "b").unwrap_err().contains("another key"));
     }
 }

@@ -47,7 +47,9 @@ impl ChannelTemplates {
             tracing::warn!(instance = %instance.id, %error, "cannot read a changed template");
             Vec::new()
         });
-        let read = current.into_iter().find(|it| *it.language == *language);
+        let read = current
+            .into_iter()
+            .find(|template| *template.language == *language);
         Ok(command.result().map(|expected| read.unwrap_or(expected)))
     }
 }

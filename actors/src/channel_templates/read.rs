@@ -28,16 +28,18 @@ pub enum ReadError {
     Engine(EngineError),
 }
 
-/// Held during a read, so that other requests wait for its result. No message of a stored template
-/// needs it.
-pub(super) type Turn = Arc<Mutex<LastRead>>;
+/// Locked while the templates of an instance are read, so that other requests wait for the result.
+/// A message whose template is already stored does not take this lock.
+pub(super) type ReadLock = Arc<Mutex<LastRead>>;
 
+/// The last read of an instance's templates from its channel.
 #[derive(Debug, Default)]
 pub(super) struct LastRead {
     reads: TemplateReads,
     /// Until the next read, messages that name an unknown template get this error, too.
     error: Option<ReadError>,
-    /// The instance as it was then. Its error says nothing about other credentials.
+    /// The instance with the secrets and settings that the read used. When they change, the read is
+    /// forgotten, because the new ones may not cause its error.
     instance: Option<Arc<Instance>>,
     /// Cause and start of the read, if it has succeeded.
     success: Option<(ReadCause, Mono)>,
@@ -45,11 +47,12 @@ pub(super) struct LastRead {
 
 impl LastRead {
     fn has_other_credentials(&self, now: &Instance) -> bool {
-        let differs = |it: &Instance| (&it.secrets, &it.settings) != (&now.secrets, &now.settings);
+        let differs =
+            |then: &Instance| (&then.secrets, &then.settings) != (&now.secrets, &now.settings);
         self.instance.as_deref().is_some_and(differs)
     }
 
-    /// Whether the read also serves a request that has waited for its turn since `asked_at`.
+    /// Whether the read also serves a request that has waited for the lock since `asked_at`.
     fn serves(&self, cause: &ReadCause, asked_at: Mono) -> bool {
         matches!(&self.success, Some((served, begun)) if served == cause && *begun > asked_at)
     }
@@ -65,8 +68,8 @@ impl OwnerRequest for ReadTemplates {
 
     async fn execute(self, templates: &ChannelTemplates) -> Self::Response {
         let (Self { instance, cause }, clock) = (self, &templates.node.clock);
-        let (turn, asked_at) = (templates.turn_of(&instance), clock.mono());
-        let mut last = turn.lock().await;
+        let (lock, asked_at) = (templates.lock_of(&instance), clock.mono());
+        let mut last = lock.lock().await;
         if last.has_other_credentials(&instance) {
             *last = LastRead::default();
         }
@@ -117,15 +120,17 @@ impl ChannelTemplates {
         })
     }
 
-    /// Whether this owner has read templates since `at`, and so knows better than a failure from then.
+    /// Whether this owner has read the templates after `at`. If so, the stored templates are newer
+    /// than a refusal of that time, and count instead of it.
     pub(crate) fn has_read_since(&self, instance: &Instance, at: Timestamp) -> bool {
         self.read_at
             .get(&instance.id)
             .is_some_and(|read_at| read_at > at)
     }
 
-    fn turn_of(&self, instance: &Instance) -> Turn {
-        self.turns.get_or_insert(instance.id, Turn::default)
+    fn lock_of(&self, instance: &Instance) -> ReadLock {
+        self.read_locks
+            .get_or_insert(instance.id, ReadLock::default)
     }
 
     async fn read_and_apply(
@@ -136,7 +141,7 @@ impl ChannelTemplates {
         let current = self.management.templates(instance, name).await;
         let current = current.map_err(|error| match error {
             ChannelError::Channel(error) => ReadError::Channel(error),
-            _ => ReadError::Engine(EngineError::Unavailable("the channel cannot be used")),
+            _ => ReadError::Engine(EngineError::unavailable("the channel cannot be used")),
         })?;
         let applied = self.apply(instance, name, &current).await;
         applied.map_err(ReadError::Engine)
@@ -160,15 +165,15 @@ impl ChannelTemplates {
                 .set_moved_to_marketing(instance.id, &moved)
                 .await?;
         }
-        let told = self
+        let applied = self
             .instances
-            .on_templates(instance, current, &changes, moved);
-        // An instance whose actor does not run must still get its templates. Its holds follow from
-        // refusals then.
-        let told = told.await;
+            .on_templates(instance, current, &changes, moved)
+            .await;
+        // Store the templates even if the actor of the instance has not taken them. It then learns
+        // from the refusals of the channel which messages to hold.
         directory
             .change_channel_templates(instance.id, &changes)
             .await?;
-        told
+        applied
     }
 }

@@ -38,9 +38,13 @@ impl ChannelTemplates {
             let message = format!("an instance has at most {MAX_TEMPLATES} templates; delete one");
             return Err(ManagementError::Refused { code: 0, message }.into());
         }
-        stored.retain(|it| (&*it.name, &*it.language) == command.name_and_language());
+        stored.retain(|template| {
+            (&*template.name, &*template.language) == command.name_and_language()
+        });
         let status = TemplateStatus::Approved;
-        let changed = command.result().map(|it| ChannelTemplate { status, ..it });
+        let changed = command
+            .result()
+            .map(|template| ChannelTemplate { status, ..template });
         self.replace(instance, &stored, changed.as_slice()).await?;
         Ok(changed)
     }

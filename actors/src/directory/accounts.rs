@@ -76,8 +76,6 @@ impl Directory {
         }
     }
 
-    /// # Errors
-    /// An error of the store.
     pub async fn account(&self, id: AccountId) -> Result<Option<Account>, DirectoryError> {
         Ok(ACCOUNTS.row((), id).get(self.store()).await?)
     }
@@ -103,8 +101,6 @@ impl Directory {
         Ok(account)
     }
 
-    /// # Errors
-    /// An error of the store.
     pub async fn defaults(&self, id: AccountId) -> Result<AccountDefaults, DirectoryError> {
         let (defaults, now) = (&self.inner.defaults, self.inner.clock.mono());
         let cached = defaults.get(&id).filter(|(_, until)| now < *until);
@@ -139,9 +135,6 @@ impl Directory {
     }
 
     /// Returns all accounts, oldest first.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn accounts(&self) -> Result<Vec<Account>, DirectoryError> {
         Ok(stored_accounts(self.store()).await?)
     }

@@ -37,9 +37,6 @@ impl Directory {
     /// Creates the first account, user, key and instance in memory only, so that the caller can
     /// write their secrets to a file before the store contains them. Returns `None` if the store
     /// already has an account.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn plan_bootstrap(&self) -> Result<Option<Bootstrap>, DirectoryError> {
         if ACCOUNTS.scan(()).next(self.store(), 1).await?.is_none() {
             self.generate_bootstrap().await.map(Some)
@@ -50,9 +47,6 @@ impl Directory {
 
     /// Stores the planned rows, completely or not at all. Returns `false` if another node was
     /// faster and has already stored a first account.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn apply_bootstrap(&self, planned: &Bootstrap) -> Result<bool, DirectoryError> {
         let mut writes = vec![FIRST_START.row((), ()).insert(&planned.account.id)];
         writes.extend(account_rows(&planned.account));

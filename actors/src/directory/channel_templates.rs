@@ -29,9 +29,6 @@ fn template_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<Ch
 impl Directory {
     /// Returns the stored templates of an instance, whatever their status: all, or those with this
     /// name. Reading by name does not depend on the number of templates.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn channel_templates(
         &self,
         instance: InstanceId,
@@ -44,7 +41,11 @@ impl Directory {
             Some(name) => {
                 let name = Terminated(name.to_owned());
                 let found = scan.of_first(self.store(), name, None, MAX_LANGUAGES, |_| true);
-                Ok(found.await?.into_iter().map(|(_, it)| it).collect())
+                Ok(found
+                    .await?
+                    .into_iter()
+                    .map(|(_, template)| template)
+                    .collect())
             }
         }
     }
@@ -54,9 +55,17 @@ impl Directory {
         instance: InstanceId,
         changes: &TemplateChanges<'_>,
     ) -> Result<(), StoreError> {
-        let row_of = |it: &ChannelTemplate| template_row(instance, &it.name, &it.language);
-        let mut writes: Vec<RowWrite> = changes.removed().map(|it| row_of(it).delete()).collect();
-        writes.extend(changes.changed().map(|it| row_of(it).put(it)));
+        let row_of =
+            |template: &ChannelTemplate| template_row(instance, &template.name, &template.language);
+        let mut writes: Vec<RowWrite> = changes
+            .removed()
+            .map(|template| row_of(template).delete())
+            .collect();
+        writes.extend(
+            changes
+                .changed()
+                .map(|template| row_of(template).put(template)),
+        );
         for batch in writes.chunks(ROW_BATCH_SIZE) {
             self.store().write(batch.to_vec()).await?;
         }

@@ -32,7 +32,9 @@ impl Directory {
         let rows = scan
             .of_first(self.store(), instance.id, None, kinds, |_| true)
             .await?;
-        let shown = rows.into_iter().flat_map(|(_, it)| it.shown_at(self.now()));
+        let shown = rows
+            .into_iter()
+            .flat_map(|(_, warnings)| warnings.shown_at(self.now()));
         let mut warnings: Vec<_> = shown.collect();
         warnings.sort_by_key(|warning| Reverse(warning.at));
         Ok(warnings)

@@ -161,9 +161,6 @@ impl Directory {
     }
 
     /// Spreads the further contacts of an account over many partitions, if it has many.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn spread_contacts(&self, account: AccountId) -> Result<(), StoreError> {
         let (store, mark) = (self.store(), SPREAD.row(account, ()));
         if self.contact_count(account).await? >= SPREAD_FROM && mark.get(store).await?.is_none() {
@@ -172,8 +169,6 @@ impl Directory {
         Ok(())
     }
 
-    /// # Errors
-    /// An error of the store.
     pub async fn contact(
         &self,
         account: AccountId,
@@ -190,7 +185,7 @@ impl Directory {
         person: &[Address],
     ) -> Result<Vec<Contact>, DirectoryError> {
         let spellings = person.iter().flat_map(Address::opt_out_spellings);
-        let phones: BTreeSet<Phone> = spellings.filter_map(|it| it.phone()).collect();
+        let phones: BTreeSet<Phone> = spellings.filter_map(|address| address.phone()).collect();
         let mut found = Vec::new();
         for phone in phones {
             if let Some(id) = phone_row(account, phone).get(self.store()).await? {
@@ -202,9 +197,6 @@ impl Directory {
 
     /// Returns a page of the matching contacts, newest first, and how many match in total. The page
     /// begins below the contact `before`, if that is given, instead of skipping any.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn contacts(
         &self,
         account: AccountId,
@@ -245,7 +237,11 @@ impl Directory {
         let mut all = NewestFirst::open(self.store(), account, None, SEARCH_ROWS).await?;
         while let Some(contact) = all.next().await? {
             let is_in_group = filter.group_id.is_none() || contact.group_id == filter.group_id;
-            if is_in_group && search.as_ref().is_none_or(|it| is_found(&contact, it)) {
+            if is_in_group
+                && search
+                    .as_ref()
+                    .is_none_or(|search| is_found(&contact, search))
+            {
                 results.total += 1;
                 add(contact, &mut results.items);
             }
@@ -320,7 +316,8 @@ impl Directory {
         id: ContactId,
         phone: Phone,
     ) -> Result<(), DirectoryError> {
-        let is_other = |it: &Phone| *it != phone && it.duplicate_key() == phone.duplicate_key();
+        let is_other =
+            |other: &Phone| *other != phone && other.duplicate_key() == phone.duplicate_key();
         let Some(other) = phone.notations().find(is_other) else {
             return Ok(());
         };

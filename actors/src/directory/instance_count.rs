@@ -57,9 +57,6 @@ impl Directory {
     /// Counts the instances in the shards that `counts` selects, by reading their rows. Returns
     /// `false` if the result was discarded, because instances were created or deleted during the
     /// count.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn count_instances(
         &self,
         counts: impl Fn(Shard) -> bool + Send,

@@ -178,9 +178,6 @@ impl Directory {
     }
 
     /// Returns an instance by its id (only digits) or its name.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn instance(
         &self,
         account: AccountId,
@@ -221,9 +218,6 @@ impl Directory {
     }
 
     /// Returns an instance by its id, if it belongs to the account.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn instance_of(
         &self,
         account: AccountId,
@@ -243,9 +237,6 @@ impl Directory {
     }
 
     /// Returns an instance of any account by its id.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn instance_by_id(
         &self,
         id: InstanceId,
@@ -260,9 +251,6 @@ impl Directory {
     }
 
     /// Returns the instances of an account with ids above `after`, in order of their ids.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn instances(
         &self,
         account: AccountId,
@@ -403,9 +391,6 @@ impl Directory {
     /// Reads the current settings after another node has changed an instance, because the settings
     /// in the notification may be outdated. If the instance was deleted, returns the settings from
     /// the notification, with the session set to `Disconnected`.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub(crate) async fn reload_instance(
         &self,
         changed: &Instance,

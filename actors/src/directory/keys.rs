@@ -138,15 +138,10 @@ impl Directory {
     }
 
     /// Returns the keys of an account, oldest first, including revoked ones.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn keys(&self, account: AccountId) -> Result<Vec<ApiKey>, DirectoryError> {
         Ok(KEYS.scan(account).all(self.store()).await?)
     }
 
-    /// # Errors
-    /// An error of the store.
     pub async fn key(
         &self,
         account: AccountId,

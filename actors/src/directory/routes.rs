@@ -125,9 +125,6 @@ impl Directory {
     }
 
     /// Whether an instance has this number, and accepts events that were signed with this secret.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn has_route(
         &self,
         kind: TransportKind,
@@ -162,9 +159,6 @@ impl Directory {
     }
 
     /// Returns the instances that get events through the callback of an app.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn routes(&self, kind: TransportKind, app: &str) -> Result<Vec<Route>, StoreError> {
         ROUTES.scan(partition(kind, app)).all(self.store()).await
     }

@@ -44,7 +44,7 @@ pub(crate) fn random_text(length: usize) -> Result<String, StoreError> {
         OsRng
             .try_fill_bytes(&mut bytes)
             .map_err(|error| StoreError::Io {
-                operation: "read random bytes",
+                operation: "read random bytes".into(),
                 reason: error.to_string(),
             })?;
         for byte in bytes {

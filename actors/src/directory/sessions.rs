@@ -160,9 +160,6 @@ impl Directory {
     }
 
     /// Ends a session, if it exists.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn logout(&self, token: &str) -> Result<(), DirectoryError> {
         let hash = secret::hash(token);
         let row = SESSIONS.row(hash, ());
@@ -175,9 +172,6 @@ impl Directory {
     }
 
     /// Returns the user of a session token, or `None` if the session is unknown or has ended.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn session(&self, token: &str) -> Result<Option<SessionUser>, DirectoryError> {
         let row = SESSIONS.row(secret::hash(token), ());
         let session = row.get(self.store()).await?;

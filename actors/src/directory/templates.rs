@@ -65,8 +65,6 @@ impl Directory {
         }
     }
 
-    /// # Errors
-    /// An error of the store.
     pub async fn template(
         &self,
         account: AccountId,
@@ -87,9 +85,6 @@ impl Directory {
 
     /// Returns a page of the templates of an account, newest first, and how many there are in
     /// total.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn templates(
         &self,
         account: AccountId,

@@ -123,8 +123,6 @@ impl Directory {
         }
     }
 
-    /// # Errors
-    /// An error of the store.
     pub async fn user(
         &self,
         account: AccountId,
@@ -134,9 +132,6 @@ impl Directory {
     }
 
     /// Returns the users of an account, oldest first.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn users(&self, account: AccountId) -> Result<Vec<User>, DirectoryError> {
         Ok(USERS.scan(account).all(self.store()).await?)
     }
@@ -237,7 +232,7 @@ impl Directory {
 
 fn failed(operation: &'static str, error: &dyn std::fmt::Display) -> StoreError {
     StoreError::Io {
-        operation,
+        operation: operation.into(),
         reason: error.to_string(),
     }
 }

@@ -228,7 +228,7 @@ async fn wa_key(store: &dyn RowStore) -> Result<WaIdKey, StartError> {
     let parse = |bytes: &[u8]| {
         let detail = format!("{} bytes instead of 32", bytes.len());
         let corrupt = StoreError::Corrupt {
-            what: "key of WhatsApp ids",
+            what: "key of WhatsApp ids".into(),
             detail,
         };
         bytes.try_into().map(WaIdKey::new).map_err(|_| corrupt)

@@ -1,8 +1,8 @@
 //! Events of an account for its change feed: everything except the statuses of messages.
 //!
 //! The owner of an instance appends its events to the log of its shard, together with what they
-//! report. Events of batches and endpoints go to the shard of the account, through the
-//! [outbox](super::outbox).
+//! report. Events of batches and endpoints go to the shard of the account, and are
+//! [unsent](super::unsent) until then.
 
 use std::time::Duration;
 

@@ -18,18 +18,12 @@ const MAX_SEARCH_PAGES: usize = 100;
 
 impl Feed {
     /// Returns the events after a cursor.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn read(&self, request: FeedRequest<'_>) -> Result<FeedPage, StoreError> {
         self.read_page(request, Freshness::Current).await
     }
 
     /// Like [`read`](Self::read), for a reader that polls all the time. While there is nothing new,
     /// this calls no other node. The first event after that may be a moment late.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn follow(&self, request: FeedRequest<'_>) -> Result<FeedPage, StoreError> {
         self.read_page(request, Freshness::Notified).await
     }
@@ -37,7 +31,7 @@ impl Feed {
     /// Returns the position behind everything that has happened until now.
     ///
     /// # Errors
-    /// An error of the store, or `NotOpen` while a shard of the account has no owner.
+    /// `NotOpen` while a shard of the account has no owner.
     pub async fn end(&self, account: AccountId) -> Result<FeedCursor, StoreError> {
         let [statuses, events] = FeedStream::ALL.map(|stream| self.stream_end(stream.of(account)));
         let (statuses, events) = tokio::try_join!(statuses, events)?;
@@ -48,9 +42,6 @@ impl Feed {
     }
 
     /// Returns a page of only the statuses.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn statuses(
         &self,
         account: AccountId,
@@ -76,7 +67,11 @@ impl Feed {
             self.read_statuses(&query, freshness).await.map(Some)
         };
         let others = async {
-            if request.types.iter().all(|one| *one == FeedType::Status) {
+            if request
+                .types
+                .iter()
+                .all(|selected| *selected == FeedType::Status)
+            {
                 return Ok(None);
             }
             self.read_events(request, freshness).await.map(Some)
@@ -105,7 +100,7 @@ impl Feed {
         }
         let is_selective = !FeedType::ALL[1..]
             .iter()
-            .all(|one| request.types.contains(one));
+            .all(|feed_type| request.types.contains(feed_type));
         for round in 0..MAX_SEARCH_PAGES {
             if page.events.len() >= request.limit {
                 break;

@@ -34,7 +34,7 @@ impl Ticket {
     /// response then counts only if these messages are appended.
     ///
     /// # Errors
-    /// `Lost` if another node was faster, or an error of the store. The messages must not be
+    /// `Lost` if another node was faster. After any error, the messages must not be
     /// appended then.
     pub async fn store_pending(
         &mut self,
@@ -52,7 +52,7 @@ impl Ticket {
     /// did that before.
     ///
     /// # Errors
-    /// An error of the store. The request was completed in spite of it.
+    /// The response was not stored. The request was completed all the same.
     pub async fn complete(mut self, status: u16, body: &[u8]) -> Result<(), IdempotencyError> {
         if self.promised {
             return Ok(());
@@ -62,9 +62,6 @@ impl Ticket {
 
     /// Releases the key after a response other than 2xx, because nothing was done. Call this also
     /// if the append after [`store_pending`](Self::store_pending) was refused.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn release(self) -> Result<(), IdempotencyError> {
         if self.promised {
             self.replace(Vec::new()).await?;
@@ -79,7 +76,7 @@ impl Ticket {
         body: &[u8],
     ) -> Result<(), IdempotencyError> {
         let body = std::str::from_utf8(body)
-            .map_err(|_| StoreError::Invalid("a stored response must be text"))?;
+            .map_err(|_| StoreError::Invalid("a stored response must be text".into()))?;
         let response = encode(&StoredResponse {
             body_hash: self.body,
             at: self.key_lock.inner.clock.now(),

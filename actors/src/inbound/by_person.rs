@@ -38,9 +38,6 @@ pub(super) fn delete(account: AccountId, record: &InboundRecord) -> Option<RowWr
 
 /// Returns what a person wrote to some instances or to all, from any of their addresses: at most
 /// `limit` messages with ids below `before`, newest first.
-///
-/// # Errors
-/// An error of the store.
 pub async fn of_person(
     store: &dyn RowStore,
     (account, instances): (AccountId, Option<&BTreeSet<InstanceId>>),

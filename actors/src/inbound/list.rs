@@ -22,9 +22,6 @@ pub struct InboundQuery<'a> {
 }
 
 /// Returns at most `limit` messages with ids below `before`, newest first.
-///
-/// # Errors
-/// An error of the store.
 pub async fn list(
     store: &dyn RowStore,
     query: InboundQuery<'_>,
@@ -49,9 +46,6 @@ pub async fn list(
 }
 
 /// Counts the messages, up to `at_most`.
-///
-/// # Errors
-/// An error of the store.
 pub async fn count(
     store: &dyn RowStore,
     query: InboundQuery<'_>,

@@ -39,9 +39,6 @@ pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
 
 /// Returns when a person last wrote to an instance, if that was within `window` before `now`. Finds
 /// them under every notation of their number.
-///
-/// # Errors
-/// An error of the store.
 pub async fn last_written(
     store: &dyn RowStore,
     instance: InstanceId,

@@ -48,7 +48,7 @@ use crate::instance::actor::inbox::Inbox;
 pub use crate::instance::actor::inbox::LoadedChunks;
 pub use crate::instance::actor::message::InstanceMsg;
 use crate::instance::actor::message_window::MessageWindow;
-use crate::instance::actor::opt_outs::OptOuts;
+use crate::instance::actor::opt_outs::OptOutCheck;
 use crate::instance::actor::outbox::Outbox;
 use crate::instance::actor::outcome_buffer::OutcomeBuffer;
 use crate::instance::actor::part_rates::PartRates;
@@ -139,7 +139,7 @@ pub struct InstanceState {
     expiry_scan: ExpiryScan,
     corruption: CorruptionTracker,
     outbox: Outbox,
-    opt_outs: OptOuts,
+    opt_outs: OptOutCheck,
     outcomes: OutcomeBuffer,
     reads: ReadTracker,
     session: SessionManager,
@@ -225,7 +225,7 @@ impl Actor for InstanceActor {
             expiry_scan: ExpiryScan::default(),
             corruption: CorruptionTracker::default(),
             outbox: Outbox::new(&me.instance.pace, &saved.pace, mono),
-            opt_outs: OptOuts::new(moved),
+            opt_outs: OptOutCheck::new(moved),
             cap,
             daily_limit,
             notes: ChannelNotes::default(),

@@ -91,7 +91,7 @@ impl Instances {
         let change = |id| self.change_instance(account, id, move |instance| instance.held = held);
         let changed = read_all(ids.into_iter().map(change)).await?.into_iter();
         Ok(Barrier {
-            missing: changed.flat_map(|it| it.barrier.missing).collect(),
+            missing: changed.flat_map(|change| change.barrier.missing).collect(),
         })
     }
 
@@ -129,7 +129,9 @@ impl Instances {
         let (account, id, same) = (instance.account, instance.id, Some(Secrets::default()));
         let renewed = self.change_instance_and_secrets(account, id, |_| {}, same);
         let unconfirmed = |_| Barrier::of_instance(false, &instance.name);
-        Ok(renewed.await.map_or_else(unconfirmed, |it| it.barrier))
+        Ok(renewed
+            .await
+            .map_or_else(unconfirmed, |change| change.barrier))
     }
 
     /// Sets the session state that an instance should have. For `Connected`, also opens the

@@ -26,7 +26,7 @@ pub(crate) mod unlink;
 pub(crate) mod view;
 pub(crate) mod wait_reason;
 
-const NO_ANSWER: EngineError = EngineError::Unavailable("the instance does not respond");
+const NO_ANSWER: EngineError = EngineError::unavailable("the instance does not respond");
 
 /// Delay before another call to an actor that is still starting.
 const CALL_RETRY_DELAY: Duration = Duration::from_millis(10);

@@ -54,12 +54,12 @@ impl Instances {
 
     /// Adds how long the oldest message of each instance has waited.
     async fn add_ages(&self, figures: &mut [InstanceFigures], mut work: Vec<QueueBacklog>) {
-        let shown: FxHashSet<InstanceId> = figures.iter().map(|one| one.instance).collect();
+        let shown: FxHashSet<InstanceId> = figures.iter().map(|figures| figures.instance).collect();
         self.remove_drafts(&mut work).await;
-        work.retain(|one| shown.contains(&one.instance) && has_due_messages(one));
-        work.sort_unstable_by_key(|one| one.since);
+        work.retain(|queue| shown.contains(&queue.instance) && has_due_messages(queue));
+        work.sort_unstable_by_key(|queue| queue.since);
         work.truncate(MAX_AGES);
-        let waits = join_all(work.iter().map(|one| self.waits_since(one))).await;
+        let waits = join_all(work.iter().map(|queue| self.waits_since(queue))).await;
         let mut oldest: FxHashMap<InstanceId, Timestamp> = FxHashMap::default();
         for (one, since) in work.iter().zip(waits) {
             let known = oldest.entry(one.instance).or_insert(since);

@@ -114,14 +114,14 @@ impl Instances {
     pub(super) async fn remove_drafts(&self, work: &mut Vec<QueueBacklog>) -> u64 {
         let starts = BatchStarts::read(&*self.node.store, work).await;
         let mut drafts = 0;
-        work.retain_mut(|one| {
-            if one.queue.batch().is_none() {
+        work.retain_mut(|queue| {
+            if queue.queue.batch().is_none() {
                 return true;
             }
-            let start = starts.due_since(one.queue, self.node.clock.now());
+            let start = starts.due_since(queue.queue, self.node.clock.now());
             match start {
-                Some(start) => one.since = one.since.max(start),
-                None => drafts += one.unsettled,
+                Some(start) => queue.since = queue.since.max(start),
+                None => drafts += queue.unsettled,
             }
             start.is_some()
         });
@@ -131,19 +131,19 @@ impl Instances {
     async fn backlog(&self, mut work: Vec<QueueBacklog>) -> Backlog {
         let drafts = self.remove_drafts(&mut work).await;
         let mut messages = [0; 3];
-        for one in &work {
-            for (sum, count) in messages.iter_mut().zip(one.counts) {
+        for queue in &work {
+            for (sum, count) in messages.iter_mut().zip(queue.counts) {
                 *sum += count;
             }
         }
         work.retain(has_due_messages);
-        work.sort_unstable_by_key(|one| one.since);
+        work.sort_unstable_by_key(|queue| queue.since);
         let mut oldest: Option<Timestamp> = None;
-        for one in work.iter().take(MAX_QUEUES_READ) {
-            if oldest.is_some_and(|oldest| oldest <= one.since) {
+        for queue in work.iter().take(MAX_QUEUES_READ) {
+            if oldest.is_some_and(|oldest| oldest <= queue.since) {
                 break;
             }
-            let since = self.waits_since(one).await;
+            let since = self.waits_since(queue).await;
             oldest = Some(oldest.map_or(since, |oldest| oldest.min(since)));
         }
         let now = self.node.clock.now();

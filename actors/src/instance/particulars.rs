@@ -15,8 +15,6 @@ pub struct Particulars {
 }
 
 impl Instances {
-    /// # Errors
-    /// An error of the store.
     pub async fn particulars(
         &self,
         instance: &Instance,
@@ -25,7 +23,8 @@ impl Instances {
         let (store, id, state) = (&*self.node.store, record.id(), &record.state);
         let mut particulars = Particulars::default();
         let channel = self.context.channels.get(instance.transport);
-        let is_named = channel.is_some_and(|it| it.capabilities(&instance.settings).names_messages);
+        let is_named =
+            channel.is_some_and(|channel| channel.capabilities(&instance.settings).names_messages);
         let reported_at = state
             .sent_at
             .or(state.ended_at.filter(|_| state.by_channel));

@@ -9,7 +9,7 @@ impl InstanceContext {
     /// Only for channels that know a number by an id. A linked phone stores its own when it is paired.
     pub(super) fn store_phone(&self, instance: &Instance, phone: Option<Phone>) {
         let channel = self.channels.get(instance.transport);
-        let has_id = || channel.is_some_and(|it| it.number(&instance.settings).is_some());
+        let has_id = || channel.is_some_and(|channel| channel.number(&instance.settings).is_some());
         if phone.is_none() || phone == instance.phone || !has_id() {
             return;
         }

@@ -53,6 +53,6 @@ impl Instances {
                 );
             }
         }
-        stored.ok_or(EngineError::Unavailable("the events are not stored yet"))
+        stored.ok_or(EngineError::unavailable("the events are not stored yet"))
     }
 }

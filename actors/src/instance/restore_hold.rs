@@ -48,7 +48,7 @@ impl Instances {
         let store = self.node.store.as_ref();
         let held = read_time(store, held_row_key()).await?;
         let noted = CARRIED_OVER.row((), ()).get(store).await?;
-        Ok(noted.filter(|it| it.0 == held).unwrap_or_default().1)
+        Ok(noted.filter(|note| note.0 == held).unwrap_or_default().1)
     }
 
     /// Notes that the reading of a source has begun or ended.
@@ -81,7 +81,7 @@ impl Instances {
             return Ok(0);
         }
         if !resend && !self.owns_every_shard() {
-            return Err(EngineError::Unavailable(NOT_ALL));
+            return Err(EngineError::unavailable(NOT_ALL));
         }
         let settled = match read_time(self.node.store.as_ref(), held_row_key()).await? {
             // Only messages from before the restore may already have been sent, by the installation
@@ -95,7 +95,7 @@ impl Instances {
         // If a shard left this node meanwhile, its next owner may ignore the outcomes that were
         // written here.
         if !resend && !Shard::all().all(|shard| self.node.may_answer(shard)) {
-            return Err(EngineError::Unavailable(NOT_ALL));
+            return Err(EngineError::unavailable(NOT_ALL));
         }
         self.node
             .store

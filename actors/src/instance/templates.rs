@@ -32,7 +32,7 @@ impl Instances {
         }
         let approved = current
             .iter()
-            .filter(|it| it.status == TemplateStatus::Approved);
+            .filter(|template| template.status == TemplateStatus::Approved);
         let lifted = approved.map(|template| SessionEvent::Lifted {
             scope: HoldScope::Template,
             template: Some((template.name.clone(), template.language.clone())),

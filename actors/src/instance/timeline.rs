@@ -82,8 +82,8 @@ impl Instances {
         let sum = |minute| {
             let counts = || parts.iter().flatten().filter_map(|part| part.get(&minute));
             let (sent, failed) = (
-                counts().map(|it| it.sent).sum(),
-                counts().map(|it| it.failed).sum(),
+                counts().map(|counts| counts.sent).sum(),
+                counts().map(|counts| counts.failed).sum(),
             );
             (
                 Timestamp::from_seconds(minute * 60),

@@ -78,7 +78,7 @@ impl Instances {
         for work in self.node.store.backlogs().await? {
             if of(work.instance.shard()) {
                 let parts = parts.entry(work.instance).or_default();
-                if let Some(batch) = work.queue.batch().filter(|it| !parts.contains(it)) {
+                if let Some(batch) = work.queue.batch().filter(|batch| !parts.contains(batch)) {
                     parts.push(batch);
                 }
             }

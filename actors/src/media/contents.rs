@@ -23,7 +23,7 @@ impl MediaLibrary {
     /// [`use_until`](Self::use_until) instead.
     ///
     /// # Errors
-    /// `NotFound` if the file was deleted or has expired, or an error of the store.
+    /// `NotFound` if the file was deleted or has expired.
     pub async fn find(&self, account: AccountId, id: MediaId) -> Result<StoredMedia, MediaError> {
         let rows = self.find_rows(account, id).await?;
         Ok(rows.record.view(id, &rows.content))
@@ -35,7 +35,7 @@ impl MediaLibrary {
     /// of its creation plus [`MAX_BATCH_AGE`](zajil_model::batch::MAX_BATCH_AGE).
     ///
     /// # Errors
-    /// `NotFound` if the file was deleted or has expired, or an error of the store.
+    /// `NotFound` if the file was deleted or has expired.
     pub async fn use_until(
         &self,
         account: AccountId,
@@ -67,7 +67,7 @@ impl MediaLibrary {
     /// Deletes a file. The content is deleted as soon as no other file and no message needs it.
     ///
     /// # Errors
-    /// `NotFound` if the file was deleted or has expired, or an error of the store.
+    /// `NotFound` if the file was deleted or has expired.
     pub async fn delete(&self, account: AccountId, id: MediaId) -> Result<(), MediaError> {
         for _ in 0..MAX_UPDATE_ATTEMPTS {
             let FileRows {

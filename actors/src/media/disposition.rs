@@ -10,7 +10,9 @@ pub fn stated_file_name(headers: &HeaderMap) -> Option<String> {
     let header = text(headers.get(CONTENT_DISPOSITION)?.as_bytes().to_vec());
     let parameters = parameters(&header);
     let value = |wanted: &str| {
-        let mut pairs = parameters.iter().filter_map(|it| it.split_once('='));
+        let mut pairs = parameters
+            .iter()
+            .filter_map(|parameter| parameter.split_once('='));
         let found = pairs.find(|(name, _)| name.trim().eq_ignore_ascii_case(wanted));
         found.map(|(_, value)| value.trim())
     };

@@ -34,9 +34,6 @@ impl MediaLibrary {
     }
 
     /// Returns the state of the file of a message. `None` if the message has no file.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn inbound_file(
         &self,
         account: AccountId,

@@ -45,10 +45,11 @@ impl MediaLibrary {
     ) -> Result<StoredMedia, MediaError> {
         let _slot = self.0.uploads.acquire(account).ok_or(MediaError::Busy)?;
         let (download, last) = self.follow(link).await?;
-        let [first, last] = [link, &last].map(|it| link::file_name(&it.to_string()));
+        let [first, last] = [link, &last].map(|url| link::file_name(&url.to_string()));
         // A redirect to `login.html` does not mean that the sender wanted a web page.
         let last = last.filter(|name| {
-            file_name::extension(name).is_some_and(|it| file_name::type_of(&it).is_some())
+            file_name::extension(name)
+                .is_some_and(|extension| file_name::type_of(&extension).is_some())
         });
         let names = [
             name.map(str::to_owned),

@@ -17,8 +17,7 @@ impl MediaLibrary {
     /// Returns the bytes of a file for a client of its account.
     ///
     /// # Errors
-    /// `NotFound` if the account no longer has the file, `Busy` if too many are being downloaded,
-    /// or an error of the store.
+    /// `NotFound` if the account no longer has the file, `Busy` if too many are being downloaded.
     pub async fn download(
         &self,
         account: AccountId,
@@ -39,9 +38,6 @@ impl MediaLibrary {
 
     /// Returns the bytes of a file, or `None` if the account no longer has it. If the file is
     /// deleted while it is being read, the bytes end with an error.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn read(
         &self,
         account: AccountId,

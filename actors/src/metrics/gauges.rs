@@ -131,7 +131,8 @@ impl Gauges {
         );
         let closed =
             CloseReason::ALL.map(|reason| (reason.label(), SessionState::Closed { reason }));
-        let others = [SessionState::Open, SessionState::Connecting].map(|it| (it.label(), it));
+        let others =
+            [SessionState::Open, SessionState::Connecting].map(|state| (state.label(), state));
         let states = others.into_iter().chain(closed);
         Self {
             devices: states
@@ -142,8 +143,8 @@ impl Gauges {
                 .map(|state| gauge!(INSTANCES, "state" => state)),
             asleep: gauge!(INSTANCES, "state" => "asleep"),
             damaged: gauge!(DAMAGED),
-            restricted: HoldScope::ALL.map(|it| gauge!(RESTRICTED, "scope" => it.label())),
-            blocked: Reason::NEED_REPAIR.map(|it| gauge!(BLOCKED, "reason" => it.label())),
+            restricted: HoldScope::ALL.map(|scope| gauge!(RESTRICTED, "scope" => scope.label())),
+            blocked: Reason::NEED_REPAIR.map(|reason| gauge!(BLOCKED, "reason" => reason.label())),
             stalled: gauge!(STALLED),
             window_bytes: gauge!(WINDOW_BYTES),
             wake_ups: gauge!(WAKE_UPS),

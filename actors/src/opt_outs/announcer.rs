@@ -111,8 +111,13 @@ impl OptOuts {
                 state.queue.next_for(node, CALL_REQUESTS)
             };
             let mut requests = Vec::new();
-            for one in &next {
-                requests.extend(one.requests.iter().map(|request| (one.account, request)));
+            for announcement in &next {
+                requests.extend(
+                    announcement
+                        .requests
+                        .iter()
+                        .map(|request| (announcement.account, request)),
+                );
             }
             match self.tell(node, &requests, None).await {
                 Ok(_) => self.announcer.0.lock().queue.on_told(node, position),
@@ -161,7 +166,11 @@ impl OptOuts {
     /// Follows links that were stored while the requests were on their way, and deletes the pending
     /// rows of those that are complete.
     async fn finish(&self, confirmed: &[Arc<Announcement>]) -> Result<(), EngineError> {
-        let deletions = crate::rows::read_all(confirmed.iter().map(|one| self.finish_one(one)));
+        let deletions = crate::rows::read_all(
+            confirmed
+                .iter()
+                .map(|announcement| self.finish_one(announcement)),
+        );
         let deletions: Vec<_> = deletions.await?.into_iter().flatten().collect();
         if !deletions.is_empty() {
             self.node.store.write(deletions).await?;

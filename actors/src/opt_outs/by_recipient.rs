@@ -128,7 +128,9 @@ impl OptOuts {
         let (_, of_source) = self.list.read(account, &link.from).await?;
         let (_, of_target) = self.list.read(account, &link.to).await?;
         let carried = of_source.iter().filter_map(|request| link.carry(request));
-        Ok(carried.filter(|one| !of_target.contains(one)).collect())
+        Ok(carried
+            .filter(|request| !of_target.contains(request))
+            .collect())
     }
 }
 

@@ -80,7 +80,9 @@ pub(super) async fn follow(
     let mut unfollowed = requests.to_vec();
     while !unfollowed.is_empty() {
         unfollowed.retain(|request| !request.is_copy);
-        let keys = unfollowed.iter().map(|one| one.recipient.opt_out_key());
+        let keys = unfollowed
+            .iter()
+            .map(|request| request.recipient.opt_out_key());
         let keys: Vec<_> = keys.filter(|key| read_keys.insert(key.clone())).collect();
         let stored = read_all(keys.iter().map(|key| read(store, account, key))).await?;
         let mut next = Vec::new();

@@ -126,9 +126,6 @@ impl OptOutList {
     }
 
     /// Stores requests, which apply to every later check on this node.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn store_requests(
         &self,
         account: AccountId,
@@ -143,9 +140,6 @@ impl OptOutList {
 
     /// Returns the opt-outs of an address that are in force: that of the person, that of the account,
     /// or both. The wider one comes first.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn entries(
         &self,
         account: AccountId,
@@ -157,9 +151,6 @@ impl OptOutList {
 
     /// Returns a page of the opt-outs of an account. User ids come first, then phone numbers in
     /// descending order.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn page(
         &self,
         account: AccountId,
@@ -171,7 +162,12 @@ impl OptOutList {
         let mut addresses = set.page(below, skip, page.limit + 1);
         let has_more = addresses.len() > page.limit;
         addresses.truncate(page.limit);
-        let entries = read_all(addresses.iter().map(|one| self.entries(account, one))).await?;
+        let entries = read_all(
+            addresses
+                .iter()
+                .map(|address| self.entries(account, address)),
+        )
+        .await?;
         let widest = entries.into_iter().filter_map(|all| all.into_iter().next());
         Ok(OptOutPage {
             entries: widest.collect(),

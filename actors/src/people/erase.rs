@@ -122,7 +122,7 @@ impl People {
         erasure.at = until.unwrap_or_else(|| {
             replies
                 .iter()
-                .map(|it| it.received_at)
+                .map(|record| record.received_at)
                 .fold(newest, Ord::max)
         });
         Ok((count, waiting))

@@ -37,11 +37,12 @@ impl People {
         self.ensure_indexed(account).await?;
         let set = self.opt_outs.list().suppressions(account).await?;
         requests.retain(|request| set.is_changed_by(request));
-        let (erasures, others): (Vec<_>, Vec<_>) =
-            requests.into_iter().partition(|it| it.wish == Wish::Erase);
+        let (erasures, others): (Vec<_>, Vec<_>) = requests
+            .into_iter()
+            .partition(|request| request.wish == Wish::Erase);
         let opt_outs = others
             .iter()
-            .filter(|it| matches!(it.wish, Wish::Stop(_)))
+            .filter(|request| matches!(request.wish, Wish::Stop(_)))
             .count();
         let carried = CarriedOver {
             opt_outs,
@@ -49,9 +50,14 @@ impl People {
             erasures: erasures.len(),
         };
         let mut is_confirmed = self.opt_outs.enter(account, others).await?.is_confirmed();
-        for one in erasures {
+        for erasure in erasures {
             is_confirmed &= self
-                .erase(account, &one.recipient, &one.source, Some(one.at))
+                .erase(
+                    account,
+                    &erasure.recipient,
+                    &erasure.source,
+                    Some(erasure.at),
+                )
                 .await?
                 .barrier
                 .is_confirmed();

@@ -17,7 +17,7 @@ pub(crate) fn decode<T: DeserializeOwned>(
     bytes: &[u8],
 ) -> Result<T, StoreError> {
     rmp_serde::from_slice(bytes).map_err(|error| StoreError::Corrupt {
-        what,
+        what: what.into(),
         detail: error.to_string(),
     })
 }
@@ -72,7 +72,7 @@ impl<V> Copy for Format<V> {}
 
 fn decode_plain<V: FromBytes>(what: &'static str, bytes: &[u8]) -> Result<V, StoreError> {
     V::from_bytes(bytes).ok_or_else(|| StoreError::Corrupt {
-        what,
+        what: what.into(),
         detail: format!("{} bytes in an unknown format", bytes.len()),
     })
 }

@@ -86,7 +86,7 @@ async fn plain_value_of_another_length_is_damaged() {
         store.write(vec![row.put_bytes(damaged)]).await.unwrap();
 
         let read = row.get(&store).await;
-        assert!(matches!(read, Err(StoreError::Corrupt { what: "ids", .. })));
+        assert!(matches!(read, Err(StoreError::Corrupt { what, .. }) if what == "ids"));
         assert_eq!(row.get_if_intact(&store).await, Ok(None));
     }
 }

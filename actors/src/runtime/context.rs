@@ -113,7 +113,7 @@ impl NodeContext {
             })
         });
         async move {
-            let busy = |_| EngineError::Unavailable("too many changes are in progress");
+            let busy = |_| EngineError::unavailable("too many changes are in progress");
             let ended = task.map_err(busy)?.await;
             ended.map_err(|_| EngineError::OutcomeUnknown)
         }
@@ -137,7 +137,7 @@ impl NodeContext {
         let Some(cluster) = self.cluster.get() else {
             return Ok(BTreeMap::new());
         };
-        let unreadable = |_| EngineError::Unavailable("the leases of the nodes cannot be read");
+        let unreadable = |_| EngineError::unavailable("the leases of the nodes cannot be read");
         cluster.lease_rows().await.map_err(unreadable)
     }
 }

@@ -126,7 +126,7 @@ impl ShardClocks {
     /// Opens a shard under the epoch with which this node acquired it.
     ///
     /// # Errors
-    /// `Fenced` if a later owner has opened the shard, or another error of the store.
+    /// `Fenced` if a later owner has opened the shard.
     pub async fn open(&self, shard: Shard, epoch: Epoch) -> Result<(), StoreError> {
         let slot = self.slot(shard);
         let _store_lock = slot.store_lock.lock().await;
@@ -230,10 +230,12 @@ impl ShardClocks {
     /// Opens the shard if necessary, and raises its limit so that `n` ticks are available.
     ///
     /// # Errors
-    /// `NotOpen` if this node does not own the shard, or another error of the store.
+    /// `NotOpen` if this node does not own the shard.
     pub async fn ensure_available(&self, shard: Shard, n: u64) -> Result<Epoch, StoreError> {
         if n > TICKS_PER_BUCKET {
-            return Err(StoreError::Invalid("more ids at once than a bucket holds"));
+            return Err(StoreError::Invalid(
+                "more ids at once than a bucket holds".into(),
+            ));
         }
         if let Some(epoch) = self.fits(shard, n) {
             return Ok(epoch);
@@ -245,7 +247,7 @@ impl ShardClocks {
     /// its limit if necessary.
     ///
     /// # Errors
-    /// `Overloaded` if concurrent callers used up every new limit, or another error of the store.
+    /// `Overloaded` if concurrent callers used up every new limit.
     pub async fn allocate(
         self: &Arc<Self>,
         shard: Shard,
@@ -357,7 +359,7 @@ impl IdGenerator {
     }
 
     /// # Errors
-    /// An error of the store, if the shard must be opened or its limit raised.
+    /// The shard cannot be opened, or its limit cannot be raised.
     pub async fn allocate<T: GeneratedId>(&self) -> Result<T, StoreError> {
         let shard = self.clocks.of_rows()?;
         let (tick, _) = self.clocks.allocate(shard, 1).await?;

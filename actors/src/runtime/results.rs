@@ -1,5 +1,7 @@
 //! Results and errors that the requests of several features share.
 
+use std::borrow::Cow;
+
 use serde::{Deserialize, Serialize};
 use zajil_storage::StoreError;
 
@@ -36,7 +38,7 @@ impl Barrier {
 pub enum EngineError {
     /// The node is draining, or the owner did not respond in time.
     #[error("{0}")]
-    Unavailable(#[serde(deserialize_with = "deserialize_static")] StaticText),
+    Unavailable(Cow<'static, str>),
     /// The owner may have executed the request.
     #[error("the outcome is unknown: the owning node did not respond")]
     OutcomeUnknown,
@@ -44,24 +46,34 @@ pub enum EngineError {
     Store(#[from] StoreError),
 }
 
+impl EngineError {
+    pub(crate) const fn unavailable(reason: &'static str) -> Self {
+        Self::Unavailable(Cow::Borrowed(reason))
+    }
+}
+
 pub(crate) const OWNER_UNREACHABLE: &str = "the owning node cannot be reached";
 
 impl From<OwnerError> for EngineError {
     fn from(error: OwnerError) -> Self {
         match error {
-            OwnerError::Unreachable => Self::Unavailable(OWNER_UNREACHABLE),
+            OwnerError::Unreachable => Self::unavailable(OWNER_UNREACHABLE),
             OwnerError::Unknown => Self::OutcomeUnknown,
         }
     }
 }
 
-/// A separate type name keeps serde from borrowing the text from its input.
-pub(crate) type StaticText = &'static str;
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::shard_router::encode;
 
-/// Replaces the error text of another node, because a received text is not static. That node has
-/// the details in its log.
-pub(crate) fn deserialize_static<'de, D: serde::Deserializer<'de>>(
-    deserializer: D,
-) -> Result<&'static str, D::Error> {
-    String::deserialize(deserializer).map(|_| "the owning node cannot do that now")
+    #[test]
+    fn reason_of_another_node_reaches_the_caller() {
+        let sent = encode(&EngineError::unavailable("too many replies wait"));
+
+        let received: EngineError = rmp_serde::from_slice(&sent).unwrap();
+
+        assert_eq!(received.to_string(), "too many replies wait");
+    }
 }

@@ -196,7 +196,7 @@ impl EndpointState {
             EndpointMsg::ReadAgain(job, page) => {
                 // Another job may have replaced this one.
                 let current = self.resending.as_mut();
-                if let Some(resending) = current.filter(|it| *it.job() == job) {
+                if let Some(resending) = current.filter(|resending| *resending.job() == job) {
                     resending.on_read(page.ok());
                 }
             }
@@ -259,7 +259,10 @@ impl EndpointState {
             enabled_at: self.work.record.enabled_at,
             deliveries: self.queue.progress(),
             posted_until: Some(self.posted_until()),
-            resend: self.resending.as_ref().map(|it| it.job().clone()),
+            resend: self
+                .resending
+                .as_ref()
+                .map(|resending| resending.job().clone()),
             last_failure: self.last_failure.clone(),
             last_gap: self.last_gap,
         }

@@ -42,7 +42,10 @@ impl OwnerRequest for GetProgress {
     type Owner = Webhooks;
 
     async fn execute(self, endpoints: &Webhooks) -> Self::Response {
-        let actor = endpoints.0.actors.read(self.0, |it| it.actor.clone())?;
+        let actor = endpoints
+            .0
+            .actors
+            .read(self.0, |running| running.actor.clone())?;
         let (reply, answer) = oneshot::channel();
         actor.send_message(EndpointMsg::GetProgress(reply)).ok()?;
         timeout(READ_TIMEOUT, answer).await.ok()?.ok()

@@ -24,7 +24,7 @@ use crate::runtime::EngineError;
 const ROTATION_OVERLAP: Duration = Duration::from_secs(86_400);
 
 /// Error if other requests caused a conflict in every attempt.
-const BUSY: EndpointError = EndpointError::Unavailable("others keep changing it");
+const BUSY: EndpointError = EndpointError::unavailable("others keep changing it");
 
 impl Webhooks {
     /// Creates an endpoint, which gets all events from now on. Also returns the secret that signs
@@ -235,7 +235,11 @@ impl Webhooks {
             Err(EngineError::Unavailable(reason)) => Err(EndpointError::Unavailable(reason)),
             Err(error) => {
                 let (operation, reason) = ("change a webhook endpoint", error.to_string());
-                Err(StoreError::Io { operation, reason }.into())
+                Err(StoreError::Io {
+                    operation: operation.into(),
+                    reason,
+                }
+                .into())
             }
         }
     }

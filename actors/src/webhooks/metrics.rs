@@ -94,9 +94,15 @@ impl EndpointMetrics {
     }
 
     pub(super) fn observe(&self, endpoints: &[EndpointGauges], now: Timestamp) {
-        let outages = endpoints.iter().filter(|it| it.is_outage).count();
-        let retries: usize = endpoints.iter().map(|it| it.retries).sum();
-        let behind = endpoints.iter().map(|it| now.since(it.posted_until)).max();
+        let outages = endpoints
+            .iter()
+            .filter(|endpoint| endpoint.is_outage)
+            .count();
+        let retries: usize = endpoints.iter().map(|endpoint| endpoint.retries).sum();
+        let behind = endpoints
+            .iter()
+            .map(|endpoint| now.since(endpoint.posted_until))
+            .max();
         self.outages.set(outages as f64);
         self.retries.set(retries as f64);
         self.behind.set(behind.unwrap_or_default());

@@ -41,7 +41,11 @@ impl EndpointState {
         if self.parking.is_idle() {
             let (id, now) = (self.work.record.id, self.work.context.now());
             let blocks = self.queue.park(now, rand::random()).into_iter();
-            let put = |it: ParkedBlock<_>| BLOCKS.row((id, it.period), it.key).put(&it.retries);
+            let put = |block: ParkedBlock<_>| {
+                BLOCKS
+                    .row((id, block.period), block.key)
+                    .put(&block.retries)
+            };
             self.parking.unwritten = blocks.map(put).collect();
             if let Some((since, until)) = self.queue.drop_overdue() {
                 self.report_gap(since, until);
@@ -102,7 +106,7 @@ impl EndpointState {
         match blocks {
             Ok(blocks) => self
                 .queue
-                .recall(recall, blocks, now, |it| record.wants(it)),
+                .recall(recall, blocks, now, |event| record.wants(event)),
             Err(error) => {
                 tracing::warn!(endpoint = %record.id, %error, "cannot read the failed events of a webhook endpoint yet");
             }

@@ -37,7 +37,10 @@ pub struct ResponseSummary {
 
 impl ResponseSummary {
     pub fn is_accepted(&self) -> bool {
-        self.is_accepted_redirect || self.status.is_some_and(|it| (200..300).contains(&it))
+        self.is_accepted_redirect
+            || self
+                .status
+                .is_some_and(|status| (200..300).contains(&status))
     }
 }
 

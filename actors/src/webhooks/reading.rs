@@ -36,7 +36,9 @@ impl EndpointState {
     pub(super) fn posted_until(&self) -> Timestamp {
         let [others, statuses] = FeedPart::ALL.map(|part| {
             let first = self.queue.new_events(part).next();
-            first.map_or(self.reader.read_until(part), |it| it.event.event.at())
+            first.map_or(self.reader.read_until(part), |queued| {
+                queued.event.event.at()
+            })
         });
         others.min(statuses)
     }

@@ -129,7 +129,7 @@ impl Webhooks {
             id,
             events,
         };
-        let unavailable = |reason| Err(EndpointError::Unavailable(reason));
+        let unavailable = |reason| Err(EndpointError::unavailable(reason));
         match self.0.shard_router.execute(id.shard(), request, self).await {
             Ok(Ok(ResendResponse::Accepted)) => Ok(()),
             Ok(Ok(ResendResponse::Full)) => unavailable("too many events wait to be sent again"),

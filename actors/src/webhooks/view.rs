@@ -61,12 +61,13 @@ impl EndpointView {
 
 impl Webhooks {
     /// Returns the endpoints of an account, oldest first.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub async fn list(&self, account: AccountId) -> Result<Vec<EndpointView>, EndpointError> {
         let list = EndpointList::read(&*self.0.context.node.store, account).await?;
-        let views: Vec<_> = list.records.into_iter().map(|it| self.view(it)).collect();
+        let views: Vec<_> = list
+            .records
+            .into_iter()
+            .map(|record| self.view(record))
+            .collect();
         let views = stream::iter(views).buffered(MAX_VIEWS);
         Ok(views.try_collect().await?)
     }
@@ -118,7 +119,8 @@ impl Webhooks {
         let current = self.current_progress(&record).await?;
         let current = current.filter(|_| record.is_enabled());
         let (now, limits) = (self.0.context.now(), self.0.context.limits(&record));
-        let queue = current.map(|it| DeliveryQueue::restored(it.progress.deliveries, limits, now));
+        let queue = current
+            .map(|current| DeliveryQueue::restored(current.progress.deliveries, limits, now));
         // Calculate the time of the next attempt again. The logged time is outdated if other events
         // have failed or succeeded since.
         let next_attempt = |LoggedDelivery { event, outcome, .. }: &LoggedDelivery| {

@@ -76,7 +76,10 @@ impl EndpointWork {
         let _slot = context.slots.wait(&self.slots, is_failing).await;
         if delivery.is_new {
             let now = clock.now();
-            let delays = delivery.events.iter().map(|it| now.since(it.event.at()));
+            let delays = delivery
+                .events
+                .iter()
+                .map(|event| now.since(event.event.at()));
             delays.for_each(|delay| context.metrics.first_attempt(delay));
         }
         let result = post(&*self.ports.client, clock, &self.receiver, content).await;
@@ -96,7 +99,9 @@ impl EndpointWork {
             let details = self.context.details(self.record.account, events, delivered);
             match details.await {
                 Ok(details) => {
-                    let bodies = details.iter().map(|it| self.ports.format.body(it));
+                    let bodies = details
+                        .iter()
+                        .map(|details| self.ports.format.body(details));
                     let ids = events.iter().map(EndpointEvent::webhook_id);
                     return ids.zip(bodies).collect();
                 }

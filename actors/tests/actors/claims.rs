@@ -357,7 +357,7 @@ async fn refusals_of_a_held_instance_do_not_count_as_retries() {
         .whatsapp
         .frames()
         .iter()
-        .map(|it| it.attempt)
+        .map(|frame| frame.attempt)
         .collect();
     assert_eq!(attempts, [1, 2, 3, 4, 5, 6, 7, 8]);
     let state = world.state(sent).await;

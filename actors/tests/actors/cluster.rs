@@ -39,7 +39,10 @@ async fn all_nodes_return_the_same_lists_and_totals() {
     let mut cluster = TestCluster::new(3).await;
     let account = cluster.account().await;
     let instances = cluster.instances(account, 12, per_second(100.0)).await;
-    let owners: BTreeSet<u64> = instances.iter().map(|it| cluster.owner(it)).collect();
+    let owners: BTreeSet<u64> = instances
+        .iter()
+        .map(|instance| cluster.owner(instance))
+        .collect();
     assert_eq!(owners.len(), 3, "the instances are spread");
     let mut sent = Vec::new();
     for instance in &instances {
@@ -349,7 +352,7 @@ async fn change_feed_is_complete_on_any_node_after_a_takeover() {
         let acks = page
             .changes
             .iter()
-            .filter(|(_, it)| it.status == Status::Sent);
+            .filter(|(_, change)| change.status == Status::Sent);
         acked.extend(acks.map(|(_, change)| change.id));
         after = page.next;
         if turn == 8 {

@@ -416,7 +416,10 @@ async fn changed_rows_of_a_repeated_block_get_messages() {
     let recipients: Vec<_> = recipients.map(ToString::to_string).collect();
     for n in 500..900 {
         let person = format!("+96650{n:07}");
-        let count = recipients.iter().filter(|it| **it == person).count();
+        let count = recipients
+            .iter()
+            .filter(|recipient| **recipient == person)
+            .count();
         assert_eq!(count, 1, "{person}");
     }
 }

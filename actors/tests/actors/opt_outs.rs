@@ -71,8 +71,9 @@ async fn last_word_counts_in_any_order_and_on_any_number() {
         messages.extend(messages.clone());
         messages.shuffle(&mut random);
         for pair in messages.chunks(2) {
-            let to =
-                |(number, one): (_, &InboundMessage)| report(&world.engine, number, [one.clone()]);
+            let to = |(number, message): (_, &InboundMessage)| {
+                report(&world.engine, number, [message.clone()])
+            };
             let reported = join_all(numbers.iter().zip(pair).map(to)).await;
             assert_eq!(reported, [Ok(()), Ok(())]);
         }

@@ -117,7 +117,10 @@ async fn log_shows_when_waiting_events_are_sent_again() {
     };
 
     let probed_at = Some(log[0].attempt.at);
-    assert!(log.iter().all(|it| it.next_attempt > probed_at), "{log:?}");
+    assert!(
+        log.iter().all(|delivery| delivery.next_attempt > probed_at),
+        "{log:?}"
+    );
 }
 
 #[tokio::test]

@@ -78,7 +78,10 @@ impl Campaign {
             (instances, (account, batch))
         });
         let (instances, batch) = started.expect("a batch starts without faults");
-        let instances = instances.into_iter().map(|it| (it.id, it)).collect();
+        let instances = instances
+            .into_iter()
+            .map(|instance| (instance.id, instance))
+            .collect();
         Self {
             world,
             meta,
@@ -113,7 +116,7 @@ impl Campaign {
             let view = self.view();
             match view
                 .as_ref()
-                .map(|it| (it.record.life.state, it.record.pause_cause))
+                .map(|view| (view.record.life.state, view.record.pause_cause))
             {
                 Some((BatchState::Finished, _)) if self.meta.callbacks.lock().is_empty() => {
                     return Ok(pauses);
@@ -157,8 +160,15 @@ impl Campaign {
                 return Err(format!("{id} is {:?}", record.state));
             }
         }
-        let held_back = stored.values().filter(|it| it.state.held_back).count();
-        let counted = view.failures.iter().map(|it| it.count).sum::<u64>();
+        let held_back = stored
+            .values()
+            .filter(|record| record.state.held_back)
+            .count();
+        let counted = view
+            .failures
+            .iter()
+            .map(|failure| failure.count)
+            .sum::<u64>();
         let found = (stored.len() as u64, counted, view.held_back);
         let expected = (ROWS, failed.len() as u64, held_back as u64);
         if found == expected {
@@ -219,8 +229,11 @@ impl Campaign {
             process.handle().spawn(async move {
                 let request = ReportEvents { instance, events };
                 if engine.callbacks().send_to_owner(request).await.is_ok() {
-                    let is_confirmed = |it: &Callback| (it.instance, it.due) == (id, again);
-                    meta.callbacks.lock().retain(|it| !is_confirmed(it));
+                    let is_confirmed =
+                        |callback: &Callback| (callback.instance, callback.due) == (id, again);
+                    meta.callbacks
+                        .lock()
+                        .retain(|callback| !is_confirmed(callback));
                 }
             });
         }

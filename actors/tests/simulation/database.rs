@@ -272,7 +272,7 @@ impl State {
         let other = write.key.partition != node.0.to_be_bytes();
         if write.key.table == Table::Leases && other {
             let dead = read::<LeaseRow>(value).is_some_and(|row| row.state == NodeState::Dead);
-            let runs = |it: &NodeId| write.key.partition == it.0.to_be_bytes();
+            let runs = |node: &NodeId| write.key.partition == node.0.to_be_bytes();
             if dead && self.running.iter().any(runs) {
                 reached.note(Rare::Fenced);
             }

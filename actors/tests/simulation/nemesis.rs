@@ -204,7 +204,8 @@ impl Nemesis {
             let (left, balanced) = (self.world.unsettled(), self.world.is_balanced());
             let waits = self.world.what_waits(&self.customers.instances());
             let batches = &self.customers.batches;
-            let going: Vec<&SimulatedBatch> = batches.iter().filter(|it| !it.is_over()).collect();
+            let going: Vec<&SimulatedBatch> =
+                batches.iter().filter(|batch| !batch.is_over()).collect();
             self.world.oracle.fail(&format!(
                 "it does not settle: {left} unsettled, balanced: {balanced}{waits}\n  {going:?}"
             ));
@@ -342,7 +343,12 @@ impl Nemesis {
 
     fn spread(&mut self) {
         let world = &self.world;
-        let runs = |node: &NodeId| world.nodes.get(node).is_some_and(|it| !it.is_paused());
+        let runs = |node: &NodeId| {
+            world
+                .nodes
+                .get(node)
+                .is_some_and(|process| !process.is_paused())
+        };
         let nodes = world.folders.keys().map(|node| (*node, runs(node)));
         let reaches = |from, to| !world.wire.is_cut(End::Node(from), End::Node(to));
         self.gossip.run(world.now(), &nodes.collect(), reaches);

@@ -99,7 +99,7 @@ impl NodeStore {
         match timeout(REQUEST_TIMEOUT, answered).await {
             Ok(Ok(result)) => Ok(result),
             Ok(Err(_)) | Err(_) => Err(StoreError::Io {
-                operation: doing,
+                operation: doing.into(),
                 reason: "the database does not respond".to_owned(),
             }),
         }

@@ -145,14 +145,17 @@ fn reported_by(
     let (page, totals) = result
         .ok_or_else(|| format!("node {} does not respond", node.0))?
         .map_err(|error| format!("node {} cannot respond: {error}", node.0))?;
-    let listed = page.messages.into_iter().map(|it| (it.id(), it));
+    let listed = page
+        .messages
+        .into_iter()
+        .map(|record| (record.id(), record));
     Ok((listed.collect(), totals.all))
 }
 
 fn same(one: &Finals, other: &Finals, whose: &str) -> Result<(), String> {
     let ids: BTreeSet<MessageId> = one.keys().chain(other.keys()).copied().collect();
     for id in ids {
-        let status = |of: &Finals| of.get(&id).map(|it| it.state.status);
+        let status = |of: &Finals| of.get(&id).map(|record| record.state.status);
         if status(one) != status(other) {
             return Err(format!(
                 "{id} is {:?}, and {:?} by {whose}",
@@ -166,13 +169,13 @@ fn same(one: &Finals, other: &Finals, whose: &str) -> Result<(), String> {
 
 /// Every accepted message exists.
 fn all_accepted_exist(records: &Records, finals: &Finals) -> Result<(), String> {
-    for one in &records.accepted {
-        let found = finals.get(&one.id);
-        let named = found.and_then(|it| it.message().client_ref.as_deref());
-        if named != Some(one.client_ref.as_str()) {
+    for accepted in &records.accepted {
+        let found = finals.get(&accepted.id);
+        let named = found.and_then(|record| record.message().client_ref.as_deref());
+        if named != Some(accepted.client_ref.as_str()) {
             return Err(format!(
                 "{} ({}) was accepted and is lost",
-                one.id, one.client_ref
+                accepted.id, accepted.client_ref
             ));
         }
     }
@@ -301,7 +304,7 @@ fn barriers_hold(barriers: &[Barrier], finals: &Finals, frames: &[Frame]) -> Res
         if let BarrierScope::Message(id) = of
             && finals
                 .get(id)
-                .is_none_or(|it| it.state.status != Status::Cancelled)
+                .is_none_or(|record| record.state.status != Status::Cancelled)
         {
             return Err(format!("{id} was cancelled and is not"));
         }

@@ -284,7 +284,11 @@ impl World {
             let replayed = projection.expect("what counts can be replayed");
             let page = now(replayed.projection.list(request));
             let page = page.expect("a store in memory can be read");
-            all.extend(page.messages.into_iter().map(|it| (it.id(), it)));
+            all.extend(
+                page.messages
+                    .into_iter()
+                    .map(|record| (record.id(), record)),
+            );
         }
         all
     }
@@ -335,7 +339,7 @@ impl World {
                 };
                 let page = engine.queries().list(request).await.unwrap_or_default();
                 let mut waiting = page.messages;
-                waiting.retain(|it| !it.state.status.is_settled());
+                waiting.retain(|record| !record.state.status.is_settled());
                 let mut reasons = Vec::new();
                 for record in waiting.iter().rev().take(MAX_DESCRIBED) {
                     let reason = engine.instances().waiting_for(record).await;

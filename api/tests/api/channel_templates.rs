@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use zajil_actors::directory::Permission;
 
 use crate::batches::upload;
-use crate::support::{TestServer, text};
+use crate::support::TestServer;
 
 /// A body for every route of a template.
 fn sale(language: &str, text: &str) -> Value {

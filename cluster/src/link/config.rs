@@ -26,7 +26,7 @@ impl FromStr for ClusterId {
     type Err = NotAClusterId;
 
     fn from_str(text: &str) -> Result<Self, NotAClusterId> {
-        let letter = |it: u8| it.is_ascii_lowercase() || it.is_ascii_digit() || it == b'-';
+        let letter = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
         let edge = text.starts_with('-') || text.ends_with('-');
         let fits = (1..=MAX_CLUSTER_ID_LENGTH).contains(&text.len());
         if fits && !edge && text.bytes().all(letter) {

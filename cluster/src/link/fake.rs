@@ -268,14 +268,20 @@ impl Request {
         let (from, to) = (self.from.node, self.to);
         let network = &self.from.network;
         let there_and_back = async {
-            if !network.travel(from, to, |it| it.request_loss).await {
+            if !network
+                .travel(from, to, |conditions| conditions.request_loss)
+                .await
+            {
                 return CallEnd::Lost;
             }
             let Some(reply) = self.serve(call).await else {
                 return CallEnd::Lost;
             };
             wait_until_running(&self.target).await;
-            if !network.travel(to, from, |it| it.reply_loss).await {
+            if !network
+                .travel(to, from, |conditions| conditions.reply_loss)
+                .await
+            {
                 return CallEnd::Lost;
             }
             CallEnd::Replied(reply)
@@ -302,7 +308,7 @@ impl Request {
                 wait_until_running(&self.target).await;
                 tokio::select! {
                     biased;
-                    _ = paused.wait_for(|it| *it) => {}
+                    _ = paused.wait_for(|is_paused| *is_paused) => {}
                     reply = &mut serving => break reply,
                 }
             }
@@ -318,7 +324,10 @@ impl Request {
     async fn cancelled(&self) {
         self.given_up.cancelled().await;
         let (network, from) = (&self.from.network, self.from.node);
-        if !network.travel(from, self.to, |it| it.request_loss).await {
+        if !network
+            .travel(from, self.to, |conditions| conditions.request_loss)
+            .await
+        {
             std::future::pending::<()>().await;
         }
     }

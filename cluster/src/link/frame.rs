@@ -222,7 +222,7 @@ fn answer_parts(mut head: FrameHeader, answer: ReplyFrame) -> (FrameHeader, Byte
             OK
         }
         ReplyFrame::Reply(Reply::NotOwner { owner, epoch }) => {
-            head.owner = owner.map(|it| it.0);
+            head.owner = owner.map(|owner| owner.0);
             head.epoch = epoch.0;
             NOT_OWNER
         }

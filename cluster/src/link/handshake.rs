@@ -218,7 +218,7 @@ impl ServerHello {
 pub(super) fn sanitized(text: &str) -> String {
     const ENOUGH: usize = 64;
     text.chars()
-        .filter(|it| !it.is_control())
+        .filter(|character| !character.is_control())
         .take(ENOUGH)
         .collect()
 }

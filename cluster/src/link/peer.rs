@@ -71,7 +71,7 @@ impl PeerConnection {
             return Err(CallError::Expired(RequestOutcome::NotExecuted));
         };
         let gone = || Err(HandshakeError::Failed("this node is stopping".to_owned()));
-        let outcome = outcome.map_or_else(|_| gone(), |it| it.clone().unwrap_or_else(gone));
+        let outcome = outcome.map_or_else(|_| gone(), |result| result.clone().unwrap_or_else(gone));
         outcome.map_err(CallError::Refused)
     }
 
@@ -200,9 +200,9 @@ impl PeerConnection {
                 (DialState::Nothing, Some(_)) => PeerState::Down,
                 (DialState::Nothing, None) => PeerState::Idle,
             },
-            incarnation: up.map(|it| it.peer.incarnation),
-            software: up.map(|it| super::handshake::sanitized(&it.peer.software)),
-            in_flight: up.map_or(0, |it| it.in_flight()),
+            incarnation: up.map(|connection| connection.peer.incarnation),
+            software: up.map(|connection| super::handshake::sanitized(&connection.peer.software)),
+            in_flight: up.map_or(0, |connection| connection.in_flight()),
             problem: state.problem.clone(),
         }
     }

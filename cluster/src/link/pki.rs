@@ -102,7 +102,7 @@ pub fn create(
     now: Timestamp,
     good_for: Duration,
 ) -> Result<Vec<NodeKeys>, PkiError> {
-    let used = fs::read_dir(folder).is_ok_and(|mut it| it.next().is_some());
+    let used = fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_some());
     if used {
         return Err(PkiError::Exists(folder.to_owned()));
     }
@@ -224,7 +224,8 @@ fn leaf(name: &str, now: Timestamp, good_for: Duration) -> Result<CertificatePar
 fn valid(params: &mut CertificateParams, now: Timestamp, good_for: Duration) {
     // `rcgen` expects dates of the crate `time`. Whole seconds since 1970 avoid that dependency.
     let epoch = rcgen::date_time_ymd(1970, 1, 1);
-    let since_epoch = |it: Timestamp| Duration::from_secs(it.as_seconds().max(0).unsigned_abs());
+    let since_epoch =
+        |time: Timestamp| Duration::from_secs(time.as_seconds().max(0).unsigned_abs());
     params.not_before = epoch + since_epoch(now - BEGINS_BEFORE);
     params.not_after = epoch + since_epoch(now + good_for);
 }

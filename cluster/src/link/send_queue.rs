@@ -137,7 +137,7 @@ impl SendQueue {
         self.frames.close();
         self.bytes.close();
         self.changed.notify_one();
-        let request_id = |it: QueuedFrame| match it.frame {
+        let request_id = |queued: QueuedFrame| match queued.frame {
             Frame::Request { id, .. } => Some(id),
             Frame::Cast(_)
             | Frame::Reply { .. }
@@ -209,7 +209,7 @@ impl SendQueue {
 impl QueuedFrame {
     /// Returns the frame with the remaining time until its deadline.
     fn frame_now(self) -> Frame {
-        let left = |it: Instant| it.saturating_duration_since(Instant::now());
+        let left = |deadline: Instant| deadline.saturating_duration_since(Instant::now());
         let mut frame = self.frame;
         if let (Some(deadline), Frame::Request { call, .. } | Frame::Cast(call)) =
             (self.deadline, &mut frame)

@@ -83,7 +83,10 @@ impl ServerConnection {
         };
         self.queue.close();
         let requests = std::mem::take(&mut self.load.lock().requests);
-        requests.into_values().flatten().for_each(|it| it.abort());
+        requests
+            .into_values()
+            .flatten()
+            .for_each(|request| request.abort());
         reason
     }
 

@@ -117,7 +117,7 @@ impl HandshakeLog {
             return;
         }
         if entries.len() >= CACHE_CAPACITY {
-            let oldest = entries.iter().min_by_key(|(_, it)| it.last);
+            let oldest = entries.iter().min_by_key(|(_, entry)| entry.last);
             if let Some(oldest) = oldest.map(|(key, _)| *key) {
                 entries.remove(&oldest);
             }
@@ -201,7 +201,11 @@ mod tests {
         handshake_log.refused(peer, &HandshakeError::TimedOut);
         handshake_log.refused(peer, &HandshakeError::NotANode);
 
-        let times: Vec<_> = handshake_log.entries().iter().map(|it| it.times).collect();
+        let times: Vec<_> = handshake_log
+            .entries()
+            .iter()
+            .map(|entry| entry.times)
+            .collect();
         assert_eq!(times, [2, 1]);
         handshake_log.connected(peer);
         assert_eq!(handshake_log.entries(), []);
@@ -221,7 +225,7 @@ mod tests {
         let failed: Vec<_> = handshake_log
             .entries()
             .into_iter()
-            .map(|it| it.who)
+            .map(|entry| entry.who)
             .collect();
         assert_eq!(failed, [stranger(2).to_string()]);
     }
@@ -237,6 +241,6 @@ mod tests {
 
         let entries = handshake_log.entries();
         assert_eq!(entries.len(), CACHE_CAPACITY);
-        assert!(!entries.iter().any(|it| it.who == "0.0.0.0"));
+        assert!(!entries.iter().any(|entry| entry.who == "0.0.0.0"));
     }
 }

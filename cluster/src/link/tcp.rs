@@ -111,9 +111,9 @@ impl TcpLink {
     /// Status for `/cluster` and `/readyz`.
     pub fn status(&self) -> LinkStatus {
         let mut peers: Vec<_> = self.peers.lock().values().cloned().collect();
-        peers.sort_by_key(|it| it.key());
+        peers.sort_by_key(|peer| peer.key());
         LinkStatus {
-            peers: peers.iter().map(|it| it.status()).collect(),
+            peers: peers.iter().map(|peer| peer.status()).collect(),
             refused: self.dialer.handshake_log.entries(),
         }
     }

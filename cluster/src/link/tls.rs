@@ -114,7 +114,7 @@ pub fn check_security(
     listen: &[SocketAddr],
     credentials: Option<&Credentials>,
 ) -> Result<(), MissingCredentials> {
-    let outside = listen.iter().find(|it| !it.ip().is_loopback());
+    let outside = listen.iter().find(|address| !address.ip().is_loopback());
     match (outside, credentials) {
         (Some(address), None) => Err(MissingCredentials(*address)),
         (None, _) | (_, Some(_)) => Ok(()),
@@ -259,7 +259,7 @@ impl Credentials {
     ) -> Result<(), HandshakeError> {
         let certificates = stream.get_ref().1.peer_certificates();
         let proved = certificates
-            .and_then(|it| it.first())
+            .and_then(|certificates| certificates.first())
             .ok_or(PeerCertificateError::Missing)
             .and_then(|it| {
                 let parsed = ParsedCertificate::try_from(it).map_err(|it| fault(&it))?;
@@ -340,7 +340,9 @@ fn server_config(
 
 /// Converts an I/O error to its cause: a certificate or the network.
 pub(super) fn to_handshake_error(error: &io::Error) -> HandshakeError {
-    let tls = error.get_ref().and_then(|it| it.downcast_ref::<Error>());
+    let tls = error
+        .get_ref()
+        .and_then(|inner| inner.downcast_ref::<Error>());
     match tls {
         Some(Error::AlertReceived(alert)) if about_certificates(*alert) => {
             HandshakeError::Certificate(PeerCertificateError::Ours)

@@ -98,9 +98,9 @@ struct Window {
 
 impl Window {
     fn between(earlier: &Sample, later: &Sample) -> Self {
-        let added = |it: &FailureCount| {
-            let before = earlier.failures.of(it.failure);
-            (it.failure, it.count.saturating_sub(before))
+        let added = |counted: &FailureCount| {
+            let before = earlier.failures.of(counted.failure);
+            (counted.failure, counted.count.saturating_sub(before))
         };
         let delivered = later.delivered.saturating_sub(earlier.delivered);
         Self {
@@ -110,7 +110,10 @@ impl Window {
     }
 
     fn failed(&self, selects: impl Fn(Failure) -> bool) -> u64 {
-        let selected = self.failures.iter().filter(|(it, _)| selects(*it));
+        let selected = self
+            .failures
+            .iter()
+            .filter(|(failure, _)| selects(*failure));
         selected.map(|(_, count)| count).sum()
     }
 
@@ -126,8 +129,13 @@ impl Window {
         selects: impl Fn(Failure) -> bool,
     ) -> Option<PauseCause> {
         let count = self.failed(&selects);
-        let selected = self.failures.iter().filter(|(it, _)| selects(*it));
-        let failure = selected.max_by_key(|(_, count)| count).map(|it| it.0);
+        let selected = self
+            .failures
+            .iter()
+            .filter(|(failure, _)| selects(*failure));
+        let failure = selected
+            .max_by_key(|(_, count)| count)
+            .map(|counted| counted.0);
         is_share(count, of, percent).then_some(PauseCause {
             rule,
             failure,
@@ -181,8 +189,8 @@ impl OutcomeWatch {
         if self.samples.len() > MAX_SAMPLES {
             self.samples.pop_front();
         }
-        let is_limit = |it| matches!(advice(it).resend, Resend::After(_));
-        self.same_failure(|it| !advice(it).is_about_person)
+        let is_limit = |failure| matches!(advice(failure).resend, Resend::After(_));
+        self.same_failure(|failure| !advice(failure).is_about_person)
             .or_else(|| self.above_threshold(rules, is_limit))
             .or_else(|| self.too_many_opt_outs(rules.opt_out_percent?))
     }
@@ -210,7 +218,11 @@ impl OutcomeWatch {
     ) -> Option<PauseCause> {
         rules.failed_percent.or(rules.limited_percent)?;
         let (window, of) = self.latest(THRESHOLD_OUTCOMES, |_| true)?;
-        let failed = |percent| window.reaches(PauseRule::Failed, (percent, of), |it| !is_limit(it));
+        let failed = |percent| {
+            window.reaches(PauseRule::Failed, (percent, of), |failure| {
+                !is_limit(failure)
+            })
+        };
         let limited = |percent| window.reaches(PauseRule::Limited, (percent, of), &is_limit);
         let failed = rules.failed_percent.and_then(failed);
         failed.or_else(|| rules.limited_percent.and_then(limited))

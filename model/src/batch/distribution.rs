@@ -110,7 +110,7 @@ impl RemainingPart {
             return None;
         }
         let by_cap = self.cap.map_or(0.0, |cap| cap.by_calendar(rows, rate));
-        let by_people = self.people.map_or(0.0, |it| it.rolling(rows, rate));
+        let by_people = self.people.map_or(0.0, |people| people.rolling(rows, rate));
         Some((rows as f64 / rate).max(by_cap).max(by_people))
     }
 }

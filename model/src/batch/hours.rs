@@ -108,7 +108,9 @@ impl LocalHours {
             .clocks
             .iter()
             .map(|clock| clock.to_datetime(instant(at)));
-        times.all(|it| self.hours.is_in_window(it) && !self.hours.closed_dates.contains(&it.date()))
+        times.all(|time| {
+            self.hours.is_in_window(time) && !self.hours.closed_dates.contains(&time.date())
+        })
     }
 }
 
@@ -151,7 +153,9 @@ impl SendingHours {
         let time = clock.to_datetime(instant(at));
         let (minute, edges) = (
             minute_of(time),
-            self.windows.iter().flat_map(|it| [it.from, it.to]),
+            self.windows
+                .iter()
+                .flat_map(|window| [window.from, window.to]),
         );
         let edge = edges
             .filter(|edge| *edge > minute)
@@ -161,7 +165,7 @@ impl SendingHours {
         let shift = clock
             .following(instant(at))
             .next()
-            .map(|it| it.timestamp().as_second());
+            .map(|time| time.timestamp().as_second());
         Timestamp::from_seconds(shift.map_or(second, |shift| shift.min(second)))
     }
 }

@@ -60,7 +60,12 @@ impl BatchRate {
     /// `weights` has those of all parts, by which the rows are divided too.
     pub fn of_part(self, weights: &[f64], index: usize) -> PartRate {
         let least = weights.iter().sum::<f64>() * MIN_SHARE;
-        let sum = |parts: usize| weights[..parts].iter().map(|it| it.max(least)).sum::<f64>();
+        let sum = |parts: usize| {
+            weights[..parts]
+                .iter()
+                .map(|weight| weight.max(least))
+                .sum::<f64>()
+        };
         let all = sum(weights.len());
         PartRate {
             batch: self,

@@ -38,7 +38,9 @@ pub enum Ending {
 impl Ending {
     /// Reads `expired`, `cancelled`, a reason or an error code.
     pub fn parse(word: &str) -> Option<Self> {
-        let reason = Reason::ALL.into_iter().find(|it| it.label() == word);
+        let reason = Reason::ALL
+            .into_iter()
+            .find(|reason| reason.label() == word);
         match Status::parse(word) {
             Some(Status::Expired) => Some(Self::Expired),
             Some(Status::Cancelled) => Some(Self::Cancelled),

@@ -39,8 +39,13 @@ pub struct MovedToMarketing(Vec<(Box<str>, Box<str>)>);
 impl<'t> TemplateChanges<'t> {
     pub fn between(stored: &'t [ChannelTemplate], current: &'t [ChannelTemplate]) -> Self {
         let key = |template: &'t ChannelTemplate| (&*template.name, &*template.language);
-        let mut stored: BTreeMap<_, _> = stored.iter().map(|it| (key(it), it)).collect();
-        let pairs = current.iter().map(|it| (it, stored.remove(&key(it))));
+        let mut stored: BTreeMap<_, _> = stored
+            .iter()
+            .map(|template| (key(template), template))
+            .collect();
+        let pairs = current
+            .iter()
+            .map(|template| (template, stored.remove(&key(template))));
         Self {
             changed: pairs
                 .filter(|(now, before)| Some(now) != before.as_ref())
@@ -82,12 +87,13 @@ impl<'t> TemplateChanges<'t> {
 
 impl MovedToMarketing {
     pub fn update(&mut self, changes: &TemplateChanges<'_>) {
-        let is_marketing = |it: &ChannelTemplate| it.category == TemplateCategory::Marketing;
+        let is_marketing =
+            |template: &ChannelTemplate| template.category == TemplateCategory::Marketing;
         for (template, before) in &changes.changed {
             let key = (template.name.clone(), template.language.clone());
             if !is_marketing(template) {
                 self.0.retain(|moved| *moved != key);
-            } else if before.is_some_and(|it| !is_marketing(it)) && !self.0.contains(&key) {
+            } else if before.is_some_and(|before| !is_marketing(before)) && !self.0.contains(&key) {
                 self.0.push(key);
             }
         }
@@ -143,7 +149,7 @@ mod tests {
     fn newly_stopped_template_is_held() {
         let now = Timestamp::from_seconds(1_800_000_000);
         let hours = |before: Option<TemplateStatus>, status| {
-            let stored = Vec::from_iter(before.map(|it| template("offer", Utility, it)));
+            let stored = Vec::from_iter(before.map(|status| template("offer", Utility, status)));
             let current = [template("offer", Marketing, status)];
             let hold = TemplateChanges::between(&stored, &current)
                 .holds(now)
@@ -186,6 +192,9 @@ mod tests {
 
         moved.update(&TemplateChanges::between(&all(Utility), &all(Marketing)));
 
-        assert_eq!(["0", "1"].map(|it| moved.contains(it, "ar")), [false, true]);
+        assert_eq!(
+            ["0", "1"].map(|name| moved.contains(name, "ar")),
+            [false, true]
+        );
     }
 }

@@ -85,7 +85,7 @@ mod tests {
             statuses
         };
 
-        let edit = |category| allowed(&|it| TemplateCommand::Edit(it, draft(category)));
+        let edit = |category| allowed(&|stored| TemplateCommand::Edit(stored, draft(category)));
         assert_eq!(edit(Utility), [Approved, Rejected, Paused]);
         assert_eq!(edit(Marketing), [Rejected, Paused]);
         assert_eq!(allowed(&TemplateCommand::Unpause), [Approved, Paused]);

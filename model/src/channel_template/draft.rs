@@ -48,7 +48,12 @@ impl TemplateDraft {
 
     /// Adds examples to the parts that have none. `examples` has the names of a message's parameters.
     pub fn add_examples(&mut self, examples: &[(String, String)]) {
-        let example = |key: &str| examples.iter().find(|it| it.0 == key).map(|it| &*it.1);
+        let example = |key: &str| {
+            examples
+                .iter()
+                .find(|given| given.0 == key)
+                .map(|given| &*given.1)
+        };
         for part in self.components.as_array_mut().into_iter().flatten() {
             match kind(part).as_str() {
                 "HEADER" => texts::add_examples(part, |_| example(HEADER)),
@@ -70,7 +75,8 @@ impl TemplateDraft {
     }
 
     pub fn has_named_variables(&self) -> bool {
-        let has_name = |part: &Value| variables(text(part, "text")).any(|it| named(it).is_some());
+        let has_name =
+            |part: &Value| variables(text(part, "text")).any(|variable| named(variable).is_some());
         self.parts().iter().any(|(_, part)| has_name(part))
     }
 

@@ -171,7 +171,7 @@ impl GapKind {
                 let time = bare
                     .parse::<u64>()
                     .ok()
-                    .filter(|it| MILLISECONDS.contains(it));
+                    .filter(|millis| MILLISECONDS.contains(millis));
                 time.map(Value::from)
                     .ok_or("must be milliseconds since 1970, such as 1798761600000.")
             }

@@ -98,7 +98,7 @@ impl TemplateSlots {
 
     /// Whether both templates need the same parameters. Their texts may differ.
     pub fn has_same_variables(&self, other: &Self) -> bool {
-        let others = |it: &Self| (it.unsupported, it.cards, it.has_expiration);
+        let others = |slots: &Self| (slots.unsupported, slots.cards, slots.has_expiration);
         others(self) == others(other) && self.required().eq(other.required())
     }
 
@@ -132,14 +132,18 @@ impl TemplateSlots {
     pub fn missing_parts(&self, components: &str) -> Vec<String> {
         let components: Value = serde_json::from_str(components).unwrap_or_default();
         let components = components.as_array().map_or(&[][..], Vec::as_slice);
-        let parts = self.slots.chunk_by(|one, next| one.part == next.part);
+        let parts = self.slots.chunk_by(|slot, next| slot.part == next.part);
         let parts = parts.map(|slots| slots[0].part);
         let is_given = |part: Part| components.iter().any(|component| part.is_in(component));
         let missing = parts.filter(|part| part.is_required() && !is_given(*part));
         let mut missing: Vec<String> = missing.map(Part::name).collect();
         let given_cards = components.iter().map(cards).sum();
         missing.extend((given_cards..self.cards).map(|index| format!("card {index}")));
-        if self.has_expiration && !components.iter().any(|it| kind(it) == "LIMITED_TIME_OFFER") {
+        if self.has_expiration
+            && !components
+                .iter()
+                .any(|component| kind(component) == "LIMITED_TIME_OFFER")
+        {
             missing.push("limited_time_offer".to_owned());
         }
         missing

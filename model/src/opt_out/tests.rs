@@ -137,7 +137,10 @@ fn account_chooses_what_ambiguous_words_stop() {
         assert_eq!(read_text(reply, &[]), ALL);
         assert_eq!(narrow.read_text(reply), MARKETING);
     }
-    assert_eq!(["stop", "quit"].map(|it| narrow.read_text(it)), [ALL; 2]);
+    assert_eq!(
+        ["stop", "quit"].map(|word| narrow.read_text(word)),
+        [ALL; 2]
+    );
 }
 
 #[test]

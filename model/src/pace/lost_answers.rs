@@ -89,7 +89,7 @@ impl LostAnswers {
         self.gaps = (self.gaps << 1) | u32::from(std::mem::take(&mut self.in_a_row) > 0);
         let is_steady = self.gaps.trailing_zeros() >= PARTIAL_ENDS_AFTER - 1;
         self.outage
-            .take_if(|it| is_steady || !it.is_partial)
+            .take_if(|outage| is_steady || !outage.is_partial)
             .is_some()
     }
 
@@ -128,7 +128,8 @@ impl LostAnswers {
 
     /// Whether nothing may be sent.
     pub fn is_stopped(&self) -> bool {
-        self.outage.is_some_and(|it| it.phase != Phase::Trial)
+        self.outage
+            .is_some_and(|outage| outage.phase != Phase::Trial)
     }
 }
 

@@ -11,8 +11,9 @@ const MAX_CODE_DIGITS: usize = 4;
 impl Phone {
     /// Returns whether a text is a number without a plus or 00, which depends on a country.
     pub fn is_national(text: &str) -> bool {
-        let is_national =
-            |it: Written| !it.has_plus && !it.digits.is_empty() && !it.digits.starts_with("00");
+        let is_national = |written: Written| {
+            !written.has_plus && !written.digits.is_empty() && !written.digits.starts_with("00")
+        };
         !text.starts_with('+') && Written::scan(text).is_ok_and(is_national)
     }
 
@@ -26,7 +27,7 @@ impl Phone {
         if let Ok(country) = code.trim().parse::<Country>() {
             return Self::read(text, Some(country)).ok();
         }
-        let code = Written::scan(code.trim_matches(|it: char| !it.is_numeric()))
+        let code = Written::scan(code.trim_matches(|character: char| !character.is_numeric()))
             .ok()?
             .digits;
         let code = code.trim_start_matches('0');

@@ -53,12 +53,12 @@ impl PriceCategory {
     pub fn parse(word: &str) -> Option<Self> {
         fn letters(word: &str) -> impl Iterator<Item = u8> {
             word.bytes()
-                .filter(|it| !b"-_ ".contains(it))
-                .map(|it| it.to_ascii_lowercase())
+                .filter(|byte| !b"-_ ".contains(byte))
+                .map(|letter| letter.to_ascii_lowercase())
         }
         Self::ALL
             .into_iter()
-            .find(|it| letters(it.label()).eq(letters(word)))
+            .find(|category| letters(category.label()).eq(letters(word)))
     }
 }
 
@@ -71,7 +71,7 @@ pub struct Charge {
 
 impl Charge {
     pub fn new(category: PriceCategory, country: Option<Country>) -> Self {
-        let letters = country.and_then(|it| it.to_string().as_bytes().try_into().ok());
+        let letters = country.and_then(|country| country.to_string().as_bytes().try_into().ok());
         Self {
             category,
             country: letters.unwrap_or_default(),

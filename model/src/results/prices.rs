@@ -66,7 +66,7 @@ impl Amount {
 
 impl Sum for Amount {
     fn sum<I: Iterator<Item = Self>>(amounts: I) -> Self {
-        Self(amounts.fold(0, |sum, it| it.0.saturating_add(sum)))
+        Self(amounts.fold(0, |sum, amount| amount.0.saturating_add(sum)))
     }
 }
 
@@ -90,7 +90,8 @@ mod tests {
 
     #[test]
     fn amounts_are_exact() {
-        let total = |price, count| Amount::parse(price).map(|it| it.times(count).to_string());
+        let total =
+            |price, count| Amount::parse(price).map(|amount| amount.times(count).to_string());
         assert_eq!(total("0.1", 3).unwrap(), "0.30");
         assert_eq!(total("0.0455", 1_000_001).unwrap(), "45500.0455");
         assert_eq!(total("999999", 10_000_000).unwrap(), "9999990000000.00");
@@ -112,8 +113,8 @@ mod tests {
     #[test]
     fn most_exact_price_applies() {
         let charge = |category, country: &str| Charge::new(category, country.parse().ok());
-        let rates =
-            [("SA", 5), ("", 7)].map(|(to, it)| (charge(PriceCategory::Marketing, to), Amount(it)));
+        let rates = [("SA", 5), ("", 7)]
+            .map(|(to, price)| (charge(PriceCategory::Marketing, to), Amount(price)));
         let prices = Prices {
             currency: "USD".to_owned(),
             rates: rates.into(),

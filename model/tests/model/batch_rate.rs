@@ -45,7 +45,7 @@ proptest! {
         step in 100_u64..400,
     ) {
         let times = sent(count, &weights, Duration::from_millis(step));
-        let shortest = times.windows(count + 1).map(|it| it[count].since(it[0])).min();
+        let shortest = times.windows(count + 1).map(|times| times[count].since(times[0])).min();
         prop_assert!(shortest > Some(Duration::from_secs(60)), "{shortest:?}");
         prop_assert!(times.len() * 100 >= count * MINUTES * 95, "{}", times.len());
     }

@@ -139,7 +139,7 @@ fn move_takes_only_earlier_requests_along() {
 #[test]
 fn stop_passes_between_hidden_id_and_cloud_id() {
     let [hidden, phone, cloud] =
-        ["7@lid", "+966501234567", "SA.1"].map(|it| Address::parse(it).unwrap());
+        ["7@lid", "+966501234567", "SA.1"].map(|address| Address::parse(address).unwrap());
     let link = |from: &Address, to: &Address| AddressLink {
         from: from.clone(),
         to: to.clone(),

@@ -54,8 +54,8 @@ fn skipped_hour_does_not_exist() {
 #[test]
 fn repeated_hour_counts_twice() {
     let berlin = local(daily(120, 150), Zone::named("Europe/Berlin"));
-    let expected =
-        ["02:00+02", "02:30+02", "02:00+01", "02:30+01"].map(|it| at(&format!("2027-10-31T{it}")));
+    let expected = ["02:00+02", "02:30+02", "02:00+01", "02:30+01"]
+        .map(|time| at(&format!("2027-10-31T{time}")));
     assert_eq!(next_changes(&berlin, "2027-10-30T12:00Z"), expected);
 }
 
@@ -64,7 +64,8 @@ fn night_belongs_to_its_first_day_but_closed_dates_cut_it() {
     let mut fridays = daily(22 * 60, 2 * 60);
     fridays.windows[0].days = [false, false, false, false, false, true, false];
     fridays.closed_dates.insert(jiff::civil::date(2027, 3, 13));
-    let expected = ["05T22", "06T02", "12T22", "13T00"].map(|it| at(&format!("2027-03-{it}:00Z")));
+    let expected =
+        ["05T22", "06T02", "12T22", "13T00"].map(|time| at(&format!("2027-03-{time}:00Z")));
     assert_eq!(
         next_changes(&local(fridays, None), "2027-03-01T00:00Z"),
         expected

@@ -46,7 +46,8 @@ fn start(queue: &mut Queue, now: u64) -> Vec<Delivery<Event>> {
 
 /// Returns the numbers of the events in each post.
 fn posts(deliveries: &[Delivery<Event>]) -> Vec<Vec<usize>> {
-    let numbers = |it: &Delivery<Event>| it.events.iter().map(|event| event.0).collect();
+    let numbers =
+        |delivery: &Delivery<Event>| delivery.events.iter().map(|event| event.0).collect();
     deliveries.iter().map(numbers).collect()
 }
 
@@ -62,7 +63,7 @@ fn end(
     now: u64,
 ) -> Option<DeliveryOutcome> {
     let answer = (response, Duration::ZERO);
-    let finish = |it: Delivery<Event>| queue.finish(it.id, answer, at(now), 0.5);
+    let finish = |delivery: Delivery<Event>| queue.finish(delivery.id, answer, at(now), 0.5);
     let outcomes: Vec<_> = deliveries.into_iter().flat_map(finish).collect();
     outcomes.last().copied()
 }

@@ -43,7 +43,7 @@ pub(super) fn encode(chunk: Arc<Chunk>, records: &mut Vec<Encoded>) -> Result<()
     let mut plain = Vec::with_capacity(HEAD_BYTES + OTHER_BYTES + size);
     plain.extend(head(PLAIN));
     rmp_serde::encode::write_named(&mut plain, chunk.as_ref())
-        .map_err(|_| StoreError::Invalid("a chunk that cannot be encoded"))?;
+        .map_err(|_| StoreError::Invalid("a chunk that cannot be encoded".into()))?;
     let count = chunk.messages.len();
     if plain.len() - HEAD_BYTES > CHUNK_LIMIT && count > 1 {
         let half = count / 2;

@@ -164,7 +164,9 @@ fn first_and_last_record_of_an_append_are_flagged() {
 
     let records = encode(entries).unwrap();
 
-    let flags = records.iter().map(|one| decode(&one.payload).unwrap().0);
+    let flags = records
+        .iter()
+        .map(|record| decode(&record.payload).unwrap().0);
     let expected = [(true, false), (false, false), (false, true)];
     assert!(flags.eq(expected.map(|(first, last)| RecordFlags { first, last })));
 }
@@ -205,7 +207,7 @@ fn large_chunks_are_split_and_compressed() {
     assert!(
         records
             .iter()
-            .all(|one| one.payload.len() < chunk::CHUNK_LIMIT / 4)
+            .all(|record| record.payload.len() < chunk::CHUNK_LIMIT / 4)
     );
     let mut next = id(0);
     for one in records {

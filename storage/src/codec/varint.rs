@@ -37,7 +37,7 @@ impl<'a> Reader<'a> {
 
     pub(crate) fn fault(&self, detail: impl Into<String>) -> StoreError {
         StoreError::Corrupt {
-            what: self.what,
+            what: self.what.into(),
             detail: detail.into(),
         }
     }

@@ -185,6 +185,6 @@ pub struct Unreachable {
 fn list(points: &[Unreachable]) -> String {
     let each = points
         .iter()
-        .map(|one| format!("{} ({})", one.contact_point, one.reason));
+        .map(|failure| format!("{} ({})", failure.contact_point, failure.reason));
     each.collect::<Vec<_>>().join(", ")
 }

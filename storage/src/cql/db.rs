@@ -309,7 +309,7 @@ impl<'a> RequestTimer<'a> {
 /// other columns vary.
 pub(super) fn applied(result: QueryResult) -> Result<bool, StoreError> {
     let corrupt = |detail: String| StoreError::Corrupt {
-        what: "response to a conditional write",
+        what: "response to a conditional write".into(),
         detail,
     };
     let rows = result

@@ -67,7 +67,9 @@ pub async fn merge_changes<T: FeedSource>(
     };
     // Select the shards only after `advance_to`. In the other order, an item could be applied in
     // between, and the page would miss it.
-    let with_items = shards.iter().filter(|one| one.feed_end(query.key) > start);
+    let with_items = shards
+        .iter()
+        .filter(|shard| shard.feed_end(query.key) > start);
     let reads: Vec<_> = with_items.map(|shard| shard.items(query)).collect();
     let mut reads = stream::iter(reads).buffered(MAX_CONCURRENT_SHARDS);
     let mut changes = Vec::new();

@@ -217,7 +217,7 @@ fn check_deadline(db: &CqlDatabase, begun: Mono) -> Result<(), StoreError> {
 
 fn too_slow_error() -> StoreError {
     StoreError::Io {
-        operation: "write rows of several partitions",
+        operation: "write rows of several partitions".into(),
         reason: "the write took too long; another node completes it".to_owned(),
     }
 }
@@ -239,7 +239,7 @@ async fn force_write(db: &CqlDatabase, change: &RowIntent) -> Result<(), StoreEr
         }
     }
     Err(StoreError::Io {
-        operation: "write rows",
+        operation: "write rows".into(),
         reason: "too many concurrent writes".to_owned(),
     })
 }
@@ -265,7 +265,7 @@ async fn conflict(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteResult, St
         }
     }
     Err(StoreError::Io {
-        operation: "write rows",
+        operation: "write rows".into(),
         reason: "another write changed them at the same time".to_owned(),
     })
 }
@@ -304,7 +304,7 @@ async fn decide(db: &CqlDatabase, id: IntentId, decision: i8) -> Result<Option<i
         None => Ok(None),
         Some((Some(stored),)) => Ok(Some(stored)),
         Some((None,)) => Err(StoreError::Io {
-            operation: "decide an intent",
+            operation: "decide an intent".into(),
             reason: "the database did not store the decision".to_owned(),
         }),
     }

@@ -253,7 +253,7 @@ impl Kv for CqlKv {
 
     fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
         let Some(flush_context) = &self.flush_context else {
-            return Err(StoreError::Invalid("a read view cannot be written"));
+            return Err(StoreError::Invalid("a read view cannot be written".into()));
         };
         let changes = redo_log::changes(writes);
         let periods: Vec<u32> = changes
@@ -280,7 +280,7 @@ impl Kv for CqlKv {
 
     fn drop_period(&self, period: u32) -> Result<(), StoreError> {
         let Some(flush_context) = &self.flush_context else {
-            return Err(StoreError::Invalid("a read view cannot be written"));
+            return Err(StoreError::Invalid("a read view cannot be written".into()));
         };
         let ShardContext {
             shard,

@@ -168,7 +168,7 @@ impl ChunkSource for CqlChunkSource {
         let read = retry_until_success(lifetime, "read the log", move || read_one(db, lsn));
         let payload = handle.block_on(read)?;
         let missing = |detail: String| StoreError::Corrupt {
-            what: "log",
+            what: "log".into(),
             detail,
         };
         let payload = payload.ok_or_else(|| missing(format!("no record {lsn}")))?;

@@ -289,7 +289,12 @@ impl CqlInner {
         if self.closed.swap(true, Ordering::AcqRel) {
             return Ok(());
         }
-        let shards: Vec<ServedShard> = self.shards.write().drain().map(|(_, one)| one).collect();
+        let shards: Vec<ServedShard> = self
+            .shards
+            .write()
+            .drain()
+            .map(|(_, served)| served)
+            .collect();
         let mut first = Ok(());
         let mut closing = tokio::task::JoinSet::new();
         for serving in shards {
@@ -361,7 +366,7 @@ impl CqlInner {
         match timeout_at(until, answer).await {
             Ok(answer) => answer,
             Err(_) => Err(StoreError::Io {
-                operation: "read a projection",
+                operation: "read a projection".into(),
                 reason: "the database does not respond".to_owned(),
             }),
         }

@@ -106,7 +106,7 @@ async fn build_view(shared: &Arc<CqlInner>, shard: Shard) -> Result<ShardProject
     shared.open_context.handle.spawn(async move {
         tokio::time::sleep(VIEW_TIMEOUT).await;
         lifetime.end(StoreError::Io {
-            operation: "read a shard of another node",
+            operation: "read a shard of another node".into(),
             reason: "the database does not respond".to_owned(),
         });
     });

@@ -52,7 +52,7 @@ impl RequestError {
     /// Converts the error for callers of the store.
     pub(super) fn of(self, operation: &'static str) -> StoreError {
         StoreError::Io {
-            operation,
+            operation: operation.into(),
             reason: self.reason,
         }
     }

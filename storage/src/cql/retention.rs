@@ -44,7 +44,7 @@ impl CqlInner {
             let retired = tokio::select! {
                 biased;
                 problem = wait_stalled(&serving.open.context.lifetime) => Err(StoreError::Io {
-                    operation: "apply retention",
+                    operation: "apply retention".into(),
                     reason: format!("shard {shard} {problem}"),
                 }),
                 retired = self.retire_shard(&serving, now, retention) => retired,

@@ -144,7 +144,9 @@ pub(super) async fn delete_partition(
     partition: &[u8],
 ) -> Result<(), StoreError> {
     if !UNCONDITIONAL_TABLES.contains(&table) {
-        return Err(StoreError::Invalid("the table has conditional writes"));
+        return Err(StoreError::Invalid(
+            "the table has conditional writes".into(),
+        ));
     }
     let values = (db.stamp(), table as i8, partition);
     let deleted = db.write(&db.statements.row_writes.delete_partition, values);
@@ -164,7 +166,7 @@ pub(super) async fn write(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteRe
         pause = next_backoff(pause);
     }
     Err(StoreError::Io {
-        operation: "write rows",
+        operation: "write rows".into(),
         reason: last.unwrap_or_else(|| "too many concurrent writes".to_owned()),
     })
 }

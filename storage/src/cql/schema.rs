@@ -172,7 +172,7 @@ async fn migrate(session: &Session, clock: &dyn Clock) -> Result<(), CqlOpenErro
             Err(error) => schema_wait.wait(error).await?,
         }
     };
-    let newest = started.last().map_or(0, |one| one.number);
+    let newest = started.last().map_or(0, |version| version.number);
     if newest > supported {
         return Err(CqlOpenError::NewerSchema {
             actual: newest,

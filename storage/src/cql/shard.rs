@@ -311,7 +311,7 @@ pub(super) async fn build_projection(
         let projection = Projection::open(kv, chunks, budgets)?;
         let (applied, position) = projection.position();
         for append in records {
-            let Some(last) = append.last().map(|one| one.lsn) else {
+            let Some(last) = append.last().map(|record| record.lsn) else {
                 continue;
             };
             if last < position || last <= applied {

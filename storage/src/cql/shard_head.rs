@@ -125,7 +125,7 @@ impl ShardHead {
             varint::put(&mut out, next as u64);
         }
         let seals = rmp_serde::to_vec_named(&self.seals).map_err(|error| StoreError::Corrupt {
-            what: "seals",
+            what: "seals".into(),
             detail: error.to_string(),
         })?;
         varint::put_bytes(&mut out, &seals);
@@ -287,7 +287,7 @@ pub(super) async fn acquire(
         pause = next_backoff(pause);
     }
     Err(StoreError::Io {
-        operation: "acquire a shard",
+        operation: "acquire a shard".into(),
         reason: last_error,
     })
 }

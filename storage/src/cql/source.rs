@@ -121,7 +121,7 @@ impl RowSource for CqlRows {
             // Deleted rows may still exist, without a value.
             let Some(value) = value else { return Ok(()) };
             let unknown = || StoreError::Corrupt {
-                what: "row",
+                what: "row".into(),
                 detail: format!("table {table}"),
             };
             let table = u8::try_from(table).ok().and_then(Table::from_number);

@@ -349,7 +349,7 @@ impl Store for CqlStore {
 
     async fn backup(&self, _file: &Path) -> Result<(), StoreError> {
         Err(StoreError::Invalid(
-            "use the tools of the database to back up a CQL store",
+            "use the tools of the database to back up a CQL store".into(),
         ))
     }
 

@@ -124,7 +124,13 @@ mod tests {
 
             let tables = read(session, keyspace.name()).await.unwrap();
 
-            let grace = |table: &str| tables.iter().find(|one| one.table == table).unwrap().grace;
+            let grace = |table: &str| {
+                tables
+                    .iter()
+                    .find(|options| options.table == table)
+                    .unwrap()
+                    .grace
+            };
             assert_eq!([grace("log"), grace("rows")], [LOG_GRACE, DEFAULT_GRACE]);
             for options in &tables {
                 assert!(!is_default_retry(&options.third_server_after));

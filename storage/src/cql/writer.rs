@@ -58,7 +58,7 @@ impl AppendCall {
         begun: Mono,
         waiting: &Arc<AtomicUsize>,
     ) -> Self {
-        let bytes = records.iter().map(|one| one.payload.len()).sum();
+        let bytes = records.iter().map(|record| record.payload.len()).sum();
         waiting.fetch_add(bytes, Ordering::AcqRel);
         Self {
             records,

@@ -51,7 +51,7 @@ pub(super) const FRAME_LIMIT: usize = 64 << 20;
 
 fn failed(operation: &'static str) -> impl FnOnce(io::Error) -> StoreError {
     move |error| StoreError::Io {
-        operation,
+        operation: operation.into(),
         reason: error.to_string(),
     }
 }
@@ -105,7 +105,7 @@ pub(super) fn write(shared: &StoreInner, file: &Path) -> Result<(), StoreError> 
 fn refused(error: StageError) -> StoreError {
     match error {
         StageError::Exists(_) | StageError::NotEmpty(_) => {
-            StoreError::Invalid("the backup file already exists")
+            StoreError::Invalid("the backup file already exists".into())
         }
         StageError::Io { source, .. } => failed("write the backup")(source),
     }
@@ -115,7 +115,7 @@ fn copy(shared: &StoreInner, file: File) -> Result<File, StoreError> {
     let mut frames = Frames::begin(file)?;
     let kv = shared.projection.kv();
     let begun = shared.clock.now();
-    let (snapshot, spaces) = shared.flusher.without_rests(|| kv.snapshot());
+    let (snapshot, spaces) = shared.flusher.without_pauses(|| kv.snapshot());
     for (space, keyspace) in spaces {
         let mut pairs = head_of(space);
         FjallKv::dump(&snapshot, &keyspace, |key, value| {

@@ -43,13 +43,13 @@ impl StoreCall {
     pub(super) fn new(records: Vec<Encoded>, reply_to: ReplyTo, begun: Mono) -> Self {
         let accepts = records
             .iter()
-            .any(|one| matches!(one.record, Record::Accept(_)));
+            .any(|encoded| matches!(encoded.record, Record::Accept(_)));
         let class = if accepts {
             AppendClass::Accept
         } else {
             AppendClass::Other
         };
-        let bytes = records.iter().map(|one| one.payload.len()).sum();
+        let bytes = records.iter().map(|record| record.payload.len()).sum();
         Self {
             records,
             placed: Vec::new(),

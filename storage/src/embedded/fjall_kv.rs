@@ -67,7 +67,7 @@ impl std::fmt::Debug for FjallKv {
 
 fn failed(operation: &'static str) -> impl FnOnce(fjall::Error) -> StoreError {
     move |error| StoreError::Io {
-        operation,
+        operation: operation.into(),
         reason: error.to_string(),
     }
 }
@@ -273,7 +273,7 @@ impl Kv for FjallKv {
         self.write(writes)
     }
 
-    fn commit_in_steps(&self, writes: Vec<KvWrite>, rest: &dyn Fn()) -> Result<(), StoreError> {
+    fn commit_in_steps(&self, writes: Vec<KvWrite>, pause: &dyn Fn()) -> Result<(), StoreError> {
         let redo_file = self.redo_file.lock();
         let steps = redo_file::steps(writes, self.step_writes);
         if steps.len() > 1 {
@@ -281,7 +281,7 @@ impl Kv for FjallKv {
             for step in &steps {
                 hit(&self.failpoints, Failpoints::FLUSH_REDO)?;
                 mark = redo_file.append(mark, step)?;
-                rest();
+                pause();
             }
             hit(&self.failpoints, Failpoints::FLUSH_MARK)?;
             self.write(vec![KvWrite {
@@ -291,7 +291,7 @@ impl Kv for FjallKv {
             }])?;
         }
         for step in steps {
-            rest();
+            pause();
             hit(&self.failpoints, Failpoints::FLUSH_STEP)?;
             self.write(step)?;
         }

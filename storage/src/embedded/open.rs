@@ -203,7 +203,7 @@ fn number(shared: &StoreInner, name: &'static str) -> Result<Option<u64>, StoreE
         return Ok(None);
     };
     let bytes = row.value.try_into().map_err(|_| StoreError::Corrupt {
-        what: "row of the store",
+        what: "row of the store".into(),
         detail: format!("{name} is not eight bytes long"),
     })?;
     Ok(Some(u64::from_be_bytes(bytes)))

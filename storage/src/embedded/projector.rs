@@ -27,12 +27,12 @@ const MAX_REPLAY_BYTES: u64 = 32 << 20;
 
 /// Pause after each step of a periodic flush, as a multiple of the step's duration. So the flush
 /// uses at most a fifth of the time of a processor and of the disk.
-const REST_FACTOR: u32 = 4;
+const PAUSE_FACTOR: u32 = 4;
 
 /// Maximum duration of the pause after a step. It applies after a step of more than 5 ms. Such a
 /// step has mostly waited for the disk or for a processor, so it does not need a pause of four
 /// times its duration.
-const MAX_REST: Duration = Duration::from_millis(20);
+const MAX_PAUSE: Duration = Duration::from_millis(20);
 
 /// Factor by which unflushed data may exceed the threshold for a flush. Above it, the projector
 /// thread flushes before it applies more records, so that memory is bounded when the disk is slow.
@@ -50,8 +50,10 @@ struct ProjectorGuard<'a>(&'a StoreInner);
 impl Drop for ProjectorGuard<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
-            self.0
-                .fail("run its threads", &StoreError::Invalid("a thread panicked"));
+            self.0.fail(
+                "run its threads",
+                &StoreError::Invalid("a thread panicked".into()),
+            );
         }
         self.0.flusher.stop();
     }
@@ -97,7 +99,7 @@ pub(super) fn apply(shared: &StoreInner, append_timer: &metrics::AppendTimer, gr
     let end = group.end;
     for mut call in group.calls {
         let records = std::mem::take(&mut call.placed);
-        let last = records.last().map(|one| one.lsn);
+        let last = records.last().map(|record| record.lsn);
         let result = shared
             .check()
             .and_then(|()| shared.step(Failpoints::APPLY))
@@ -156,7 +158,7 @@ fn backfill(shared: &StoreInner) -> Result<(), StoreError> {
         let begun = shared.clock.mono();
         shared.projection.backfill_step()?;
         let worked = shared.clock.mono().since(begun);
-        shared.flusher.rest((worked * REST_FACTOR).min(MAX_REST));
+        shared.flusher.pause((worked * PAUSE_FACTOR).min(MAX_PAUSE));
     }
     Ok(())
 }
@@ -171,19 +173,19 @@ fn log_failure(flushed: Result<bool, StoreError>) {
 /// Stops pausing if the next flush is already due, so that memory stays bounded.
 fn flush_in_steps(shared: &StoreInner) -> Result<bool, StoreError> {
     let begun = Cell::new(shared.clock.mono());
-    let rest = || {
+    let pause = || {
         let worked = shared.clock.mono().since(begun.get());
-        shared.flusher.rest((worked * REST_FACTOR).min(MAX_REST));
+        shared.flusher.pause((worked * PAUSE_FACTOR).min(MAX_PAUSE));
         begun.set(shared.clock.mono());
     };
-    flush_with(shared, |projection| projection.flush_in_steps(&rest))
+    flush_with(shared, |projection| projection.flush_in_steps(&pause))
 }
 
 /// Flushes now, unless the disk is full, and returns whether it did. Unflushed data is in the log
 /// and is flushed when there is space again.
 pub(super) fn flush_if_room(shared: &StoreInner) -> Result<bool, StoreError> {
     let flusher = &shared.flusher;
-    flusher.without_rests(|| flush_with(shared, Projection::flush))
+    flusher.without_pauses(|| flush_with(shared, Projection::flush))
 }
 
 /// Flushes with `flush`. A failed flush makes the store fail: its changes are now only in the log,

@@ -31,7 +31,7 @@ const MARK: u8 = 0;
 
 fn failed(operation: &'static str) -> impl FnOnce(io::Error) -> StoreError {
     move |error| StoreError::Io {
-        operation,
+        operation: operation.into(),
         reason: error.to_string(),
     }
 }

@@ -41,7 +41,7 @@ impl ChunkSource for LogChunkSource {
         match codec::decode(&payload.map_err(|error| StoreError::from(&error))?)? {
             (_, Record::Accept(chunk)) => Ok(chunk),
             _ => Err(StoreError::Corrupt {
-                what: "log",
+                what: "log".into(),
                 detail: format!("no chunk at {lsn}"),
             }),
         }
@@ -74,7 +74,7 @@ impl fmt::Debug for StoreInner {
 /// Reports the step `name`, at which a crash test may inject an error.
 pub(super) fn hit(failpoints: &Failpoints, name: &'static str) -> Result<(), StoreError> {
     failpoints.hit(name).map_err(|error| StoreError::Io {
-        operation: name,
+        operation: name.into(),
         reason: error.to_string(),
     })
 }
@@ -183,7 +183,7 @@ impl Flusher {
 
     /// Pauses between two steps of a flush. Returns at once if a caller waits for the flush, if the
     /// next flush is due, or if the thread has to end.
-    pub(super) fn rest(&self, at_most: Duration) {
+    pub(super) fn pause(&self, at_most: Duration) {
         let mut state = self.state.lock();
         let is_calm = *state == (FlushRequest::Later, ThreadState::On)
             && self.waiting.load(Ordering::Acquire) == 0;
@@ -194,7 +194,7 @@ impl Flusher {
 
     /// Calls `work`, which waits for the end of a running flush. Meanwhile, that flush does not
     /// pause.
-    pub(super) fn without_rests<T>(&self, work: impl FnOnce() -> T) -> T {
+    pub(super) fn without_pauses<T>(&self, work: impl FnOnce() -> T) -> T {
         self.waiting.fetch_add(1, Ordering::AcqRel);
         let done = work();
         self.waiting.fetch_sub(1, Ordering::AcqRel);
@@ -213,18 +213,18 @@ mod tests {
         let (done, is_done) = channel();
         std::thread::spawn(move || {
             let (flusher, hour) = (Flusher::default(), Duration::from_secs(3_600));
-            flusher.without_rests(|| flusher.rest(hour));
+            flusher.without_pauses(|| flusher.pause(hour));
             flusher.wake();
-            flusher.rest(hour);
+            flusher.pause(hour);
             // The next flush begins.
             flusher.wait(hour);
             flusher.stop();
-            flusher.rest(hour);
+            flusher.pause(hour);
             done.send(())
         });
 
         let ended = is_done.recv_timeout(Duration::from_secs(20));
 
-        assert!(ended.is_ok(), "it rests");
+        assert!(ended.is_ok(), "it pauses");
     }
 }

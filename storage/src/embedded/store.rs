@@ -160,7 +160,9 @@ impl MessageLog for EmbeddedStore {
     ) -> Result<ShardOpened, StoreError> {
         self.shared.check()?;
         if epoch.is_some() {
-            return Err(StoreError::Invalid("an embedded store sets its own epoch"));
+            return Err(StoreError::Invalid(
+                "an embedded store sets its own epoch".into(),
+            ));
         }
         let ceilings = self.ceilings.lock();
         let last = ceilings
@@ -425,7 +427,7 @@ impl Store for EmbeddedStore {
         self.shared.close();
         match self.shared.failure() {
             Some(reason) => Err(StoreError::Io {
-                operation: "close the store gracefully",
+                operation: "close the store gracefully".into(),
                 reason: reason.to_owned(),
             }),
             None => flushed.map(drop),

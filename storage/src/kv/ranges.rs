@@ -21,8 +21,8 @@ pub(crate) fn scan(
         };
         let mut skipped = 0;
         kv.scan(KvSpace::Main, &all, Direction::Up, &mut |key, value| {
-            ranges = &ranges[ranges.iter().take_while(|it| *it.to <= *key).count()..];
-            if ranges.first().is_some_and(|it| *it.from <= *key) {
+            ranges = &ranges[ranges.iter().take_while(|range| *range.to <= *key).count()..];
+            if ranges.first().is_some_and(|range| *range.from <= *key) {
                 skipped = 0;
                 return visit(key, value);
             }
@@ -49,14 +49,16 @@ mod tests {
     /// Reads prefixes of a store with two keys for each even prefix. Also returns the number of scans.
     fn read(prefixes: &[u8]) -> (Vec<Vec<u8>>, usize) {
         let (kv, mut found) = (CountingKv::default(), Vec::new());
-        let keys = (0..200).step_by(2).flat_map(|it| [vec![it], vec![it, 1]]);
+        let keys = (0..200)
+            .step_by(2)
+            .flat_map(|byte| [vec![byte], vec![byte, 1]]);
         let write = |key| KvWrite {
             space: KvSpace::Main,
             key,
             value: Some(Vec::new()),
         };
         kv.commit(keys.map(write).collect()).unwrap();
-        let ranges = Vec::from_iter(prefixes.iter().map(|it| KeyRange::prefix(&[*it])));
+        let ranges = Vec::from_iter(prefixes.iter().map(|byte| KeyRange::prefix(&[*byte])));
         scan(&kv, &ranges, &mut |key, _| {
             found.push(key.to_vec());
             ControlFlow::Continue(())
@@ -72,8 +74,12 @@ mod tests {
             (&[0, 1, 2, 6, 7, 12], 1),
             (&[3, 50, 52, 150, 250], 4),
         ] {
-            let stored = prefixes.iter().filter(|it| *it % 2 == 0 && **it < 200);
-            let keys = stored.flat_map(|it| [vec![*it], vec![*it, 1]]).collect();
+            let stored = prefixes
+                .iter()
+                .filter(|prefix| *prefix % 2 == 0 && **prefix < 200);
+            let keys = stored
+                .flat_map(|prefix| [vec![*prefix], vec![*prefix, 1]])
+                .collect();
             assert_eq!(read(prefixes), (keys, scans));
         }
     }

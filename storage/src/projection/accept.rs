@@ -188,10 +188,10 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
             head.add(Status::Scheduled, scheduled);
             head.add(Status::Pending, pending);
         }
-        let cell = self.cell(queue, slot.created_at.day())?;
-        cell.counts[Status::Scheduled as usize] += scheduled;
-        cell.counts[Status::Pending as usize] += pending;
-        cell.dirty = true;
+        let of_day = self.day_counts(queue, slot.created_at.day())?;
+        of_day.counts[Status::Scheduled as usize] += scheduled;
+        of_day.counts[Status::Pending as usize] += pending;
+        of_day.dirty = true;
         Ok(())
     }
 }

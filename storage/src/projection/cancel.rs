@@ -105,10 +105,11 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         for day in self.days_of(queue)? {
             let kept = above.get(&day).copied().unwrap_or_default();
             for status in [Status::Scheduled, Status::Pending] {
-                let cell = self.cell(queue, day)?;
-                let cancelled = cell.counts[status as usize].saturating_sub(kept[status as usize]);
+                let of_day = self.day_counts(queue, day)?;
+                let cancelled =
+                    of_day.counts[status as usize].saturating_sub(kept[status as usize]);
                 if cancelled > 0 {
-                    cell.shift(status, Status::Cancelled, cancelled);
+                    of_day.shift(status, Status::Cancelled, cancelled);
                     if let Some(head) = self.head(queue)? {
                         head.sub(status, cancelled);
                     }
@@ -171,7 +172,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
                 // An earlier attempt may have been delivered, so this message became `unknown`
                 // instead of `cancelled`. `cancel_all` has counted it as cancelled, so correct the
                 // count.
-                self.cell(key.queue, day)?
+                self.day_counts(key.queue, day)?
                     .shift(Status::Cancelled, status, 1);
             }
             if let Some(due) = before

@@ -193,25 +193,25 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         day: Day,
         effects: &RunEffects,
     ) -> Result<(), StoreError> {
-        let cell = self.cell(queue, day)?;
-        cell.held_back = cell.held_back.saturating_add_signed(effects.held_back);
+        let of_day = self.day_counts(queue, day)?;
+        of_day.held_back = of_day.held_back.saturating_add_signed(effects.held_back);
         effects
             .results
             .iter()
-            .for_each(|result| cell.results.add(*result, 1));
+            .for_each(|result| of_day.results.add(*result, 1));
         for &(example, old, new) in &effects.failures {
             if let Some(failure) = old {
-                cell.failures.remove_one(failure);
+                of_day.failures.remove_one(failure);
             }
             if let Some(failure) = new {
-                cell.failures.add(FailureCount {
+                of_day.failures.add(FailureCount {
                     failure,
                     count: 1,
                     example,
                 });
             }
         }
-        cell.dirty = true;
+        of_day.dirty = true;
         Ok(())
     }
 
@@ -227,11 +227,11 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
                 head.sub(status, effects.left[status as usize]);
             }
         }
-        let cell = self.cell(queue, day)?;
-        for (index, count) in cell.counts.iter_mut().enumerate() {
+        let of_day = self.day_counts(queue, day)?;
+        for (index, count) in of_day.counts.iter_mut().enumerate() {
             *count = (*count + effects.entered[index]).saturating_sub(effects.left[index]);
         }
-        cell.dirty = true;
+        of_day.dirty = true;
         Ok(())
     }
 }
@@ -313,7 +313,7 @@ mod tests {
 
             let (account, instance) = (chunks[0].account, chunks[0].instance);
             let page = projection.changes(account, None, 100).unwrap();
-            prop_assert!(page.changes.is_sorted_by(|one, next| one.0 < next.0));
+            prop_assert!(page.changes.is_sorted_by(|change, next| change.0 < next.0));
             prop_assert!(page.changes.iter().map(|(_, change)| change).eq(&feed));
             let filter = TotalsFilter { instances: vec![instance], ..TotalsFilter::default() };
             prop_assert_eq!(projection.totals(&filter).unwrap().all, counts);

@@ -17,7 +17,7 @@ use crate::kv::{Direction, Kv};
 use crate::query::{Totals, TotalsFilter};
 use crate::{QueueBacklog, StoreError, ZoneBacklog};
 
-type Cells = BTreeMap<(QueueKey, Day), DayCounts>;
+type CountsByDay = BTreeMap<(QueueKey, Day), DayCounts>;
 
 /// The first and the last of consecutive queues.
 type QueueSpan = [QueueKey; 2];
@@ -49,7 +49,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Returns the message counts of ascending spans, by queue and day.
-    pub(super) fn cells(&self, spans: &[QueueSpan]) -> Result<Cells, StoreError> {
+    pub(super) fn counts_by_day(&self, spans: &[QueueSpan]) -> Result<CountsByDay, StoreError> {
         let ranges = Vec::from_iter(
             spans
                 .iter()
@@ -61,9 +61,9 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             let days = (*first, Day(i32::MIN))..=(*last, Day(i32::MAX));
             cached.extend(
                 state
-                    .cells
+                    .counts_by_day
                     .range(days)
-                    .map(|(key, cell)| (*key, cell.clone())),
+                    .map(|(key, of_day)| (*key, of_day.clone())),
             );
             let page = state
                 .overlay
@@ -75,12 +75,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             deleted.extend(gone.filter_map(|(key, _)| key::read_totals(&key)));
         }
         drop(state);
-        let mut cells = load::cells(&self.kv, &ranges)?;
+        let mut counts_by_day = load::counts_by_day(&self.kv, &ranges)?;
         for key in &deleted {
-            cells.remove(key);
+            counts_by_day.remove(key);
         }
-        cells.extend(cached);
-        Ok(cells)
+        counts_by_day.extend(cached);
+        Ok(counts_by_day)
     }
 
     /// Returns the queues of a batch part that have or had messages.
@@ -94,7 +94,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             queue: Queue::Part(batch),
         }];
         keys.extend(
-            self.cells(&[zones_of(instance, batch)])?
+            self.counts_by_day(&[zones_of(instance, batch)])?
                 .into_keys()
                 .map(|(key, _)| key),
         );
@@ -107,16 +107,17 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let mut totals = Totals::default();
         for group in ascending(&filter.instances).chunks(READ_TOGETHER) {
             let spans = match filter.batch {
-                Some(batch) => Vec::from_iter(
-                    group
-                        .iter()
-                        .flat_map(|it| [span(*it, [Queue::Part(batch); 2]), zones_of(*it, batch)]),
-                ),
+                Some(batch) => Vec::from_iter(group.iter().flat_map(|instance| {
+                    [
+                        span(*instance, [Queue::Part(batch); 2]),
+                        zones_of(*instance, batch),
+                    ]
+                })),
                 None => group.iter().copied().map(all_queues_of).collect(),
             };
-            let cells = self.cells(&spans)?;
+            let counts_by_day = self.counts_by_day(&spans)?;
             for instance in group {
-                add_instance(&mut totals, filter, *instance, &cells);
+                add_instance(&mut totals, filter, *instance, &counts_by_day);
             }
         }
         totals.order_by(&filter.instances);
@@ -147,23 +148,28 @@ fn all_queues_of(instance: InstanceId) -> QueueSpan {
     span(instance, [Queue::High, Queue::Zone(newest, Zone(u16::MAX))])
 }
 
-fn add_instance(totals: &mut Totals, filter: &TotalsFilter, instance: InstanceId, cells: &Cells) {
+fn add_instance(
+    totals: &mut Totals,
+    filter: &TotalsFilter,
+    instance: InstanceId,
+    counts_by_day: &CountsByDay,
+) {
     let [first, last] = all_queues_of(instance);
-    let cells = cells.range((first, Day(i32::MIN))..=(last, Day(i32::MAX)));
+    let counts_by_day = counts_by_day.range((first, Day(i32::MIN))..=(last, Day(i32::MAX)));
     let mut zones = BTreeMap::new();
     let (mut sum, mut failures) = ([0; Status::COUNT], FailureCounts::default());
     let is_inside =
         |day| filter.from.is_none_or(|from| day >= from) && filter.to.is_none_or(|to| day < to);
-    for ((key, _), cell) in cells.filter(|((_, day), _)| is_inside(*day)) {
+    for ((key, _), of_day) in counts_by_day.filter(|((_, day), _)| is_inside(*day)) {
         sum.iter_mut()
-            .zip(cell.counts)
+            .zip(of_day.counts)
             .for_each(|(sum, count)| *sum += count);
         if filter.batch.is_none() {
             continue;
         }
-        totals.held_back += cell.held_back;
-        failures.add_all(&cell.failures);
-        totals.results.add_all(&cell.results);
+        totals.held_back += of_day.held_back;
+        failures.add_all(&of_day.failures);
+        totals.results.add_all(&of_day.results);
         if let Some(zone) = key.queue.zone() {
             let empty = ZoneBacklog {
                 instance,
@@ -171,7 +177,7 @@ fn add_instance(totals: &mut Totals, filter: &TotalsFilter, instance: InstanceId
                 unsettled: 0,
                 processing: 0,
             };
-            zones.entry(zone).or_insert(empty).add(&cell.counts);
+            zones.entry(zone).or_insert(empty).add(&of_day.counts);
         }
     }
     totals

@@ -70,7 +70,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             to: key::block_index(to),
         };
         let mut cold = None;
-        for period in self.kv.periods().into_iter().filter(|one| *one >= kept) {
+        for period in self
+            .kv
+            .periods()
+            .into_iter()
+            .filter(|period| *period >= kept)
+        {
             let visit = &mut |name: &[u8], _: &[u8]| {
                 cold = key::read_block(name).map(|block| block.first);
                 ControlFlow::Break(())

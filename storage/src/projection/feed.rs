@@ -94,7 +94,9 @@ fn read_status(
     reader: &mut Reader<'_>,
     before: Option<&StatusChange>,
 ) -> Result<FeedItem, StoreError> {
-    let (id, at) = before.map_or((0, 0), |one| (one.id.get() as i64, one.at.as_micros()));
+    let (id, at) = before.map_or((0, 0), |change| {
+        (change.id.get() as i64, change.at.as_micros())
+    });
     let id = u64::try_from(id.wrapping_add(reader.signed()?));
     let id = id.ok().and_then(MessageId::new);
     let id = id.ok_or_else(|| reader.fault("an id out of range"))?;

@@ -74,16 +74,20 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         Ok(self.state.heads.get_mut(&key))
     }
 
-    pub(super) fn cell(&mut self, queue: QueueKey, day: Day) -> Result<&mut DayCounts, StoreError> {
-        if !self.state.cells.contains_key(&(queue, day)) {
+    pub(super) fn day_counts(
+        &mut self,
+        queue: QueueKey,
+        day: Day,
+    ) -> Result<&mut DayCounts, StoreError> {
+        if !self.state.counts_by_day.contains_key(&(queue, day)) {
             let stored = match self.is_deleted(&key::totals(queue, day)) {
                 true => None,
-                false => self.without_lock(|kv| load::cell(kv, queue, day))?,
+                false => self.without_lock(|kv| load::day_counts(kv, queue, day))?,
             };
-            let cell = stored.unwrap_or_default();
-            self.state.cells.insert((queue, day), cell);
+            let of_day = stored.unwrap_or_default();
+            self.state.counts_by_day.insert((queue, day), of_day);
         }
-        Ok(self.state.cells.get_or_default((queue, day)))
+        Ok(self.state.counts_by_day.get_or_default((queue, day)))
     }
 
     /// Whether a key of the main key space was deleted since the last flush.
@@ -96,9 +100,10 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         let range = (queue, Day(i32::MIN))..=(queue, Day(i32::MAX));
         // Read memory before the scan. In the other order, a flush in between could move counts
         // from memory to the key-value store, and neither read would find them.
-        let cells = self.state.cells.range(range);
-        let mut days: BTreeSet<Day> = cells.map(|((_, day), _)| *day).collect();
-        let written = self.without_lock(|kv| load::cells(kv, &[key::totals_of_queue(queue)]))?;
+        let counts_by_day = self.state.counts_by_day.range(range);
+        let mut days: BTreeSet<Day> = counts_by_day.map(|((_, day), _)| *day).collect();
+        let written =
+            self.without_lock(|kv| load::counts_by_day(kv, &[key::totals_of_queue(queue)]))?;
         days.extend(written.into_keys().map(|(_, day)| day));
         Ok(days.into_iter().collect())
     }

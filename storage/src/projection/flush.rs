@@ -38,7 +38,7 @@ struct FlushBatch {
     projected: ProjectionPosition,
     blocks: Vec<ChangedBlock>,
     heads: Vec<(QueueKey, QueueHead)>,
-    cells: Vec<((QueueKey, Day), DayCounts)>,
+    counts_by_day: Vec<((QueueKey, Day), DayCounts)>,
     chunks: Vec<IdIndexEntry>,
     search: SearchChanges,
     feed: Arc<PendingFeeds>,
@@ -76,15 +76,15 @@ impl FlushBatch {
                 head.dirty = false;
                 (*key, head.clone())
             });
-        let cells = state
-            .cells
+        let counts_by_day = state
+            .counts_by_day
             .unordered_mut()
-            .filter(|(_, cell)| cell.dirty)
-            .map(|(key, cell)| {
-                cell.dirty = false;
-                (*key, cell.clone())
+            .filter(|(_, of_day)| of_day.dirty)
+            .map(|(key, of_day)| {
+                of_day.dirty = false;
+                (*key, of_day.clone())
             });
-        let (heads, cells) = (heads.collect(), cells.collect());
+        let (heads, counts_by_day) = (heads.collect(), counts_by_day.collect());
         // Start with room for as many chunks, so that the list is not copied under the lock.
         let room = Vec::with_capacity(state.fresh_chunks.len().next_power_of_two());
         let chunks = std::mem::replace(&mut state.fresh_chunks, room);
@@ -97,7 +97,7 @@ impl FlushBatch {
             },
             blocks,
             heads,
-            cells,
+            counts_by_day,
             chunks,
             search: SearchChanges {
                 entries: state.search.freeze(),
@@ -109,14 +109,14 @@ impl FlushBatch {
         }
     }
 
-    /// Encodes the changes. Calls `rest` after each step. Releases each block as soon as possible,
+    /// Encodes the changes. Calls `pause` after each step. Releases each block as soon as possible,
     /// because the next change of a shared block has to copy it.
     fn writes<K: Kv>(
         &mut self,
         kv: &K,
         newest: &mut NewestEntries,
         roots: &Roots,
-        rest: &dyn Fn(),
+        pause: &dyn Fn(),
     ) -> Result<Vec<KvWrite>, StoreError> {
         let main = |key, value| KvWrite {
             space: KvSpace::Main,
@@ -129,7 +129,7 @@ impl FlushBatch {
             .iter()
             .filter(|chunk| key::period_of(chunk.first) >= retired);
         let mut writes = id_index::writes(kv, newest, chunks.copied().collect())?;
-        rest();
+        pause();
         // These changes come first. They may delete a queue head or a count that was created again
         // later, under the same key.
         writes.extend(
@@ -153,10 +153,10 @@ impl FlushBatch {
                 write(key::block_index(block.key), block.encode_index());
             }
             if number.is_multiple_of(BLOCKS_PER_STEP) {
-                rest();
+                pause();
             }
         }
-        writes.extend(self.search.writes(kv, roots, self.projected, rest)?);
+        writes.extend(self.search.writes(kv, roots, self.projected, pause)?);
         for (queue, head) in &self.heads {
             writes.push(main(key::head(*queue), Some(head.encode())));
             // Store a second copy of each head with unsettled messages, so that a start can load
@@ -164,8 +164,8 @@ impl FlushBatch {
             let live = (head.unsettled() > 0).then(|| head.encode());
             writes.push(main(key::live(*queue), live));
         }
-        for ((queue, day), cell) in &self.cells {
-            writes.push(main(key::totals(*queue, *day), Some(cell.encode())));
+        for ((queue, day), of_day) in &self.counts_by_day {
+            writes.push(main(key::totals(*queue, *day), Some(of_day.encode())));
         }
         for (feed, changes) in self.feed.iter() {
             writes.extend(changes.writes(*feed));
@@ -187,12 +187,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     }
 
     /// Like [`flush`](Self::flush), but in small steps, so that commits and requests never wait
-    /// long for the disk or a processor. Calls `rest` after each step to pause.
+    /// long for the disk or a processor. Calls `pause` after each step.
     ///
     /// # Errors
     /// See [`flush`](Self::flush).
-    pub(crate) fn flush_in_steps(&self, rest: &dyn Fn()) -> Result<u64, StoreError> {
-        self.write_out(&mut self.flushes.lock(), Some(rest))
+    pub(crate) fn flush_in_steps(&self, pause: &dyn Fn()) -> Result<u64, StoreError> {
+        self.write_out(&mut self.flushes.lock(), Some(pause))
     }
 
     /// Waits for a running flush, then flushes the remaining changes, if there are any.
@@ -210,7 +210,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     fn write_out(
         &self,
         newest: &mut NewestEntries,
-        rest: Option<&dyn Fn()>,
+        pause: Option<&dyn Fn()>,
     ) -> Result<u64, StoreError> {
         let nothing_half_applied = self.is_consistent.lock();
         if !*nothing_half_applied {
@@ -225,10 +225,10 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         }
         let mut flush = FlushBatch::begin(&mut state);
         drop((state, nothing_half_applied));
-        match rest {
-            Some(rest) => {
-                let writes = flush.writes(&self.kv, newest, &self.search_roots, rest)?;
-                self.kv.commit_in_steps(writes, rest)?;
+        match pause {
+            Some(pause) => {
+                let writes = flush.writes(&self.kv, newest, &self.search_roots, pause)?;
+                self.kv.commit_in_steps(writes, pause)?;
             }
             None => {
                 let writes = flush.writes(&self.kv, newest, &self.search_roots, &|| {})?;
@@ -398,8 +398,8 @@ mod tests {
         let record = acked(&[chunks[0].first, chunks[1].first]);
         let page = apply_with_pause(&projection, 4, record, || read(None));
         // Continue after the last position that was read, as a webhook does.
-        let rest = read(page.next.max(Some(page.upto)));
+        let later = read(page.next.max(Some(page.upto)));
 
-        assert_eq!((page.changes.len(), rest.changes.len()), (2, 1));
+        assert_eq!((page.changes.len(), later.changes.len()), (2, 1));
     }
 }

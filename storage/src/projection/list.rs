@@ -269,7 +269,9 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     ) -> Result<BTreeMap<QueueKey, QueueHead>, StoreError> {
         let cached: Vec<(QueueKey, QueueHead)> = {
             let state = self.state.read();
-            let heads = instances.iter().flat_map(|it| state.queues_of(*it));
+            let heads = instances
+                .iter()
+                .flat_map(|instance| state.queues_of(*instance));
             heads.map(|(key, head)| (key, head.clone())).collect()
         };
         let mut heads = load::heads(&self.kv, instances)?;
@@ -286,8 +288,8 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let mut kept = FxHashSet::default();
         for group in queues.chunks(READ_TOGETHER) {
             let spans = Vec::from_iter(group.iter().map(|(queue, _)| [*queue; 2]));
-            let cells = self.cells(&spans)?.into_iter();
-            let matching = cells.filter(|(_, cell)| cell.counts[status as usize] > 0);
+            let counts_by_day = self.counts_by_day(&spans)?.into_iter();
+            let matching = counts_by_day.filter(|(_, of_day)| of_day.counts[status as usize] > 0);
             kept.extend(matching.map(|((queue, _), _)| queue));
         }
         queues.retain(|(queue, _)| kept.contains(queue));

@@ -22,7 +22,7 @@ use crate::{Cursor, FeedStream, StoreError};
 
 pub(crate) fn corrupt(what: &'static str) -> StoreError {
     StoreError::Corrupt {
-        what,
+        what: what.into(),
         detail: "invalid key".to_owned(),
     }
 }
@@ -107,7 +107,7 @@ pub(crate) fn heads<K: Kv>(
     Ok(heads.into_iter().collect())
 }
 
-pub(crate) fn cell<K: Kv>(
+pub(crate) fn day_counts<K: Kv>(
     kv: &K,
     queue: QueueKey,
     day: Day,
@@ -117,15 +117,15 @@ pub(crate) fn cell<K: Kv>(
         .transpose()
 }
 
-pub(crate) fn cells<K: Kv>(
+pub(crate) fn counts_by_day<K: Kv>(
     kv: &K,
     ranges: &[KeyRange],
 ) -> Result<BTreeMap<(QueueKey, Day), DayCounts>, StoreError> {
-    let cells = collect(kv, ranges, |key, value| {
+    let counts_by_day = collect(kv, ranges, |key, value| {
         let name = key::read_totals(key).ok_or_else(|| corrupt("totals"))?;
         Ok((name, DayCounts::decode(value)?))
     })?;
-    Ok(cells.into_iter().collect())
+    Ok(counts_by_day.into_iter().collect())
 }
 
 /// Position of a projection in the log.

@@ -87,7 +87,7 @@ pub(crate) struct ProjectionState {
     pub(crate) dirty_blocks: Vec<BlockKey>,
     /// All heads with unsettled messages, and some idle ones.
     pub(crate) heads: IndexedMap<QueueKey, QueueHead>,
-    pub(crate) cells: IndexedMap<(QueueKey, Day), DayCounts>,
+    pub(crate) counts_by_day: IndexedMap<(QueueKey, Day), DayCounts>,
     /// Pending mass cancels, oldest first.
     pub(crate) pending_cancels: FxHashMap<InstanceId, Vec<PendingCancel>>,
     /// Chunks that are missing in the stored id index.
@@ -206,8 +206,8 @@ impl ProjectionState {
         if self.heads.len() > budgets.idle_heads {
             self.heads.retain(|head| head.dirty || head.unsettled() > 0);
         }
-        if self.cells.len() > budgets.idle_heads {
-            self.cells.retain(|cell| cell.dirty);
+        if self.counts_by_day.len() > budgets.idle_heads {
+            self.counts_by_day.retain(|of_day| of_day.dirty);
         }
     }
 
@@ -411,13 +411,13 @@ mod tests {
         accept(8..9);
 
         let during = Cell::new(None);
-        let rest = || {
+        let pause = || {
             if during.get().is_none() {
                 accept(9..20);
                 during.set(Some((cached(0..7), cached(7..20))));
             }
         };
-        projection.flush_in_steps(&rest).unwrap();
+        projection.flush_in_steps(&pause).unwrap();
 
         assert_eq!(during.get(), Some((0, 13)));
     }

@@ -250,12 +250,12 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                         continue;
                     };
                     let slots = block.slots.iter().filter(|slot| Some(slot.last()) > after);
-                    unread.extend(slots.map(|it| {
+                    unread.extend(slots.map(|slot| {
                         (
-                            it.first,
+                            slot.first,
                             Unread::Chunk {
-                                lsn: it.lsn,
-                                len: it.len,
+                                lsn: slot.lsn,
+                                len: slot.len,
                             },
                         )
                     }));
@@ -267,7 +267,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                         .messages
                         .iter()
                         .enumerate()
-                        .map(|(at, it)| (chunk.id(at), it.recipient.clone()));
+                        .map(|(at, message)| (chunk.id(at), message.recipient.clone()));
                     recipients.extend(all.filter(|(id, _)| Some(*id) > after));
                 }
             }

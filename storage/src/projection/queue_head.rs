@@ -141,10 +141,10 @@ impl DayCounts {
             put_result(&mut out, result);
             varint::put(&mut out, count);
         }
-        for one in self.failures.iter() {
-            put_failure(&mut out, one.failure);
-            varint::put(&mut out, one.count);
-            varint::put(&mut out, one.example.get());
+        for failed in self.failures.iter() {
+            put_failure(&mut out, failed.failure);
+            varint::put(&mut out, failed.count);
+            varint::put(&mut out, failed.example.get());
         }
         out
     }
@@ -154,24 +154,25 @@ impl DayCounts {
         if reader.byte()? != VERSION {
             return Err(reader.fault("unknown version"));
         }
-        let mut cell = Self::default();
-        for count in &mut cell.counts {
+        let mut of_day = Self::default();
+        for count in &mut of_day.counts {
             *count = reader.number()?;
         }
         if !reader.is_empty() {
-            cell.held_back = reader.number()?;
+            of_day.held_back = reader.number()?;
         }
         while reader.skip(RESULT) {
-            cell.results
+            of_day
+                .results
                 .add(read_result(&mut reader)?, reader.number()?);
         }
         while !reader.is_empty() {
-            cell.failures.add(FailureCount {
+            of_day.failures.add(FailureCount {
                 failure: read_failure(&mut reader)?,
                 count: reader.number()?,
                 example: read_message(&mut reader)?,
             });
         }
-        Ok(cell)
+        Ok(of_day)
     }
 }

@@ -173,7 +173,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
     fn retire_totals(&mut self, first: Day) -> Result<(), StoreError> {
         let mut old: Vec<(QueueKey, Day)> = self
             .state
-            .cells
+            .counts_by_day
             .keys()
             .copied()
             .filter(|(_, day)| *day < first)
@@ -193,7 +193,7 @@ impl<K: Kv, C: ChunkSource> Applier<'_, K, C> {
         })?;
         old.extend(cold);
         for (queue, day) in old {
-            self.state.cells.remove(&(queue, day));
+            self.state.counts_by_day.remove(&(queue, day));
             self.state.overlay.put(key::totals(queue, day), None);
         }
         Ok(())

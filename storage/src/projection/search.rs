@@ -44,19 +44,19 @@ pub(super) struct SearchChanges {
 }
 
 impl SearchChanges {
-    /// Encodes the changes of a flush, without those of deleted periods. Calls `rest` after each
+    /// Encodes the changes of a flush, without those of deleted periods. Calls `pause` after each
     /// step.
     pub(super) fn writes<K: Kv>(
         &self,
         kv: &K,
         roots: &Roots,
         projected: ProjectionPosition,
-        rest: &dyn Fn(),
+        pause: &dyn Fn(),
     ) -> Result<Vec<KvWrite>, StoreError> {
         let mut periods: BTreeMap<u32, Vec<entry::Entry>> = BTreeMap::new();
         let period_of = |entry: &entry::Entry| key::period_of(entry.id);
         for page in &self.entries {
-            for run in page.chunk_by(|one, next| period_of(one) == period_of(next)) {
+            for run in page.chunk_by(|entry, next| period_of(entry) == period_of(next)) {
                 periods.entry(period_of(&run[0])).or_default().extend(run);
             }
         }
@@ -65,7 +65,7 @@ impl SearchChanges {
         let mut writes = Vec::new();
         for (period, entries) in periods.split_off(&projected.retired) {
             let root = roots.get(&period).copied();
-            let (root, added) = tree::add(kv, period, root, entries, rest)?;
+            let (root, added) = tree::add(kv, period, root, entries, pause)?;
             roots.insert(period, root);
             writes.extend(added);
         }
@@ -87,7 +87,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let Some(account) = self.account_of(instances)? else {
             return Ok(None);
         };
-        let shards: FxHashSet<Shard> = instances.iter().map(|one| one.shard()).collect();
+        let shards: FxHashSet<Shard> = instances.iter().map(|instance| instance.shard()).collect();
         let hash = term.hash(account);
         // Read memory before the tree. In the other order, a flush in between could move entries
         // from memory to the tree, and neither read would find them.
@@ -101,7 +101,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let pending: Vec<MessageId> = pending.map(|entry| entry.id).collect();
         let wanted = key::period_of(page.oldest_id())..=key::period_of(before);
         let mut blocks = FxHashMap::default();
-        for period in periods.into_iter().filter(|one| wanted.contains(one)) {
+        for period in periods.into_iter().filter(|period| wanted.contains(period)) {
             if backfill.is_some_and(|backfill| period <= backfill.period) {
                 return Ok(Some(before.min(key::period_end(period))));
             }

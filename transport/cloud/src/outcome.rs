@@ -169,8 +169,9 @@ impl Outcome {
         if reply.status.is_success()
             && let Some(accepted) = answer.messages.iter().flatten().next()
         {
-            particulars.id = accepted.and_then(|it| it.id.boxed());
-            let is_held = |it: &Accepted<'_>| HELD_BACK.contains(&it.message_status.text());
+            particulars.id = accepted.and_then(|accepted| accepted.id.boxed());
+            let is_held =
+                |accepted: &Accepted<'_>| HELD_BACK.contains(&accepted.message_status.text());
             particulars.is_held_back = accepted.0.as_ref().is_some_and(is_held);
             return Self::Acked;
         }

@@ -82,7 +82,7 @@ mod tests {
         timeline.push(ms(10), scheduled(1));
         timeline.push(Mono::from_nanos(10_000_001), scheduled(2));
 
-        let eras = |due: Vec<ScheduledEvent>| due.iter().map(|one| one.era).collect::<Vec<_>>();
+        let eras = |due: Vec<ScheduledEvent>| due.iter().map(|event| event.era).collect::<Vec<_>>();
         assert_eq!(timeline.next_due(), Some(ms(10)));
         assert_eq!(eras(timeline.due(Mono::from_nanos(9_999_999))), [0_u32; 0]);
         assert_eq!(eras(timeline.due(ms(10))), [1]);

@@ -71,9 +71,12 @@ async fn show_typing(
 fn failed(error: impl Error + 'static) -> CallError {
     error
         .server_rejection()
-        .map_or(CallError::Offline, |it| CallError::Refused {
-            code: it.code.into(),
-            message: format!("WhatsApp refused the request: {} {}", it.code, it.text),
+        .map_or(CallError::Offline, |rejection| CallError::Refused {
+            code: rejection.code.into(),
+            message: format!(
+                "WhatsApp refused the request: {} {}",
+                rejection.code, rejection.text
+            ),
         })
 }
 

@@ -177,7 +177,7 @@ async fn build(builder: ClientBuilder, backend: Arc<dyn Backend>) -> Result<Arc<
 async fn run(client: Arc<Client>, scope: Arc<Scope>) {
     let _stanzas = client.acquire_raw_node_forwarding();
     Box::pin(client.run()).await;
-    let reason = if scope.logged_in.is_cancelled() {
+    let reason = if scope.has_logged_in() {
         "The connection to WhatsApp was lost."
     } else {
         "The handshake with WhatsApp failed: it was cut off, or the server's certificate is wrong."

@@ -30,7 +30,10 @@ const MAX_LENGTH: usize = 20;
 pub(crate) fn check(settings: &TransportSettings) -> Vec<FieldFault> {
     let mut faults = Vec::new();
     for field in [PER_MINUTE, PER_DAY] {
-        if settings.get(field).is_some_and(|it| count(it).is_none()) {
+        if settings
+            .get(field)
+            .is_some_and(|value| count(value).is_none())
+        {
             let message = format!("must be a whole number from 1 to {}.", Budget::MAX);
             faults.push(FieldFault { field, message });
         }
@@ -59,7 +62,7 @@ pub(crate) fn receives_groups(settings: &TransportSettings) -> bool {
 fn count(text: &str) -> Option<u32> {
     text.parse()
         .ok()
-        .filter(|it| (1..=Budget::MAX).contains(it))
+        .filter(|count| (1..=Budget::MAX).contains(count))
 }
 
 const fn field(name: &'static str, about: &'static str) -> Field {
@@ -82,7 +85,7 @@ mod tests {
             .with(PER_MINUTE, "0")
             .with(PER_DAY, "100001")
             .with(RECEIVE_GROUPS, "yes");
-        let named: Vec<_> = check(&settings).iter().map(|it| it.field).collect();
+        let named: Vec<_> = check(&settings).iter().map(|fault| fault.field).collect();
         assert_eq!(named, [PER_MINUTE, PER_DAY, RECEIVE_GROUPS]);
     }
 

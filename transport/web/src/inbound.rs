@@ -94,9 +94,12 @@ impl Inbox {
         loop {
             let people = self.store.unreported_links(LINKS_PER_REPORT).await?;
             if !people.is_empty() {
-                let others = people.iter().filter(|it| *it != own).map(Person::sender);
+                let others = people
+                    .iter()
+                    .filter(|person| *person != own)
+                    .map(Person::sender);
                 let events: Vec<_> = others
-                    .filter(|it| it.phone.is_some() && it.user.is_some())
+                    .filter(|sender| sender.phone.is_some() && sender.user.is_some())
                     .map(TransportEvent::Linked)
                     .collect();
                 self.store_events(&events).await?;

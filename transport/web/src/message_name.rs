@@ -58,7 +58,7 @@ impl fmt::Display for MessageName {
         write!(f, "{}:{}{end}", self.id, self.author.user)?;
         self.group
             .iter()
-            .try_for_each(|it| write!(f, ":{}", it.user))
+            .try_for_each(|jid| write!(f, ":{}", jid.user))
     }
 }
 
@@ -67,7 +67,10 @@ pub(crate) fn hex(bytes: &[u8]) -> String {
 }
 
 pub(crate) fn is_plain_id(id: &str) -> bool {
-    (1..=MAX_ID).contains(&id.len()) && id.bytes().all(|it| it.is_ascii_graphic() && it != b':')
+    (1..=MAX_ID).contains(&id.len())
+        && id
+            .bytes()
+            .all(|byte| byte.is_ascii_graphic() && byte != b':')
 }
 
 #[cfg(test)]

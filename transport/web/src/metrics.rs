@@ -64,6 +64,6 @@ pub(crate) fn client_version(age: Duration, is_expiring: bool) {
 }
 
 pub(crate) fn refusal(code: u32) {
-    let known = CODES.into_iter().find(|it| it.parse() == Ok(code));
+    let known = CODES.into_iter().find(|known| known.parse() == Ok(code));
     counter!(REFUSALS, "code" => known.unwrap_or(OTHER_CODE)).increment(1);
 }

@@ -63,7 +63,7 @@ impl Network {
         let stand_in = url
             .map(|url| loopback(url).ok_or(WebConfigError::Url))
             .transpose()?;
-        let allowed = stand_in.and_then(|it| it.ip().to_string().parse().ok());
+        let allowed = stand_in.and_then(|address| address.ip().to_string().parse().ok());
         let config = EgressConfig {
             allow_networks: allowed.into_iter().collect(),
             ..EgressConfig::default()
@@ -139,7 +139,10 @@ impl Network {
             return Ok(url.parse()?);
         };
         let uri: Uri = url.parse()?;
-        let query = uri.query().map(|it| format!("?{it}")).unwrap_or_default();
+        let query = uri
+            .query()
+            .map(|query| format!("?{query}"))
+            .unwrap_or_default();
         Ok(format!("http://{address}{}{query}", uri.path()).parse()?)
     }
 }

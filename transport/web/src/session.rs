@@ -87,7 +87,7 @@ impl Session {
     /// `None` unless the session is online.
     pub(crate) fn connection(&self) -> Option<Arc<Connection>> {
         let connection = self.online.lock().upgrade();
-        connection.filter(|it| !it.scope.ended.is_cancelled())
+        connection.filter(|connection| !connection.scope.ended.is_cancelled())
     }
 
     pub(crate) fn now(&self) -> Timestamp {

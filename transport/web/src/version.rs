@@ -148,7 +148,7 @@ impl Versions {
                     tracing::warn!(%error, "cannot fetch the version of WhatsApp Web");
                 }
                 self.state
-                    .send_modify(|it| it.last_fetch = Some((now, fetched.is_ok())));
+                    .send_modify(|state| state.last_fetch = Some((now, fetched.is_ok())));
             }
             timeout(CHECK_INTERVAL, changes.changed()).await.ok();
         }

@@ -107,7 +107,7 @@ fn fill(
             parameters,
             replaces_line_breaks,
         } => {
-            let texts = texts.map(|text| text.map(|it| spaced(it, *replaces_line_breaks)));
+            let texts = texts.map(|text| text.map(|text| spaced(text, *replaces_line_breaks)));
             (
                 name,
                 language,
@@ -120,7 +120,7 @@ fn fill(
             pattern,
             replaces_line_breaks,
         } => {
-            let texts = texts.map(|text| text.map(|it| spaced(it, *replaces_line_breaks)));
+            let texts = texts.map(|text| text.map(|text| spaced(text, *replaces_line_breaks)));
             (name, language, fill_components(pattern, texts)?)
         }
     };

@@ -71,8 +71,9 @@ impl Directory {
                     message,
                 });
             }
-            let at = groups
-                .binary_search_by_key(&named.name.to_lowercase(), |it| it.name.to_lowercase());
+            let at = groups.binary_search_by_key(&named.name.to_lowercase(), |group| {
+                group.name.to_lowercase()
+            });
             groups.insert(
                 at.err().ok_or_else(|| DirectoryError::taken("name"))?,
                 named.clone(),
@@ -122,7 +123,7 @@ impl GroupMembers<'_> {
         while members.len() < limit
             && let Some(contact) = self.all.next().await?
         {
-            members.extend(Some(contact).filter(|it| it.group_id == Some(self.group)));
+            members.extend(Some(contact).filter(|contact| contact.group_id == Some(self.group)));
         }
         Ok(members)
     }

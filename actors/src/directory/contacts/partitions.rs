@@ -99,8 +99,10 @@ impl<'a> NewestFirst<'a> {
     }
 
     pub(super) async fn next(&mut self) -> Result<Option<Contact>, StoreError> {
-        self.partitions.retain(|one| !one.read_ahead.is_empty());
-        let next_id = |one: &&mut Partition| one.read_ahead.front().map(|contact| contact.id);
+        self.partitions
+            .retain(|partition| !partition.read_ahead.is_empty());
+        let next_id =
+            |partition: &&mut Partition| partition.read_ahead.front().map(|contact| contact.id);
         let Some(newest) = self.partitions.iter_mut().max_by_key(next_id) else {
             return Ok(None);
         };

@@ -77,8 +77,7 @@ impl Directory {
     /// Returns the key with this text, if it is valid now and from this address.
     ///
     /// # Errors
-    /// `AddressNotAllowed` if only the address is wrong, `Invalid` if the key is not valid, or an
-    /// error of the store.
+    /// `AddressNotAllowed` if only the address is wrong, `Invalid` if the key is not valid.
     pub async fn authenticate(
         &self,
         text: &str,

@@ -80,7 +80,7 @@ mod tests {
 
     fn corrupt() -> StoreError {
         StoreError::Corrupt {
-            what: "log",
+            what: "log".into(),
             detail: "a record".to_owned(),
         }
     }

@@ -44,7 +44,9 @@ impl InstanceState {
             // the future if the clock of the accepting node is ahead of this one.
             let due = message.message().send_at.unwrap_or(now);
             // A hold delays its messages itself, and may have ended since it refused this one.
-            let is_held = state.failure.is_some_and(|it| it.reason.is_of_hold());
+            let is_held = state
+                .failure
+                .is_some_and(|failure| failure.reason.is_of_hold());
             let not_before = state.next_at.filter(|_| !is_held).unwrap_or(now).max(due);
             self.enqueue_at(message, state, not_before, now);
         }

@@ -114,7 +114,7 @@ impl InFlightMessages {
 
     /// Removes the time limits of messages that the transport did not accept.
     pub(super) fn forget_timeouts(&mut self, refused: &FxHashSet<MessageId>) {
-        self.order.retain(|one| !refused.contains(&one.id));
+        self.order.retain(|flight| !refused.contains(&flight.id));
         self.skip_answered();
     }
 

@@ -13,13 +13,13 @@ use crate::instance::actor::outbox::PreparedMessage;
 use crate::opt_outs::SuppressionSet;
 
 #[derive(Debug)]
-pub(super) struct OptOuts {
+pub(super) struct OptOutCheck {
     /// `None` until the opt-outs are known. Nothing is sent before that.
     set: Option<Arc<SuppressionSet>>,
     moved: MovedToMarketing,
 }
 
-impl OptOuts {
+impl OptOutCheck {
     pub(super) const fn new(moved: MovedToMarketing) -> Self {
         Self { set: None, moved }
     }

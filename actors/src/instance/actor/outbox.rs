@@ -384,7 +384,10 @@ impl Outbox {
         }
         let expired = self.remove_prepared(|prepared| prepared.ready.expires_at <= now);
         if expired.is_none() {
-            let expiries = self.prepared.iter().map(|one| one.ready.expires_at);
+            let expiries = self
+                .prepared
+                .iter()
+                .map(|prepared| prepared.ready.expires_at);
             self.expires_at = expiries.min();
         }
         expired

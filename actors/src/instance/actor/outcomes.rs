@@ -22,7 +22,12 @@ impl InstanceState {
         if let Some(took) = took {
             self.me.context.node.metrics.waits.acked(took);
         }
-        if took.is_some() || self.window.get(id).is_some_and(|it| it.item.undecided) {
+        if took.is_some()
+            || self
+                .window
+                .get(id)
+                .is_some_and(|entry| entry.item.undecided)
+        {
             self.on_answer();
         }
         self.on_outcome_reported(id, at, event);
@@ -125,7 +130,7 @@ impl InstanceState {
         // at once.
         let lock = self.holds.saved().of_first_contacts(now);
         let is_locked =
-            self.session.budget().is_some() && lock.is_some_and(|it| it.failure == failure);
+            self.session.budget().is_some() && lock.is_some_and(|hold| hold.failure == failure);
         if is_locked {
             prepared.ready.item.window = ReplyWindow::Closed;
         }

@@ -124,7 +124,7 @@ impl PartStatus {
     pub(super) fn apply(&mut self, state: PartState) -> PartChange {
         let is_news = self
             .state()
-            .is_none_or(|it| it.revision <= state.revision && *it != state);
+            .is_none_or(|known| known.revision <= state.revision && *known != state);
         let state = match &mut self.state {
             Some(known) if !is_news => known,
             unknown => unknown.insert(state),

@@ -59,7 +59,7 @@ impl InstanceState {
                     .on_part_read(batch, &zones, self.cancelled.purged());
                 self.update_part(batch, Some(part), None);
                 // A zone that was forgotten may have been open then.
-                for queue in zones.iter().map(|it| Queue::Zone(batch, it.zone)) {
+                for queue in zones.iter().map(|counts| Queue::Zone(batch, counts.zone)) {
                     self.window.set_paused(queue, self.inbox.is_held(queue));
                 }
             }

@@ -154,7 +154,10 @@ impl InstanceState {
         now: Timestamp,
     ) -> Option<WindowEntry<QueuedMessage>> {
         ready.item.is_delayed = false;
-        let held_until = self.holds.of(&ready.item.message, now).map(|it| it.until);
+        let held_until = self
+            .holds
+            .of(&ready.item.message, now)
+            .map(|hold| hold.until);
         let admission = held_until.map_or_else(|| self.admit(&mut ready, now), Admission::Full);
         let delayed = match admission {
             Admission::Granted => return Some(ready),

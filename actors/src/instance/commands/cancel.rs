@@ -12,7 +12,7 @@ use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 const NOT_CONFIRMED: EngineError =
-    EngineError::Unavailable("the owner of the instance did not respond in time");
+    EngineError::unavailable("the owner of the instance did not respond in time");
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum CancelError {

@@ -89,7 +89,7 @@ impl Instances {
         self.node.clocks.ensure_available(guard.shard(), 1).await?;
         match call_actor(guard, InstanceMsg::Purge).await {
             Some(result) => Ok(result?),
-            None => Err(EngineError::Unavailable("the instance does not respond")),
+            None => Err(EngineError::unavailable("the instance does not respond")),
         }
     }
 }

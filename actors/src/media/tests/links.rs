@@ -101,7 +101,7 @@ async fn five_redirects_are_followed() {
 
         let stored = download(&fixture, &link).await;
 
-        assert_eq!(stored.ok().map(|it| it.file.size), size);
+        assert_eq!(stored.ok().map(|stored| stored.file.size), size);
     }
 }
 

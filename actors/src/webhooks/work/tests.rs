@@ -34,7 +34,9 @@ async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
     };
     let (record, _) = engine.webhooks().create(account, new).await.unwrap();
     let endpoints = &engine.webhooks().0;
-    let actor = endpoints.actors.read(record.id, |it| it.actor.clone());
+    let actor = endpoints
+        .actors
+        .read(record.id, |running| running.actor.clone());
     let context = Arc::clone(&endpoints.context);
     EndpointWork {
         ports: context.ports.get().unwrap().clone(),

@@ -65,7 +65,7 @@ async fn ordinary_losses_and_some_failures_pause_nothing() {
     let counts: Vec<_> = view
         .failures
         .iter()
-        .map(|it| (it.failure.code, it.count))
+        .map(|counted| (counted.failure.code, counted.count))
         .collect();
     assert_eq!(counts, [(26, 400), (PERSON_LIMITED, 400), (16, 350)]);
 }
@@ -78,7 +78,12 @@ async fn paused_by(auto_pause: AutoPause, code: u32) -> Option<PauseRule> {
     let id = world.start_batch(new, 1_000).await;
     let failure = |n: usize| n.is_multiple_of(3).then_some((Reason::NotAllowed, code));
     world.fail_late(10, failure).await;
-    world.batch(id).await.record.pause_cause.map(|it| it.rule)
+    world
+        .batch(id)
+        .await
+        .record
+        .pause_cause
+        .map(|cause| cause.rule)
 }
 
 #[tokio::test(start_paused = true)]
@@ -114,7 +119,14 @@ async fn opt_outs_pause_a_batch_from_the_tenth_on() {
         let stops = people.map(|n| written(&nth_person(n), "STOP", world.clock.now()));
         report(&world.engine, &world.instance, stops).await.unwrap();
         seconds(2).await;
-        rules.push(world.batch(id).await.record.pause_cause.map(|it| it.rule));
+        rules.push(
+            world
+                .batch(id)
+                .await
+                .record
+                .pause_cause
+                .map(|cause| cause.rule),
+        );
     }
 
     assert_eq!(rules, [None, Some(PauseRule::OptOuts)]);

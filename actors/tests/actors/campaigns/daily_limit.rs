@@ -91,14 +91,18 @@ async fn limit_holds_only_messages_that_add_a_person() {
 #[tokio::test(start_paused = true)]
 async fn share_of_the_limit_is_left_to_single_messages() {
     let mut world = limited_to_250().await;
-    world.change(|it| it.pace.singles_percent = 10).await;
+    world
+        .change(|instance| instance.pace.singles_percent = 10)
+        .await;
 
     world.start_batch(world.offer_batch(), 300).await;
     seconds(10).await;
 
     assert_eq!(world.whatsapp.frames().len(), 225);
     assert!(gets_code(&world, "+966522222222").await);
-    world.change(|it| it.pace.singles_percent = 0).await;
+    world
+        .change(|instance| instance.pace.singles_percent = 0)
+        .await;
     seconds(2).await;
     assert_eq!(world.whatsapp.frames().len(), 250);
 }

@@ -34,7 +34,7 @@ async fn newer_batches_do_not_hide_one_that_paused_itself_or_runs() {
 
     let shown = batches.under_way(world.account, 5).await.unwrap();
 
-    let shown: Vec<_> = shown.iter().map(|it| it.id).collect();
+    let shown: Vec<_> = shown.iter().map(|batch| batch.id).collect();
     assert_eq!(
         shown,
         [stopped, running, paused, scheduled[39], scheduled[38]]

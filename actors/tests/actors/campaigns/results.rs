@@ -53,12 +53,12 @@ async fn reply_counts_for_the_quoted_row_or_the_latest() {
     for (id, expected) in [(first, [2, 0]), (second, [1, 1])] {
         let results = world.batch(id).await.results;
         assert_eq!(
-            [MessageResult::Replied, MessageResult::OptedOut].map(|it| results.of(it)),
+            [MessageResult::Replied, MessageResult::OptedOut].map(|result| results.of(result)),
             expected
         );
     }
     let (_, inbound) = inbound_page(&world.engine, &[&world.instance], 10).await;
-    let batches: Vec<_> = inbound.iter().rev().map(|it| it.batch).collect();
+    let batches: Vec<_> = inbound.iter().rev().map(|record| record.batch).collect();
     assert_eq!(
         batches,
         [

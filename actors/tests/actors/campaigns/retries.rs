@@ -36,7 +36,7 @@ impl World {
         let frames = self.whatsapp.frames().split_off(before);
         frames
             .iter()
-            .map(|it| it.recipient.digits() % 100)
+            .map(|frame| frame.recipient.digits() % 100)
             .collect()
     }
 }

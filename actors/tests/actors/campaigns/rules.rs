@@ -78,7 +78,8 @@ impl World {
                 ..rows(0, 1).remove(0).unwrap()
             })
         };
-        let numbers = (0..each).flat_map(|n| prefixes.iter().map(move |it| format!("{it}{n:07}")));
+        let numbers =
+            (0..each).flat_map(|n| prefixes.iter().map(move |prefix| format!("{prefix}{n:07}")));
         for block in numbers.map(row).collect::<Vec<_>>().chunks(1_000) {
             upload.append_rows(block.to_vec()).await.unwrap();
         }
@@ -109,8 +110,10 @@ impl World {
             .whatsapp
             .frames()
             .into_iter()
-            .filter(|it| it.recipient.to_string().starts_with(prefix));
-        frames.map(|it| it.at.as_nanos() as f64 / 1e9).collect()
+            .filter(|frame| frame.recipient.to_string().starts_with(prefix));
+        frames
+            .map(|frame| frame.at.as_nanos() as f64 / 1e9)
+            .collect()
     }
 
     async fn rows_with(&self, id: BatchId, status: Status) -> u64 {
@@ -135,7 +138,7 @@ async fn closed_zone_blocks_no_other_and_opens_by_itself() {
     let waits: Vec<_> = view
         .waiting
         .iter()
-        .map(|it| (it.rows, it.wait.reason, it.wait.next_attempt_at))
+        .map(|zone| (zone.rows, zone.wait.reason, zone.wait.next_attempt_at))
         .collect();
     assert_eq!(waits, [(1_200, WaitReason::SendingHours, Some(opens_at))]);
     assert_eq!(view.eta, Some(opens_at + Duration::from_secs(15)));
@@ -248,7 +251,7 @@ async fn running_batch_gets_new_zones_and_knows_its_duplicates() {
     world.add_rows(id, &[SAO_PAULO, RIYADH, CAIRO], 601).await;
     seconds(10).await;
     assert_eq!(
-        [SAO_PAULO, RIYADH, CAIRO].map(|it| world.sent_to(it).len()),
+        [SAO_PAULO, RIYADH, CAIRO].map(|prefix| world.sent_to(prefix).len()),
         [0, 601, 601]
     );
     assert_eq!(world.batch(id).await.progress.duplicates, 1_200);

@@ -1,4 +1,4 @@
-//! Tests of the events other than statuses: wrong clocks, rows of version 0.2, and the outbox.
+//! Tests of the events other than statuses: wrong clocks, rows of version 0.2, and unsent events.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -127,5 +127,8 @@ async fn event_of_a_batch_outlives_the_node_that_wrote_it() {
     cluster.wait_until_balanced().await;
     let request = request(account, FeedCursor::default(), &[FeedType::Batch]);
     let again = cluster.engine(4).feed().read(request).await.unwrap();
-    assert_eq!(again.events, events, "the row of the outbox is deleted");
+    assert_eq!(
+        again.events, events,
+        "the row of the unsent event is deleted"
+    );
 }

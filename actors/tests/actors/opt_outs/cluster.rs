@@ -131,7 +131,7 @@ async fn link_that_is_stored_while_a_stop_travels_still_carries_it() {
     let all = cluster.instances(account, 20, per_second(1.0)).await;
     let elsewhere = all
         .iter()
-        .find(|one| cluster.owner(one) == nodes[1])
+        .find(|instance| cluster.owner(instance) == nodes[1])
         .unwrap();
     fixture.cut(nodes[1]);
     let stop = written(&person(None, Some("SA.1")), "STOP", cluster.clock.now());

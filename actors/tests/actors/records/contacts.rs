@@ -204,11 +204,11 @@ async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
         .contacts(account, &filter, Some(all[128].id), page)
         .await;
     assert_eq!(next.unwrap().items, all[129..132]);
-    for one in [&all[0], &all[149]] {
+    for contact in [&all[0], &all[149]] {
         assert_eq!(
-            directory.contact(account, one.id).await,
-            Ok(Some(one.clone()))
+            directory.contact(account, contact.id).await,
+            Ok(Some(contact.clone()))
         );
-        assert_eq!(directory.delete_contact(account, one.id).await, Ok(()));
+        assert_eq!(directory.delete_contact(account, contact.id).await, Ok(()));
     }
 }

@@ -173,7 +173,7 @@ impl Management for ChannelFiles {
         if let Some(error) = &inside.template_error {
             return Err(error.clone());
         }
-        let is_named = |it: &ChannelTemplate| name.is_none_or(|name| *it.name == *name);
+        let is_named = |template: &ChannelTemplate| name.is_none_or(|name| *template.name == *name);
         Ok(inside
             .template
             .clone()

@@ -31,7 +31,10 @@ pub(crate) fn nth_person(n: usize) -> Sender {
 
 /// Returns a text message whose id follows from its content.
 pub(crate) fn written(sender: &Sender, text: &str, at: Timestamp) -> InboundMessage {
-    let addresses: Vec<_> = sender.addresses().map(|one| one.to_string()).collect();
+    let addresses: Vec<_> = sender
+        .addresses()
+        .map(|address| address.to_string())
+        .collect();
     InboundMessage {
         channel_id: format!("{text} of {addresses:?} at {}", at.as_micros()).into(),
         sender: sender.clone(),
@@ -80,7 +83,7 @@ pub(crate) async fn inbound_page(
     let today = engine.clock().now().day();
     let query = InboundQuery {
         account: instances[0].account,
-        instances: &instances.iter().map(|one| one.id).collect(),
+        instances: &instances.iter().map(|instance| instance.id).collect(),
         first: Day(today.0 - 100),
         last: None,
         today,

@@ -130,7 +130,11 @@ impl WhatsApp {
 
     /// Returns the node that opened the last session of an instance.
     pub(crate) fn last_opened_by(&self, instance: InstanceId) -> Option<u64> {
-        self.inside.lock().sessions.get(&instance).map(|it| it.0)
+        self.inside
+            .lock()
+            .sessions
+            .get(&instance)
+            .map(|session| session.0)
     }
 
     /// Makes the transport panic when it gets a message to this recipient.
@@ -211,8 +215,17 @@ struct Session {
 
 impl Session {
     fn submit_now(&self, frames: Vec<Outbound>) -> Vec<Outbound> {
-        let mut records: Vec<_> = frames.iter().map(|it| self.whatsapp.frame(it)).collect();
-        let is_poison = |it: &Frame| self.whatsapp.inside.lock().poison.contains(&it.recipient);
+        let mut records: Vec<_> = frames
+            .iter()
+            .map(|frame| self.whatsapp.frame(frame))
+            .collect();
+        let is_poison = |frame: &Frame| {
+            self.whatsapp
+                .inside
+                .lock()
+                .poison
+                .contains(&frame.recipient)
+        };
         assert!(!records.iter().any(is_poison), "the transport crashes");
         let left = if self.whatsapp.inside.lock().is_gateway_down {
             let at = self.whatsapp.clock.now();

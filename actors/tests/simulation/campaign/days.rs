@@ -83,7 +83,7 @@ pub(crate) fn run(seed: u64) -> Result<u64, String> {
     for _ in 0..30 {
         let is_finished = campaign
             .view()
-            .is_some_and(|it| it.record.life.state == BatchState::Finished);
+            .is_some_and(|view| view.record.life.state == BatchState::Finished);
         if is_finished || campaign.change(BatchRules::default()) {
             break;
         }
@@ -111,7 +111,7 @@ impl Campaign {
                 .find(|(prefix, _)| recipient.starts_with(prefix))
                 .expect("a row has an area");
             let local = jiff::Timestamp::from_second(at.as_seconds())
-                .and_then(|it| it.in_tz(zone))
+                .and_then(|time| time.in_tz(zone))
                 .expect("the zone exists");
             if !allowed
                 .iter()

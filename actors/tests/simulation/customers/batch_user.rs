@@ -283,7 +283,8 @@ impl Client {
         let changed = batches.command(account, batch.id, command).await;
         drop(resuming);
         let number = batch.number;
-        let answer = changed.map(|it| (it.view.record.life.state, it.barrier.is_confirmed()));
+        let answer =
+            changed.map(|update| (update.view.record.life.state, update.barrier.is_confirmed()));
         self.trace(|| format!("batch {number}: {command:?}: {answer:?}"));
         if matches!(answer, Ok((_, false))) {
             self.oracle.reached.note(Rare::PartNotConfirmed);

@@ -52,7 +52,7 @@ pub(super) fn refs(post: &Post) -> Vec<String> {
     let refs = post
         .messages
         .iter()
-        .filter_map(|one| one.client_ref.as_deref());
+        .filter_map(|message| message.client_ref.as_deref());
     refs.map(str::to_owned).collect()
 }
 
@@ -127,7 +127,9 @@ impl Client {
     pub(super) async fn set_paused(&self, instance: &Instance, pause: bool) -> bool {
         let directory = self.engine.directory();
         let changed = directory
-            .update_instance(instance.account, instance.id, |it| it.paused = pause)
+            .update_instance(instance.account, instance.id, |changed| {
+                changed.paused = pause
+            })
             .await;
         let Ok(changed) = changed else {
             return false;

@@ -104,12 +104,12 @@ impl Customers {
         let unconfirmed = replies
             .iter()
             .enumerate()
-            .filter(|(_, one)| !one.is_confirmed);
+            .filter(|(_, reply)| !reply.is_confirmed);
         unconfirmed.for_each(|(index, _)| self.report(index, at));
     }
 
     pub(crate) fn all_replies_confirmed(&self) -> bool {
-        self.replies.lock().iter().all(|one| one.is_confirmed)
+        self.replies.lock().iter().all(|reply| reply.is_confirmed)
     }
 
     fn report(&self, index: usize, at: &Process) {

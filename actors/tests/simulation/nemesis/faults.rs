@@ -117,7 +117,7 @@ impl Nemesis {
             .nodes
             .keys()
             .copied()
-            .filter(|it| *it != node)
+            .filter(|other| *other != node)
             .collect();
         let mut ends: Vec<End> = others.into_iter().map(End::Node).collect();
         ends.push(End::WhatsApp);

@@ -87,7 +87,9 @@ impl MessageLog for NodeStore {
         shard: Shard,
         epoch: Option<Epoch>,
     ) -> Result<ShardOpened, StoreError> {
-        let epoch = epoch.ok_or(StoreError::Invalid("a shard is opened under an epoch"))?;
+        let epoch = epoch.ok_or(StoreError::Invalid(
+            "a shard is opened under an epoch".into(),
+        ))?;
         if let Ok(owned) = self.owned(shard) {
             if epoch <= owned.epoch {
                 return Err(StoreError::NotOpen(shard));
@@ -318,7 +320,9 @@ impl Store for NodeStore {
     }
 
     async fn backup(&self, _file: &Path) -> Result<(), StoreError> {
-        Err(StoreError::Invalid("a simulated store has no backup"))
+        Err(StoreError::Invalid(
+            "a simulated store has no backup".into(),
+        ))
     }
 
     async fn clock(&self) -> Result<Option<Timestamp>, StoreError> {

@@ -43,7 +43,7 @@ pub(super) fn compare(
         }
         let first = first_frames(&mine, frames);
         no_send_while_stopped(batch, &first).map_err(fault)?;
-        let is = |status| mine.values().any(|it| *it == status);
+        let is = |status| mine.values().any(|other| *other == status);
         let cancelled = batch.notes.lock().ended == Some(BatchState::Cancelled);
         if cancelled && is(Status::Sent) && is(Status::Cancelled) {
             world.reached.note(Rare::BatchCancelledHalfway);
@@ -148,7 +148,7 @@ fn same_rows(
     if let Some(row) = accepted.iter().find(|row| !rows.contains(*row)) {
         return Err(format!("row {row} was accepted and is lost"));
     }
-    let refused: Vec<u64> = refused.iter().map(|it| it.row).collect();
+    let refused: Vec<u64> = refused.iter().map(|refused| refused.row).collect();
     let known: Vec<u64> = refused
         .iter()
         .copied()

@@ -24,14 +24,18 @@ pub(super) fn compare(world: &mut World, customers: &Customers) -> Result<(), St
     let replies = customers.replies.lock().clone();
     let mut ids: Vec<_> = replies
         .iter()
-        .map(|one| one.message.channel_id.clone())
+        .map(|reply| reply.message.channel_id.clone())
         .collect();
     ids.sort_unstable();
     let stopped = (0..UNDECIDED).flat_map(|person| opted_out(&replies, person));
     let expected: Found = (ids, replies.len(), stopped.collect());
     let account = customers.account;
     for node in world.ready() {
-        let instances = customers.instances().iter().map(|one| one.id).collect();
+        let instances = customers
+            .instances()
+            .iter()
+            .map(|instance| instance.id)
+            .collect();
         let found = world.ask(node, TIMEOUT, |engine| read(engine, account, instances));
         if found.as_ref().and_then(Option::as_ref) != Some(&expected) {
             return Err(format!(
@@ -45,17 +49,17 @@ pub(super) fn compare(world: &mut World, customers: &Customers) -> Result<(), St
 
 /// Returns the addresses under which a person must be opted out.
 fn opted_out(replies: &[Written], person: u64) -> Vec<Address> {
-    let own = replies.iter().filter(|one| one.person == Some(person));
-    let messages: Vec<_> = own.map(|one| &one.message).collect();
+    let own = replies.iter().filter(|reply| reply.person == Some(person));
+    let messages: Vec<_> = own.map(|reply| &reply.message).collect();
     let last = |word: &str| {
         let with_word = messages
             .iter()
-            .filter(|one| one.text.as_deref() == Some(word));
-        with_word.map(|one| one.at).max()
+            .filter(|message| message.text.as_deref() == Some(word));
+        with_word.map(|message| message.at).max()
     };
     let is_stopped = last("STOP").is_some() && last("STOP") >= last("START");
     let mut known = undecided(person);
-    known.phone = messages.iter().find_map(|one| one.sender.phone);
+    known.phone = messages.iter().find_map(|message| message.sender.phone);
     known.addresses().filter(|_| is_stopped).collect()
 }
 

@@ -94,7 +94,7 @@ pub(crate) async fn find(
         parameters: &mut parameters,
         path_prefix: PATH_PREFIX,
     };
-    let file = header.choose(api, &slots, report);
+    let file = header.choose(&slots, report);
     match &chosen.components {
         Some(components) => check_components(slots, components, file.is_some(), report),
         None => check_parameters(&slots, &parameters, report),

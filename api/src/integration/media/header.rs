@@ -5,7 +5,6 @@ use zajil_model::channel_template::{FILE_NAME, HEADER, TemplateSlots};
 use zajil_model::message::MediaKind;
 
 use super::choice::{FileChoice, MediaChoice};
-use crate::state::ApiState;
 use crate::validate::ValidationReport;
 
 /// The fields of a request that can name the file.
@@ -23,7 +22,6 @@ impl HeaderFields<'_> {
     /// parameters that it has used. A URL in `header` stays a parameter.
     pub(crate) fn choose(
         mut self,
-        api: &ApiState,
         slots: &TemplateSlots,
         report: &mut ValidationReport,
     ) -> Option<FileChoice> {

@@ -116,7 +116,7 @@ pub(crate) async fn send_template(
     };
     let (template, slots) = found.unzip();
     let (components, file) = match slots {
-        Some(slots) => fill(&api, slots, &body, report),
+        Some(slots) => fill(slots, &body, report),
         None => (None, None),
     };
     message.file = file;
@@ -191,7 +191,6 @@ fn languages(templates: &[ChannelTemplate]) -> String {
 /// Returns the template parameters of a message as JSON, and the stored file of its header. Reports
 /// an error for each missing or invalid parameter.
 fn fill(
-    api: &ApiState,
     mut slots: TemplateSlots,
     body: &SendTemplate,
     report: &mut ValidationReport,
@@ -214,7 +213,7 @@ fn fill(
         parameters: &mut parameters,
         path_prefix: "",
     };
-    let file = header.choose(api, &slots, report);
+    let file = header.choose(&slots, report);
     if file.is_some() {
         slots.remove_header_file();
     }

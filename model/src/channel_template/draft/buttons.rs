@@ -35,7 +35,7 @@ impl Checker {
             return self.add(&path, &format!("must have 1 to {max} buttons."));
         }
         for (kind, max) in MAX_OF_KIND {
-            if kinds.iter().filter(|it| *it == kind).count() > max {
+            if kinds.iter().filter(|other| *other == kind).count() > max {
                 self.add(
                     &path,
                     &format!("must have at most {max} of the type {kind}."),

@@ -76,7 +76,7 @@ pub(super) fn is_name(text: &str) -> bool {
     !text.is_empty()
         && text
             .bytes()
-            .all(|it| matches!(it, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+            .all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_'))
 }
 
 impl Checker {
@@ -185,7 +185,7 @@ impl Checker {
 fn find<'v>(list: &'v Value, wanted: &str) -> Option<&'v Value> {
     items(list)
         .iter()
-        .find(|it| text(it, "type").eq_ignore_ascii_case(wanted))
+        .find(|part| text(part, "type").eq_ignore_ascii_case(wanted))
 }
 
 /// Returns what all cards of a carousel have in common.
@@ -193,7 +193,7 @@ fn shape(parts: &Value) -> Vec<(String, String, Vec<String>)> {
     let buttons = |part: &Value| items(&part["buttons"]).iter().map(kind).collect();
     let each = items(parts).iter();
     let mut shape: Vec<_> = each
-        .map(|it| (kind(it), header_format(it), buttons(it)))
+        .map(|part| (kind(part), header_format(part), buttons(part)))
         .collect();
     shape.sort();
     shape

@@ -26,7 +26,7 @@ fn carousel(formats: &[&str]) -> Value {
     let header = |format| json!({ "type": "HEADER", "format": format, "media_id": 7 });
     let cards = formats
         .iter()
-        .map(|it| json!({ "components": [header(it)] }));
+        .map(|format| json!({ "components": [header(format)] }));
     json!({ "type": "CAROUSEL", "cards": cards.collect::<Value>() })
 }
 

@@ -38,7 +38,8 @@ impl Checker {
         let (field, text) = (format!("{path}.text"), text(body, "text"));
         self.length(&field, text, max);
         // Meta does not count the signs for bold, italic and struck text.
-        let bare = text.trim_matches(|it: char| it.is_whitespace() || "*_~".contains(it));
+        let bare = text
+            .trim_matches(|character: char| character.is_whitespace() || "*_~".contains(character));
         if bare.starts_with("{{") || bare.ends_with("}}") {
             self.add(
                 &field,
@@ -74,7 +75,7 @@ impl Checker {
             return self.add(&format!("{path}.text"), error);
         }
         for (index, name) in names(text).into_iter().enumerate() {
-            if example(part, index, name).is_none_or(|it| it.trim().is_empty()) {
+            if example(part, index, name).is_none_or(|example| example.trim().is_empty()) {
                 self.missing_example(path, if kind(part) == "HEADER" { HEADER } else { name });
             }
         }
@@ -95,7 +96,7 @@ fn fault_of_variables(text: &str, are_named: bool) -> Option<&'static str> {
     let (names, count) = (names(text), between_braces(text).count());
     let is_paired = ["{{", "}}"]
         .iter()
-        .all(|it| text.matches(it).count() == count);
+        .all(|mark| text.matches(mark).count() == count);
     if !is_paired || !names.iter().all(|name| is_name(name)) {
         Some("must have variables like {{1}} or {{first_name}}: only a-z, 0-9 and _, no spaces.")
     } else if are_named {
@@ -122,7 +123,7 @@ fn example<'v>(part: &'v Value, index: usize, name: &str) -> Option<&'v str> {
     let (example, kind) = (&part["example"], kind(part).to_ascii_lowercase());
     if named(name).is_some() {
         let mut pairs = items(&example[format!("{kind}_text_named_params")]).iter();
-        return pairs.find(|it| it["param_name"] == name)?["example"].as_str();
+        return pairs.find(|pair| pair["param_name"] == name)?["example"].as_str();
     }
     // The values of a body are in a further list.
     let values = &example[format!("{kind}_text")];

@@ -54,12 +54,16 @@ impl TemplateSlots {
                 Err(fault) => faults.push(fault),
             }
         }
-        faults.extend(self.lengths.iter().filter_map(|it| it.fault(&values)));
+        faults.extend(
+            self.lengths
+                .iter()
+                .filter_map(|length| length.fault(&values)),
+        );
         if !faults.is_empty() {
             return Err(faults);
         }
         let (mut components, mut rest) = (Vec::new(), values.as_slice());
-        for slots in self.slots.chunk_by(|one, next| one.part == next.part) {
+        for slots in self.slots.chunk_by(|slot, next| slot.part == next.part) {
             let part = slots[0].part;
             let own = rest.iter().take_while(|(slot, _)| slot.part == part);
             let (own, others) = rest.split_at(own.count());

@@ -76,7 +76,8 @@ impl<E: FeedItem, C: FeedPosition> DeliveryQueue<E, C> {
         let is_due = |retry: &Retry<E>| self.due_at(retry) <= now && is_free(retry);
         let early = (self.early_from <= now).then(|| early.find(|(_, retry)| is_due(retry)));
         let both = regular.into_iter().chain(early.flatten());
-        let (number, retry) = both.min_by_key(|(_, it)| (it.queued.event.part(), it.rank()))?;
+        let (number, retry) =
+            both.min_by_key(|(_, retry)| (retry.queued.event.part(), retry.rank()))?;
         Some((Source::Retry(number), retry.queued.event.part()))
     }
 

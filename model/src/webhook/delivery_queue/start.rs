@@ -66,7 +66,10 @@ impl<E: FeedItem, C: FeedPosition> DeliveryQueue<E, C> {
         let is_as_urgent = |(source, other): Choice| (other == urgency).then_some(source);
         let has_not_failed = |source: &Source| match source {
             Source::Feed(_) => true,
-            Source::Retry(number) => self.retries.get(*number).is_some_and(|it| it.failures == 0),
+            Source::Retry(number) => self
+                .retries
+                .get(*number)
+                .is_some_and(|retry| retry.failures == 0),
         };
         match last {
             Source::Feed(_) if !is_outage || self.health.is_refusing() => {

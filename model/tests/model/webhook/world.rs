@@ -237,7 +237,11 @@ impl World {
 
     fn finish_deliveries(&mut self) {
         let now = self.now;
-        while let Some(post) = self.in_flight.first_entry().filter(|it| it.key().0 <= now) {
+        while let Some(post) = self
+            .in_flight
+            .first_entry()
+            .filter(|post| post.key().0 <= now)
+        {
             let (delivery, response, duration) = post.remove();
             for chat in self.chats(&delivery) {
                 self.busy_chats.remove(&chat);
@@ -262,7 +266,8 @@ impl World {
         (self.stored, self.stored_at) = (self.queue.progress(), self.now);
         let periods = self.queue.deletable_periods();
         if !periods.is_empty() {
-            self.blocks.retain(|_, it| !periods.contains(&it.period));
+            self.blocks
+                .retain(|_, block| !periods.contains(&block.period));
             self.queue.on_periods_deleted(&periods);
         }
         assert!(self.stored.retries.len() <= MAX_RETRIES);
@@ -281,7 +286,7 @@ impl World {
             let later = self.blocks.range(recall.after.max((recall.period, 0))..);
             let later = later
                 .map(|(_, block)| block)
-                .filter(|it| it.key != recall.after);
+                .filter(|block| block.key != recall.after);
             let of_period = later.take_while(|block| block.period == recall.period);
             let blocks = of_period.take(RECALLED_BLOCKS).cloned().collect();
             self.queue.recall(recall, blocks, at(self.now), |_| true);

@@ -19,8 +19,8 @@ pub(in crate::cql) type PlainWrite<'a> = (&'a RowKey, Option<&'a [u8]>);
 
 /// Divides rows that are sorted by table and partition.
 pub(in crate::cql) fn pack<'a, 'b>(rows: &'a [PlainWrite<'b>]) -> Vec<&'a [PlainWrite<'b>]> {
-    let is_same = |(one, _): &PlainWrite<'_>, (next, _): &PlainWrite<'_>| {
-        (one.table, &one.partition) == (next.table, &next.partition)
+    let is_same = |(write, _): &PlainWrite<'_>, (next, _): &PlainWrite<'_>| {
+        (write.table, &write.partition) == (next.table, &next.partition)
     };
     let (mut requests, mut begin, mut end) = (Vec::new(), 0, 0);
     let (mut partitions, mut bytes) = (0, 0);

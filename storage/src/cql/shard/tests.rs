@@ -152,7 +152,7 @@ fn next_owner_finds_data_of_a_flush_during_release() {
 
             let work = second.projection.backlogs();
             assert!(
-                work.iter().any(|one| one.instance == instance),
+                work.iter().any(|queue| queue.instance == instance),
                 "shard {number}: {work:?}"
             );
         }
@@ -305,7 +305,7 @@ fn late_record_of_a_sealed_epoch_is_ignored() {
     let tail = [found(10, 1), found(20, 1), found(30, 1), found(40, 2)];
     let (appends, _) = replayed(&head, &tail).unwrap();
 
-    let counted: Vec<u64> = appends.iter().flatten().map(|one| one.lsn).collect();
+    let counted: Vec<u64> = appends.iter().flatten().map(|record| record.lsn).collect();
     assert_eq!(counted, [10, 20, 40]);
 }
 

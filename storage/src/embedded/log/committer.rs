@@ -2,7 +2,7 @@
 //!
 //! While one group is synced, new items wait in the queue and form the next group. So groups grow
 //! with the load. The thread also delays a write so that more items can join:
-//! - If several callers wait for a result, by up to `MAX_REST`, because a small group needs as many
+//! - If several callers wait for a result, by up to `MAX_PAUSE`, because a small group needs as many
 //!   system calls and wake-ups as a large one.
 //! - If no caller waits for a result, by `GATHER_TIME`.
 //! - If only one or two callers wait, not at all.
@@ -36,17 +36,17 @@ pub const QUEUE_ITEMS: usize = 65_536;
 pub const OTHER_QUEUE_FACTOR: usize = 2;
 
 /// Minimum number of urgent items (those whose callers wait for the result) for which the thread
-/// rests, that is, delays a write so that more items can join. With fewer items, there are probably
+/// pauses, that is, delays a write so that more items can join. With fewer items, there are probably
 /// only a few clients, which send nothing more while they wait.
-const REST_ITEMS: usize = 3;
+const PAUSE_ITEMS: usize = 3;
 
-/// Size of the waiting items at which the thread no longer rests: writing the data then takes most
+/// Size of the waiting items at which the thread no longer pauses: writing the data then takes most
 /// of the time, so a larger group saves little.
-const REST_BYTES: usize = 64 << 10;
+const PAUSE_BYTES: usize = 64 << 10;
 
-/// Maximum duration of a rest. Even on a slow disk, a longer rest would not help, because enough
+/// Maximum duration of a pause. Even on a slow disk, a longer pause would not help, because enough
 /// items arrive while the disk is busy.
-const MAX_REST: Duration = Duration::from_micros(500);
+const MAX_PAUSE: Duration = Duration::from_micros(500);
 
 /// What happens to an item when the disk is full.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -123,10 +123,10 @@ struct CommitQueue<I> {
 
 impl<I> CommitQueue<I> {
     /// Returns how long the thread waits for more items. `took` is the duration of the last writes.
-    fn rest(&self, took: Duration) -> Duration {
-        let is_worth_it = self.urgent_items >= REST_ITEMS && self.held_bytes < REST_BYTES;
+    fn pause(&self, took: Duration) -> Duration {
+        let is_worth_it = self.urgent_items >= PAUSE_ITEMS && self.held_bytes < PAUSE_BYTES;
         if is_worth_it && !self.closed {
-            took.min(MAX_REST)
+            took.min(MAX_PAUSE)
         } else {
             Duration::ZERO
         }
@@ -257,10 +257,10 @@ impl<I> Shared<I> {
     /// once the queue is closed and empty.
     fn take(&self, into: &mut VecDeque<I>, took: Duration) -> bool {
         let mut queue = self.queue.lock();
-        let rest = queue.rest(took);
-        if !rest.is_zero() {
+        let pause = queue.pause(took);
+        if !pause.is_zero() {
             // Pushes do not wake the thread meanwhile. A spurious wakeup is harmless.
-            self.filled.wait_for(&mut queue, rest);
+            self.filled.wait_for(&mut queue, pause);
         }
         while queue.items.is_empty() {
             if queue.closed {
@@ -402,21 +402,21 @@ mod tests {
 
     #[test]
     fn committer_rests_only_while_several_small_items_are_urgent() {
-        let rest = |urgent_items: usize, bytes: usize, took: u64| {
+        let pause = |urgent_items: usize, bytes: usize, took: u64| {
             let queue = CommitQueue {
-                items: VecDeque::from([(); 2 * REST_ITEMS]),
+                items: VecDeque::from([(); 2 * PAUSE_ITEMS]),
                 urgent_items,
-                held_items: 2 * REST_ITEMS,
+                held_items: 2 * PAUSE_ITEMS,
                 held_bytes: bytes,
                 thread: ThreadState::Writing,
                 closed: false,
             };
-            queue.rest(Duration::from_micros(took)).as_micros()
+            queue.pause(Duration::from_micros(took)).as_micros()
         };
 
-        assert_eq!(rest(REST_ITEMS, 1_000, 200), 200);
-        assert_eq!(rest(REST_ITEMS, 1_000, 20_000), MAX_REST.as_micros());
-        assert_eq!(rest(REST_ITEMS - 1, 1_000, 200), 0);
-        assert_eq!(rest(REST_ITEMS, REST_BYTES, 200), 0);
+        assert_eq!(pause(PAUSE_ITEMS, 1_000, 200), 200);
+        assert_eq!(pause(PAUSE_ITEMS, 1_000, 20_000), MAX_PAUSE.as_micros());
+        assert_eq!(pause(PAUSE_ITEMS - 1, 1_000, 200), 0);
+        assert_eq!(pause(PAUSE_ITEMS, PAUSE_BYTES, 200), 0);
     }
 }

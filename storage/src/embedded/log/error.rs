@@ -65,17 +65,17 @@ impl From<&LogError> for StoreError {
         match error {
             LogError::Full => Self::Full,
             LogError::Failed(_) => Self::Closed,
-            LogError::TooLarge { .. } => Self::Invalid("larger than the log can hold"),
+            LogError::TooLarge { .. } => Self::Invalid("larger than the log can hold".into()),
             LogError::Corrupt { .. } | LogError::Missing(_) | LogError::Refused { .. } => {
                 Self::Corrupt {
-                    what: "log",
+                    what: "log".into(),
                     detail: error.to_string(),
                 }
             }
             LogError::Io {
                 operation, source, ..
             } => Self::Io {
-                operation,
+                operation: (*operation).into(),
                 reason: source.to_string(),
             },
         }

@@ -57,14 +57,14 @@ impl Kv for Arc<Disk> {
         self.commit_in_steps(writes, &|| {})
     }
 
-    fn commit_in_steps(&self, writes: Vec<KvWrite>, rest: &dyn Fn()) -> Result<(), StoreError> {
+    fn commit_in_steps(&self, writes: Vec<KvWrite>, pause: &dyn Fn()) -> Result<(), StoreError> {
         for write in writes {
             if is_of_index(&write.key) {
                 let size = write.key.len() + write.value.as_ref().map_or(0, Vec::len);
                 self.written.lock().push(size);
             }
             self.kv.commit(vec![write])?;
-            rest();
+            pause();
         }
         Ok(())
     }
@@ -324,11 +324,11 @@ fn search_during_a_flush_misses_nothing() {
     let store = store.restart();
     let late = store.campaign(START, 10..19);
 
-    let rest = || {
+    let pause = || {
         assert_eq!(store.to(person(7)).0, [ids[7]]);
         assert_eq!(store.to(person(2_560)).0, [late[0]]);
     };
-    store.0.flush_in_steps(&rest).unwrap();
+    store.0.flush_in_steps(&pause).unwrap();
 
     let root = node::Node::ROOT.read(&store.0.kv, key::period_at(START), |_| {});
     assert_eq!(root.unwrap().fill.rows, 0, "the flush moved the entries");

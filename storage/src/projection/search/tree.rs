@@ -73,13 +73,13 @@ pub(super) fn find<K: Kv>(
 }
 
 /// Returns the writes that add entries to a period, and how full its root is afterwards. `root` is
-/// read if the caller does not know it. Calls `rest` after each step.
+/// read if the caller does not know it. Calls `pause` after each step.
 pub(super) fn add<K: Kv>(
     kv: &K,
     period: u32,
     root: Option<Fill>,
     entries: Vec<Entry>,
-    rest: &dyn Fn(),
+    pause: &dyn Fn(),
 ) -> Result<(Fill, Vec<KvWrite>), StoreError> {
     let root = match root {
         Some(root) => root,
@@ -88,19 +88,19 @@ pub(super) fn add<K: Kv>(
     let mut writer = TreeWriter {
         kv,
         period,
-        rest,
+        pause,
         writes: Vec::new(),
     };
     let root = writer.add(Node::ROOT, root, entries)?;
     let mut writes = writer.writes;
-    writes.sort_unstable_by(|one, next| one.key.cmp(&next.key));
+    writes.sort_unstable_by(|write, next| write.key.cmp(&next.key));
     Ok((root, writes))
 }
 
 struct TreeWriter<'a, K> {
     kv: &'a K,
     period: u32,
-    rest: &'a dyn Fn(),
+    pause: &'a dyn Fn(),
     writes: Vec<KvWrite>,
 }
 
@@ -126,7 +126,7 @@ impl<K: Kv> TreeWriter<'_, K> {
         for row in kept.rows..fill.rows {
             self.write(node.row_key(row), None);
         }
-        (self.rest)();
+        (self.pause)();
         Ok(kept)
     }
 
@@ -155,7 +155,7 @@ impl<K: Kv> TreeWriter<'_, K> {
     fn write_hash_rows(&mut self, mut entries: Vec<Entry>) {
         entries.sort_unstable();
         entries.dedup();
-        let hashes = entries.chunk_by(|one, next| one.hash == next.hash);
+        let hashes = entries.chunk_by(|entry, next| entry.hash == next.hash);
         for entries in hashes.flat_map(|of_hash| of_hash.chunks(HASH_ROW_ENTRIES)) {
             let (newest, row) = (entries[entries.len() - 1], entry::encode(entries));
             self.write(node::hash_row_key(newest, &row), Some(row));

@@ -63,7 +63,10 @@ async fn messages(world: &World, naive: &Naive) {
     let ids = [&ids[..], &[unknown]].concat();
     let found = world.store.messages(&ids).await.unwrap();
     let known = |message: &MessageRecord| (message.id(), message.state);
-    let found: Vec<_> = found.iter().map(|one| one.as_ref().map(known)).collect();
+    let found: Vec<_> = found
+        .iter()
+        .map(|record| record.as_ref().map(known))
+        .collect();
     let state_of = |id: &MessageId| Some((*id, naive.messages.get(id)?.state));
     let expected: Vec<_> = ids.iter().map(state_of).collect();
     assert_eq!(found, expected);
@@ -99,7 +102,10 @@ async fn totals(world: &World, naive: &Naive) {
         let found = world.store.totals(filter.clone()).await.unwrap();
         // Any message that once had a failure may be its example.
         let without_examples = |totals: Totals| {
-            let failures = totals.failures.iter().map(|it| (it.failure, it.count));
+            let failures = totals
+                .failures
+                .iter()
+                .map(|failed| (failed.failure, failed.count));
             let failures: Vec<_> = failures.collect();
             (
                 totals.all,
@@ -127,10 +133,10 @@ async fn queued(world: &World, naive: &Naive, of: u64, queue: Queue) {
             next.is_none() || !chunks.is_empty(),
             "at least one, if there is one"
         );
-        for one in chunks {
-            let ids = (0..one.states.len()).map(|index| one.chunk.id(index));
+        for queued in chunks {
+            let ids = (0..queued.states.len()).map(|index| queued.chunk.id(index));
             found.extend(
-                ids.zip(one.states).filter(|(_, state)| {
+                ids.zip(queued.states).filter(|(_, state)| {
                     matches!(state.status, Status::Pending | Status::Processing)
                 }),
             );

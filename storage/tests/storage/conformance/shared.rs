@@ -109,7 +109,10 @@ async fn is_queued(store: &dyn Store, chunk: &Arc<Chunk>) -> bool {
         .queued_chunks(instance(1), Queue::Normal, None, 1_000, 1 << 20)
         .await
         .unwrap();
-    queued.0.iter().any(|one| one.chunk.first == chunk.first)
+    queued
+        .0
+        .iter()
+        .any(|entry| entry.chunk.first == chunk.first)
 }
 
 #[test]

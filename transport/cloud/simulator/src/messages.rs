@@ -106,20 +106,24 @@ fn ledger_line(
     let kind = request["type"].as_str().unwrap_or("text");
     LedgerLine {
         id: text(&request["biz_opaque_callback_data"]),
-        wamid: accepted.ok().map(|one| one.message.wamid.to_string()),
+        wamid: accepted
+            .ok()
+            .map(|accepted| accepted.message.wamid.to_string()),
         phone_number_id: phone_number_id.to_owned(),
-        recipient: accept::recipient(request)
-            .map_or_else(|_| named().unwrap_or_default(), |one| one.address()),
+        recipient: accept::recipient(request).map_or_else(
+            |_| named().unwrap_or_default(),
+            |accepted| accepted.address(),
+        ),
         kind: kind.to_owned(),
         template: text(&request["template"]["name"]),
         media_id: accept::file(request).map(|(_, id)| id.to_owned()),
         received_at: simulator.clock.now(),
         accepted: accepted.is_ok(),
         code: accepted.err().map_or(0, |error| error.code),
-        shown: accepted.is_ok_and(|one| one.faults.reaches()),
+        shown: accepted.is_ok_and(|accepted| accepted.faults.reaches()),
         billed: accepted
             .ok()
-            .filter(|one| one.faults.reaches())
-            .map(|one| one.message.category.to_owned()),
+            .filter(|accepted| accepted.faults.reaches())
+            .map(|accepted| accepted.message.category.to_owned()),
     }
 }

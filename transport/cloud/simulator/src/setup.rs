@@ -69,7 +69,7 @@ impl Setup {
         let has = |state: &&str| {
             self.health
                 .iter()
-                .any(|it| it["can_send_message"] == *state)
+                .any(|entity| entity["can_send_message"] == *state)
         };
         let worst = ["BLOCKED", "LIMITED"].into_iter().find(has);
         json!({"can_send_message": worst.unwrap_or("AVAILABLE"), "entities": self.health})

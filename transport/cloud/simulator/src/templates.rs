@@ -92,13 +92,14 @@ impl Templates {
     pub(crate) fn find(&self, name: &str, language: &str) -> Option<&Template> {
         self.all
             .iter()
-            .find(|one| one.text("name") == name && one.text("language") == language)
+            .find(|template| template.text("name") == name && template.text("language") == language)
     }
 
     /// Without a language, returns the first template with the name.
     pub(crate) fn find_mut(&mut self, name: &str, language: Option<&str>) -> Option<&mut Template> {
-        self.all.iter_mut().find(|one| {
-            one.text("name") == name && language.is_none_or(|code| one.text("language") == code)
+        self.all.iter_mut().find(|template| {
+            template.text("name") == name
+                && language.is_none_or(|code| template.text("language") == code)
         })
     }
 
@@ -116,7 +117,11 @@ impl Templates {
 
     /// Returns a page. A cursor is a position in the filtered list.
     pub(crate) fn page(&self, filter: &TemplateFilter<'_>) -> Value {
-        let matching: Vec<&Template> = self.all.iter().filter(|one| filter.matches(one)).collect();
+        let matching: Vec<&Template> = self
+            .all
+            .iter()
+            .filter(|template| filter.matches(template))
+            .collect();
         let start = filter.after.min(matching.len());
         let end = start.saturating_add(filter.limit).min(matching.len());
         let mut paging = json!({"cursors": {"before": cursor(start), "after": cursor(end)}});
@@ -128,7 +133,10 @@ impl Templates {
                 cursor(end)
             ));
         }
-        let data: Vec<&Value> = matching[start..end].iter().map(|one| &one.0).collect();
+        let data: Vec<&Value> = matching[start..end]
+            .iter()
+            .map(|template| &template.0)
+            .collect();
         json!({"data": data, "paging": paging})
     }
 }

@@ -72,7 +72,7 @@ impl AccountChange<'_> {
             }
             _ => self.limits(),
         };
-        events.extend(warning.map(|it| TransportEvent::Warned(Box::new(it))));
+        events.extend(warning.map(|warning| TransportEvent::Warned(Box::new(warning))));
         if events.is_empty() {
             return Skipped::Unknown.count();
         }

@@ -137,9 +137,13 @@ impl Status<'_> {
         if let Some(error) = self
             .errors
             .items()
-            .find(|it| it.code.number() == Some(code))
+            .find(|known| known.code.number() == Some(code))
         {
-            let details = error.error_data.0.as_ref().and_then(|it| it.details.get());
+            let details = error
+                .error_data
+                .0
+                .as_ref()
+                .and_then(|data| data.details.get());
             let error = ChannelError::new(code, details.unwrap_or(error.title.text()), None);
             let error = Box::new(error);
             events.push(TransportEvent::Explained { wa_id, error });

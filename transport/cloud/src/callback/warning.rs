@@ -102,7 +102,7 @@ mod tests {
             (quality("UNKNOWN", "GREEN"), None),
         ] {
             let warning = read(&change.to_string(), NOW, NOW);
-            assert_eq!(warning.map(|it| it.kind), kind, "{change}");
+            assert_eq!(warning.map(|warning| warning.kind), kind, "{change}");
         }
     }
 

@@ -67,10 +67,17 @@ impl Entity<'_> {
             ok,
             ..bad(CHECK, format!("Meta {verb} sending: {reason}"), remedy)
         };
-        let problems = self.errors.items().filter(|it| !it.is_about_calls());
-        let problems =
-            problems.map(|it| check(it.error_description.text(), it.possible_solution.text()));
-        let infos = self.additional_info.items().map(|it| check(it.text(), ""));
+        let problems = self.errors.items().filter(|error| !error.is_about_calls());
+        let problems = problems.map(|error| {
+            check(
+                error.error_description.text(),
+                error.possible_solution.text(),
+            )
+        });
+        let infos = self
+            .additional_info
+            .items()
+            .map(|info| check(info.text(), ""));
         let mut checks: Vec<Check> = problems.chain(infos).collect();
         if checks.is_empty() && self.can_send_message.get().is_some() {
             let reason = format!("it names no reason, only {}.", self.entity_type.text());

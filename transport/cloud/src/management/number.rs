@@ -44,7 +44,7 @@ struct Listed<'a> {
 pub(super) fn check_account(number: &str, list: &[u8]) -> Option<Check> {
     let list: Numbers<'_> = serde_json::from_slice(list).ok()?;
     let is_whole = list.data.0.is_some() && list.paging["next"].is_null();
-    (is_whole && list.data.items().all(|it| it.id.text() != number)).then(|| {
+    (is_whole && list.data.items().all(|listed| listed.id.text() != number)).then(|| {
         let message = "The number belongs to another business account than waba_id.";
         let remedy = "Copy both ids from the Meta app under WhatsApp > API Setup.";
         bad("waba_id", message.to_owned(), remedy)

@@ -170,7 +170,8 @@ impl Setup<'_> {
             return good(CHECK, "The business account sends its events to the app.");
         };
         let mut subscriptions = list.items();
-        let subscription = subscriptions.find(|it| it.object.text() == "whatsapp_business_account");
+        let subscription = subscriptions
+            .find(|subscription| subscription.object.text() == "whatsapp_business_account");
         self.check_app(subscription, overridden)
     }
 
@@ -181,7 +182,9 @@ impl Setup<'_> {
     ) -> Check {
         let path = self.path();
         let enter = format!("{WHERE}, enter the callback URL https://YOUR_ADDRESS{path}.");
-        let Some(subscription) = subscription.filter(|it| it.active.0 != Some(false)) else {
+        let Some(subscription) =
+            subscription.filter(|subscription| subscription.active.0 != Some(false))
+        else {
             return broken("the app has no active callback URL", &enter);
         };
         let url = overridden.unwrap_or(subscription.callback_url.text());
@@ -228,7 +231,7 @@ fn has_app(subscribed_apps: &[u8], app: Option<&str>) -> bool {
     let list = items::<SubscribedApp<'_>>(subscribed_apps).unwrap_or_default();
     let mut apps = list
         .items()
-        .filter_map(|it| it.whatsapp_business_api_data.0.as_ref());
+        .filter_map(|app| app.whatsapp_business_api_data.0.as_ref());
     apps.any(|subscribed| app.is_none_or(|app| subscribed.id.text() == app))
 }
 

@@ -136,8 +136,13 @@ impl Item<'_> {
             "PAUSED" => TemplateStatus::Paused,
             _ => TemplateStatus::Disabled,
         };
-        let reason = self.rejected_reason.get().filter(|it| *it != "NONE");
-        let quality = self.quality_score.and_then(|it| rating(it.score.text()));
+        let reason = self
+            .rejected_reason
+            .get()
+            .filter(|reason| *reason != "NONE");
+        let quality = self
+            .quality_score
+            .and_then(|quality| rating(quality.score.text()));
         Some(ChannelTemplate {
             name: self.name.boxed()?,
             language: self.language.boxed()?,
@@ -147,7 +152,7 @@ impl Item<'_> {
             details: TemplateDetails {
                 id: self.id.boxed(),
                 quality: quality.map(Into::into),
-                rejection_reason: reason.map(|it| it.to_ascii_lowercase().into()),
+                rejection_reason: reason.map(|reason| reason.to_ascii_lowercase().into()),
             },
         })
     }

@@ -69,12 +69,12 @@ async fn diagnosed(change: impl FnOnce(&mut Meta)) -> Vec<Check> {
 /// Returns each failed check as one text: its name, message and remedy.
 fn failed(checks: &[Check]) -> Vec<String> {
     let failed = checks.iter().filter(|check| !check.ok);
-    let text = |it: &Check| {
+    let text = |check: &Check| {
         format!(
             "{}: {} {}",
-            it.name,
-            it.message,
-            it.remedy.as_ref().unwrap()
+            check.name,
+            check.message,
+            check.remedy.as_ref().unwrap()
         )
     };
     failed.map(text).collect()

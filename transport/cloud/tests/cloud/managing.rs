@@ -105,7 +105,7 @@ async fn read_by_name_skips_similar_names() {
     let read: Vec<_> = read
         .unwrap()
         .into_iter()
-        .map(|it| (it.name, it.status))
+        .map(|template| (template.name, template.status))
         .collect();
     assert_eq!(read, [("a&b".into(), TemplateStatus::Approved)]);
 }

@@ -210,7 +210,7 @@ impl TestServer {
                 .ledger
                 .delivered
                 .iter()
-                .find(|one| one.id == id)
+                .find(|entry| entry.id == id)
                 .cloned()
         };
         poll(find).await.with_context(|| {

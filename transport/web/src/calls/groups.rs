@@ -11,7 +11,10 @@ use crate::person::{Person, jid_of};
 pub(super) async fn all(client: &Client) -> Result<Vec<Group>, CallError> {
     let found = client.groups().get_participating().await.map_err(failed)?;
     let own = own_addresses(client);
-    let mut groups: Vec<_> = found.values().filter_map(|it| summary(it, &own)).collect();
+    let mut groups: Vec<_> = found
+        .values()
+        .filter_map(|group| summary(group, &own))
+        .collect();
     groups.sort_by(|a, b| a.id.cmp(&b.id));
     Ok(groups)
 }
@@ -36,7 +39,9 @@ pub(super) async fn one(client: &Client, id: UserId) -> Result<Option<Group>, Ca
 
 fn summary(group: &GroupMetadata, own: &Person) -> Option<Group> {
     let members = &group.participants;
-    let is_admin = members.iter().any(|it| it.is_admin() && own.has(&it.jid));
+    let is_admin = members
+        .iter()
+        .any(|member| member.is_admin() && own.has(&member.jid));
     // The parent of a community has no chat of its own.
     let has_chat = !group.is_suspended && !group.is_parent_group;
     Some(Group {

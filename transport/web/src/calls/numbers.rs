@@ -81,7 +81,7 @@ pub(super) async fn check(
 
 async fn count(store: &Store, numbers: usize, now: Timestamp) -> Result<(), CallError> {
     let stored = store.read(Table::Singles, LOOKUPS).await.map_err(failed)?;
-    let running = stored.filter(|it: &Lookups| now < it.until);
+    let running = stored.filter(|lookups: &Lookups| now < lookups.until);
     let mut lookups = running.unwrap_or(Lookups {
         count: 0,
         until: now + DAY,
@@ -98,16 +98,18 @@ fn find(phone: Phone, answers: &[IsOnWhatsAppResult], at: Timestamp) -> Result<C
     let about = |phone| {
         answers
             .iter()
-            .find(|it| person_of_answer(it).phone() == Some(phone))
+            .find(|answer| person_of_answer(answer).phone() == Some(phone))
     };
     let answer = about(phone).or_else(|| phone.notations().find_map(about));
-    if answer.is_some_and(|it| it.contact_error.is_some()) {
+    if answer.is_some_and(|answer| answer.contact_error.is_some()) {
         return Err(CallError::Offline);
     }
-    let person = answer.filter(|it| it.is_registered).map(person_of_answer);
+    let person = answer
+        .filter(|answer| answer.is_registered)
+        .map(person_of_answer);
     Ok(Checked {
         exists: person.is_some(),
-        user: person.and_then(|it| it.sender().user),
+        user: person.and_then(|person| person.sender().user),
         at,
     })
 }

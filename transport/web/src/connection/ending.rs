@@ -36,7 +36,7 @@ impl Ending {
     /// `None` for a notice, after which the stream continues.
     pub(super) fn of_stream_error(error: &NodeRef<'_>) -> Option<Self> {
         let conflict = error.get_optional_child("conflict");
-        let conflict = conflict.and_then(|it| text(it, "type"));
+        let conflict = conflict.and_then(|conflict| text(conflict, "type"));
         Some(match (conflict.as_deref(), number(error, "code")) {
             (Some("replaced"), _) | (None, Some(409)) => Self::Final(SessionEvent::Replaced),
             (Some(_), _) | (None, Some(401 | 516)) => Self::LOGGED_OUT,
@@ -85,7 +85,7 @@ pub(super) fn number(node: &NodeRef<'_>, attribute: &str) -> Option<u32> {
 }
 
 fn text(node: &NodeRef<'_>, attribute: &str) -> Option<Box<str>> {
-    Some(cut(&node.get_attr(attribute)?.as_str())).filter(|it| !it.is_empty())
+    Some(cut(&node.get_attr(attribute)?.as_str())).filter(|text| !text.is_empty())
 }
 
 fn cut(text: &str) -> Box<str> {
@@ -94,7 +94,7 @@ fn cut(text: &str) -> Box<str> {
 
 fn ban(failure: &NodeRef<'_>, reason: u32, now: Timestamp) -> Box<Ban> {
     let is_temporary = reason == 402;
-    let detail = |name| number(failure, name).filter(|it| is_temporary && *it > 0);
+    let detail = |name| number(failure, name).filter(|value| is_temporary && *value > 0);
     let code = detail("code").unwrap_or(reason);
     let cause = match code {
         101 => "The number wrote to too many people who do not have it in their contacts.",

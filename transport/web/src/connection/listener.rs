@@ -69,7 +69,7 @@ impl Listener {
     fn on_stanza(&self, stanza: &NodeRef<'_>) {
         match &*stanza.tag {
             "ack" => self.on_ack(stanza),
-            "success" => self.scope.logged_in.cancel(),
+            "success" => self.scope.on_logged_in(),
             "failure" => self.end(Ending::of_refused_login(stanza, self.session.now())),
             "stream:error" => match Ending::of_stream_error(stanza) {
                 Some(ending) => self.end(ending),
@@ -80,7 +80,7 @@ impl Listener {
             },
             "ib" => {
                 let notice = stanza.get_optional_child("client_expiration");
-                if let Some(at) = notice.and_then(|it| number(it, "t")) {
+                if let Some(at) = notice.and_then(|notice| number(notice, "t")) {
                     self.on_expiration(Timestamp::from_seconds(at.into()));
                 }
             }
@@ -101,7 +101,7 @@ impl Listener {
     }
 
     fn on_ack(&self, ack: &NodeRef<'_>) {
-        let text = |name| ack.get_attr(name).map(|it| it.as_str());
+        let text = |name| ack.get_attr(name).map(|value| value.as_str());
         if text("class").as_deref() == Some("message")
             && let Some(id) = text("id").and_then(|id| id.parse::<WaId>().ok())
             && let Some(waiting) = self.awaited_acks.lock().remove(&id)
@@ -156,7 +156,7 @@ impl EventHandler for Listener {
             Event::Messages(batch)
                 if batch
                     .iter()
-                    .all(|it| it.info.unavailable_request_id.is_none()) => {}
+                    .all(|message| message.info.unavailable_request_id.is_none()) => {}
             _ => {
                 if let Err(mpsc::error::TrySendError::Full(_)) = self.notices.try_send(event) {
                     let reason = "WhatsApp sends notices faster than Zajil can store them.";

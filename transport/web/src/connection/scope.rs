@@ -16,7 +16,7 @@ type Task = BoxFuture<'static, ()>;
 
 pub(crate) struct Scope {
     /// Fires when the server accepts the login.
-    pub(crate) logged_in: CancellationToken,
+    logged_in: CancellationToken,
     /// Fires when the connection takes no more work. It may still write its keys.
     pub(crate) ended: CancellationToken,
     /// Drops all tasks, and with them the socket, and ends the access to the store.
@@ -38,6 +38,18 @@ impl Scope {
 
     pub(crate) fn start(&self, task: impl Future<Output = ()> + Send + 'static) {
         self.start_boxed(Box::pin(task));
+    }
+
+    pub(super) fn on_logged_in(&self) {
+        self.logged_in.cancel();
+    }
+
+    pub(crate) fn has_logged_in(&self) -> bool {
+        self.logged_in.is_cancelled()
+    }
+
+    pub(crate) async fn wait_logged_in(&self) {
+        self.logged_in.cancelled().await;
     }
 
     /// The first reason counts.

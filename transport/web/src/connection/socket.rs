@@ -85,7 +85,7 @@ impl Transport for Socket {
         let writer = self.writer.upgrade().context("the socket is closed")?;
         let mut writer = writer.lock().await;
         ensure!(!self.closed.is_cancelled(), "the socket is closed");
-        if !self.scope.logged_in.is_cancelled() && !self.device.has_lease() {
+        if !self.scope.has_logged_in() && !self.device.has_lease() {
             self.scope.end(Ending::without_lease());
             bail!("the node has no lease");
         }

@@ -116,7 +116,7 @@ fn file(message: &wa::Message) -> Option<Content<'_>> {
             .file_name
             .as_deref()
             .and_then(label),
-        sha256: file.file_sha256().and_then(|it| it.try_into().ok()),
+        sha256: file.file_sha256().and_then(|hash| hash.try_into().ok()),
         stored: None,
     });
     Some(content)
@@ -157,7 +157,7 @@ fn location(message: &wa::Message) -> Option<Content<'_>> {
     let longitude = fixed.degrees_longitude.or(live.degrees_longitude)?;
     let mut lines = vec![format!("{latitude},{longitude}")];
     let texts = fixed.name.iter().chain(&fixed.address);
-    lines.extend(texts.filter(|it| !it.is_empty()).cloned());
+    lines.extend(texts.filter(|text| !text.is_empty()).cloned());
     Some(Content::new("location", Some(&lines.join("\n"))).quoting(&fixed.context_info))
 }
 

@@ -48,7 +48,9 @@ pub(super) async fn open(
         },
         at: Timestamp::from_seconds(info.timestamp.timestamp()),
         reply_to: envelope.target(content.reference).await?,
-        group: envelope.group.and_then(|it| it.to_string().parse().ok()),
+        group: envelope
+            .group
+            .and_then(|group| group.to_string().parse().ok()),
         ..content.message
     };
     envelope.remember(&message).await?;
@@ -106,7 +108,7 @@ impl Envelope<'_> {
             ),
         };
         let Some(id) = id else { return Ok(None) };
-        match named.and_then(|it| it.parse::<Jid>().ok()) {
+        match named.and_then(|named| named.parse::<Jid>().ok()) {
             _ if is_writers => self.name(id, &self.writer).await,
             Some(other) if !self.own.has(&other) => {
                 let author = self.store.complete(Person::of(&[Some(&other)])).await?;
@@ -125,14 +127,19 @@ impl Envelope<'_> {
         };
         let hashes = self.own.jids().map(Jid::to_string).find_map(|creator| {
             let mut voters = self.writer.jids().map(Jid::to_string);
-            voters.find_map(|it| {
-                decrypt_poll_vote_with_secret(vote, &secret, poll, &creator, &it).ok()
+            voters.find_map(|voter| {
+                decrypt_poll_vote_with_secret(vote, &secret, poll, &creator, &voter).ok()
             })
         })?;
         let hashes = hashes
             .iter()
-            .filter(|it| it.len() == ring::digest::SHA256_OUTPUT_LEN);
-        Some(hashes.take(MAX_CHOICES).map(|it| hex(it).into()).collect())
+            .filter(|hash| hash.len() == ring::digest::SHA256_OUTPUT_LEN);
+        Some(
+            hashes
+                .take(MAX_CHOICES)
+                .map(|hash| hex(hash).into())
+                .collect(),
+        )
     }
 
     /// Stores what an answer needs: that it is no first contact, and the text for its quote.

@@ -81,7 +81,7 @@ mod tests {
         damage(&mut sent.data_to_upload);
         let mut decryptor = Decryptor::new(&sent.media_key, MediaType::Image).unwrap();
         let parts = sent.data_to_upload.chunks(part);
-        let unchecked: Vec<_> = parts.flat_map(|it| decryptor.update(it)).collect();
+        let unchecked: Vec<_> = parts.flat_map(|part| decryptor.update(part)).collect();
         assert!(unchecked.len() < file.len().max(1));
         Some([unchecked, decryptor.finish().ok()?].concat())
     }
@@ -99,8 +99,8 @@ mod tests {
     #[test]
     fn changed_or_cut_file_is_refused() {
         for at in 0..74 {
-            assert_eq!(round_trip(&[7; 48], 9, |it| it[at] ^= 1), None);
-            assert_eq!(round_trip(&[7; 48], 9, |it| it.truncate(at)), None);
+            assert_eq!(round_trip(&[7; 48], 9, |bytes| bytes[at] ^= 1), None);
+            assert_eq!(round_trip(&[7; 48], 9, |bytes| bytes.truncate(at)), None);
         }
     }
 }

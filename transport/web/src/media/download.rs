@@ -31,7 +31,7 @@ struct RemoteFile {
 
 /// `None` if the message does not say enough for a download.
 pub(crate) fn file_id(kind: MediaKind, file: &dyn Downloadable) -> Option<Box<str>> {
-    let is_path = |it: &&str| it.starts_with('/') && it.len() <= MAX_PATH;
+    let is_path = |path: &&str| path.starts_with('/') && path.len() <= MAX_PATH;
     let file = RemoteFile {
         kind,
         path: file.direct_path().filter(is_path)?.to_owned(),

@@ -108,7 +108,7 @@ impl Job {
             .store
             .read(Table::Uploads, self.key())
             .await?;
-        Ok(stored.filter(|it: &Upload| self.connection.session.now() < it.at + REUSED_FOR))
+        Ok(stored.filter(|upload: &Upload| self.connection.session.now() < upload.at + REUSED_FOR))
     }
 
     /// The URL has the hash of the encrypted file, so the file is read twice.

@@ -110,7 +110,8 @@ impl Limits {
 
     /// `None` if no quota is known.
     pub(super) fn left(&self) -> Option<u32> {
-        self.quota.map(|it| it.limit.saturating_sub(it.used))
+        self.quota
+            .map(|quota| quota.limit.saturating_sub(quota.used))
     }
 
     pub(super) fn news_since(&self, before: &Self, now: Timestamp) -> Vec<TransportEvent> {

@@ -77,10 +77,13 @@ async fn prepare_group(
 ) -> Result<Chat, Outcome> {
     let groups = connection.client.groups();
     let group = groups.query_info_with_freshness(&jid, freshness).await;
-    let group = group.map_err(|error| match error.server_rejection().map(|it| it.code) {
-        Some(code @ (401 | 403 | 404)) => Outcome::of_ack(code.into(), true),
-        _ => Outcome::of_error(&error),
-    })?;
+    let group =
+        group.map_err(
+            |error| match error.server_rejection().map(|rejection| rejection.code) {
+                Some(code @ (401 | 403 | 404)) => Outcome::of_ack(code.into(), true),
+                _ => Outcome::of_error(&error),
+            },
+        )?;
     Ok(Chat {
         jid,
         is_group: true,
@@ -112,7 +115,7 @@ async fn fetch_keys(connection: &Connection, jid: &Jid) -> Result<(), Outcome> {
     let failed = |error: SignalError| Outcome::of_error(&error);
     let devices = signal.get_user_devices(slice::from_ref(jid)).await;
     let devices = devices.map_err(failed)?;
-    let phone = devices.iter().find(|it| it.device == 0);
+    let phone = devices.iter().find(|device| device.device == 0);
     let phone = phone.ok_or_else(not_on_whatsapp)?;
     if signal.validate_session(phone).await.map_err(failed)? {
         return Ok(());

@@ -27,7 +27,9 @@ pub(crate) fn check(message: &Message) -> Result<(), Unfit> {
     let mut faults = Vec::new();
     match &message.payload {
         Payload::Template(_) => return Err(Unfit::Kind(KINDS)),
-        Payload::Media(media) => faults.extend(file_fault(media).map(|it| ("media_id".into(), it))),
+        Payload::Media(media) => {
+            faults.extend(file_fault(media).map(|fault| ("media_id".into(), fault)))
+        }
         _ => {}
     }
     if message.recipient.phone().is_none() && !message.recipient.needs_linked_phone() {

@@ -50,7 +50,7 @@ impl Outcome {
         }
         match error
             .server_rejection()
-            .map(|it| (it.code.into(), it.backoff))
+            .map(|rejection| (rejection.code.into(), rejection.backoff))
         {
             Some((RATE_LIMIT, wait)) => Self::throttled(wait),
             Some((code, _)) => {

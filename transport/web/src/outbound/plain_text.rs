@@ -61,14 +61,18 @@ pub(super) fn vcard(card: &ContactCard) -> String {
     lines.extend(
         card.organization
             .iter()
-            .map(|it| format!("ORG:{}", escaped(it))),
+            .map(|company| format!("ORG:{}", escaped(company))),
     );
     for number in &card.phone_numbers {
         // `waid` gives the card its button for a chat.
         let digits: String = number.chars().filter(char::is_ascii_digit).collect();
         lines.push(format!("TEL;type=CELL;waid={digits}:+{digits}"));
     }
-    lines.extend(card.email.iter().map(|it| format!("EMAIL:{}", escaped(it))));
+    lines.extend(
+        card.email
+            .iter()
+            .map(|email| format!("EMAIL:{}", escaped(email))),
+    );
     lines.join("\n") + "\nEND:VCARD"
 }
 
@@ -85,7 +89,7 @@ fn bold(text: &str) -> String {
 }
 
 fn join(parts: impl IntoIterator<Item = String>, between: &str) -> String {
-    let parts: Vec<_> = parts.into_iter().filter(|it| !it.is_empty()).collect();
+    let parts: Vec<_> = parts.into_iter().filter(|part| !part.is_empty()).collect();
     parts.join(between)
 }
 

@@ -49,12 +49,14 @@ pub(super) async fn quote(
                 .sent_message(&jid.to_string(), name)
                 .await?
             {
-                content = message_decode(&sent).ok().map(|it| *it.prepare_for_quote());
+                content = message_decode(&sent)
+                    .ok()
+                    .map(|message| *message.prepare_for_quote());
                 break;
             }
         }
     } else if MessageName::parse(name)
-        .is_some_and(|it| *it.chat() == chat.jid || partner.has(it.chat()))
+        .is_some_and(|name| *name.chat() == chat.jid || partner.has(name.chat()))
     {
         let excerpt = connection.store.read::<String>(Table::Excerpts, name);
         content = excerpt.await?.map(wa::Message::text);

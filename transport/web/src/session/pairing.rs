@@ -180,7 +180,7 @@ impl Scan {
             return false;
         };
         let is_unlinked = tokio::select! {
-            () = connection.scope.logged_in.cancelled() => connection.unlink().await.is_ok(),
+            () = connection.scope.wait_logged_in() => connection.unlink().await.is_ok(),
             ending = connection.ending() => ending == Ending::LOGGED_OUT,
         };
         connection.close().await;

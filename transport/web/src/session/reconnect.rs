@@ -72,7 +72,7 @@ impl Connects<'_> {
             ending = Box::pin(login.serve()) => ending,
         };
         connection.scope.end(ending.clone());
-        let has_logged_in = connection.scope.logged_in.is_cancelled();
+        let has_logged_in = connection.scope.has_logged_in();
         if has_logged_in && session.shared.clock.mono().since(start) >= STABLE_AFTER {
             self.failures = 0;
         } else if !has_logged_in && ending != Ending::Stopped {
@@ -183,7 +183,7 @@ impl Connects<'_> {
 impl Login {
     async fn serve(self) -> Ending {
         let connection = &self.connection;
-        let logged_in = connection.scope.logged_in.cancelled();
+        let logged_in = connection.scope.wait_logged_in();
         if timeout(LOGIN_TIMEOUT, logged_in).await.is_err() {
             return Ending::Lost("WhatsApp does not answer the login.".to_owned());
         }

@@ -86,8 +86,11 @@ impl AppSyncStore for Store {
         _version: u64,
         mutations: &[AppStateMutationMAC],
     ) -> Result<()> {
-        let row = |it: &AppStateMutationMAC| {
-            Table::MutationMacs.row(mac_key(name, &it.index_mac), it.value_mac.clone())
+        let row = |mutation: &AppStateMutationMAC| {
+            Table::MutationMacs.row(
+                mac_key(name, &mutation.index_mac),
+                mutation.value_mac.clone(),
+            )
         };
         self.write_many(mutations.iter().map(row).collect()).await
     }

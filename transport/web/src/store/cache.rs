@@ -59,7 +59,7 @@ impl Cache {
     }
 
     pub(super) fn apply(&mut self, writes: &[DeviceWrite]) {
-        for write in writes.iter().filter(|it| CACHED.contains(&it.kind)) {
+        for write in writes.iter().filter(|write| CACHED.contains(&write.kind)) {
             let row = write.value.as_deref().map(Into::into);
             self.insert((write.kind, write.key.as_slice().into()), row);
         }

@@ -40,7 +40,7 @@ impl Store {
                 return Ok(true);
             }
             let token = self.privacy_token(&jid.user).await?;
-            if token.is_some_and(|it| !it.token.is_empty()) {
+            if token.is_some_and(|token| !token.token.is_empty()) {
                 return Ok(true);
             }
         }
@@ -48,7 +48,8 @@ impl Store {
     }
 
     pub(crate) async fn note_chat(&self, jid: &Jid) -> Result<()> {
-        self.change_contact(jid, |it| it.has_chat = true).await
+        self.change_contact(jid, |contact| contact.has_chat = true)
+            .await
     }
 
     /// Returns whether the person is known nevertheless, by their privacy token.
@@ -56,7 +57,8 @@ impl Store {
         if let Some(jid) = jid_of(address) {
             let person = Person::of(&[Some(&self.registered(jid).await?)]);
             for jid in self.complete(person).await?.jids() {
-                self.change_contact(jid, |it| it.has_chat = false).await?;
+                self.change_contact(jid, |contact| contact.has_chat = false)
+                    .await?;
             }
         }
         self.knows(address).await
@@ -69,7 +71,7 @@ impl Store {
 
     pub(crate) async fn note_registered(&self, jid: &Jid, registered: &Jid) -> Result<()> {
         let other = (jid != registered).then(|| registered.user.to_string());
-        self.change_contact(jid, |it| it.registered_as.clone_from(&other))
+        self.change_contact(jid, |contact| contact.registered_as.clone_from(&other))
             .await
     }
 
@@ -82,17 +84,17 @@ impl Store {
         if person.hidden.is_some() && !self.contact(number).await?.is_named_by_number {
             return Ok(person.hidden.clone());
         }
-        self.change_contact(number, |it| it.is_named_by_number = true)
+        self.change_contact(number, |contact| contact.is_named_by_number = true)
             .await?;
         Ok(Some(number.clone()))
     }
 
     pub(super) async fn privacy_token(&self, user: &str) -> Result<Option<TcTokenEntry>> {
         let stored: Option<PrivacyToken> = self.read(Table::PrivacyTokens, user).await?;
-        Ok(stored.map(|it| TcTokenEntry {
-            token: it.token.0,
-            token_timestamp: it.at,
-            sender_timestamp: it.own_sent_at,
+        Ok(stored.map(|token| TcTokenEntry {
+            token: token.token.0,
+            token_timestamp: token.at,
+            sender_timestamp: token.own_sent_at,
         }))
     }
 

@@ -35,7 +35,9 @@ impl Store {
             let _changing = self.common.changing.lock().await;
             let mut holders = self.key_holders(&group).await?;
             let before = holders.len();
-            holders.retain(|holder, _| devices.is_some_and(|it| !it.contains(&holder.as_str())));
+            holders.retain(|holder, _| {
+                devices.is_some_and(|devices| !devices.contains(&holder.as_str()))
+            });
             if holders.len() < before {
                 self.put(Table::KeyHolders, group, &holders)?;
             }

@@ -97,10 +97,12 @@ impl Identity {
 
     /// Names every field, so that a new one in the library is a compile error.
     fn into_device(self) -> Option<Device> {
-        let account = self.account.map(|it| account_serde::from_bytes(&it.0));
+        let account = self
+            .account
+            .map(|account| account_serde::from_bytes(&account.0));
         Some(Device {
             pn: Some(self.number?.parse().ok()?),
-            lid: self.hidden_id.and_then(|it| it.parse().ok()),
+            lid: self.hidden_id.and_then(|id| id.parse().ok()),
             registration_id: self.registration_id,
             noise_key: self.noise_key.pair()?,
             identity_key: self.identity_key.pair()?,
@@ -111,11 +113,11 @@ impl Identity {
             adv_secret_key: self.pairing_secret,
             account: account.transpose().ok()?.map(Arc::new),
             push_name: self.name,
-            edge_routing_info: self.routing.map(|it| it.0),
+            edge_routing_info: self.routing.map(|routing| routing.0),
             next_pre_key_id: self.next_prekey,
             first_unupload_pre_key_id: self.first_prekey_to_upload,
             server_has_prekeys: self.server_has_prekeys,
-            nct_salt: self.token_salt.map(|it| it.0),
+            nct_salt: self.token_salt.map(|salt| salt.0),
             login_counter: self.logins,
             lid_migrated: self.uses_hidden_ids,
             read_receipts_disabled: self.hides_read_receipts,

@@ -82,7 +82,7 @@ impl Store {
         let link = Link(hidden.into(), number.into(), at, source.into());
         let mut writes = Vec::new();
         let before = self.link(Table::LinksByHiddenId, hidden).await?;
-        let old_number = before.map(|it| it.phone_number);
+        let old_number = before.map(|link| link.phone_number);
         let is_new = old_number.as_deref() != Some(number);
         if is_new {
             let (first, next) = self.link_queue().await?;
@@ -97,7 +97,7 @@ impl Store {
             }
         }
         let current = self.link(Table::LinksByNumber, number).await?;
-        if current.is_none_or(|it| it.lid != hidden && it.created_at <= at) {
+        if current.is_none_or(|link| link.lid != hidden && link.created_at <= at) {
             writes.push(Table::LinksByNumber.record(number, &link)?);
         }
         self.write(writes)?;

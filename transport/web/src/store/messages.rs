@@ -28,7 +28,10 @@ impl Store {
 impl MsgSecretStore for Store {
     /// Skips the secrets of own messages to one person: only a vote would need one.
     async fn put_msg_secrets(&self, entries: Vec<MsgSecretEntry>) -> Result<usize> {
-        let own = self.device.phone().map(|it| jid_of_phone(it).to_string());
+        let own = self
+            .device
+            .phone()
+            .map(|phone| jid_of_phone(phone).to_string());
         let mut writes = Vec::new();
         for entry in &entries {
             if own.as_deref() != Some(&entry.sender) || entry.chat.ends_with("@g.us") {

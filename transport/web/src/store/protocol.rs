@@ -81,7 +81,7 @@ impl ProtocolStore for Store {
     }
 
     async fn update_device_list(&self, record: DeviceListRecord) -> Result<()> {
-        let device = |it: &DeviceInfo| (it.device_id, it.key_index, it.is_hosted);
+        let device = |device: &DeviceInfo| (device.device_id, device.key_index, device.is_hosted);
         let list = DeviceList {
             devices: record.devices.iter().map(device).collect(),
             at: record.timestamp,
@@ -117,26 +117,28 @@ impl ProtocolStore for Store {
         let Some(link) = self.link(Table::LinksByHiddenId, user).await? else {
             return Ok(own);
         };
-        let sent_at = own.as_ref().and_then(|it| it.sender_timestamp);
+        let sent_at = own.as_ref().and_then(|token| token.sender_timestamp);
         let both = self
             .privacy_token(&link.phone_number)
             .await?
             .into_iter()
             .chain(own);
-        let newest = both.max_by_key(|it| (!it.token.is_empty(), it.token_timestamp));
-        Ok(newest.map(|it| TcTokenEntry {
-            sender_timestamp: it.sender_timestamp.max(sent_at),
-            ..it
+        let newest = both.max_by_key(|token| (!token.token.is_empty(), token.token_timestamp));
+        Ok(newest.map(|token| TcTokenEntry {
+            sender_timestamp: token.sender_timestamp.max(sent_at),
+            ..token
         }))
     }
 
     async fn put_tc_token(&self, user: &str, entry: &TcTokenEntry) -> Result<()> {
-        self.change_privacy_token(user, entry.token_timestamp, |it| it.clone_from(entry))
+        self.change_privacy_token(user, entry.token_timestamp, |token| token.clone_from(entry))
             .await
     }
 
     async fn touch_tc_token_sender_timestamp(&self, user: &str, at: i64) -> Result<()> {
-        let touch = |it: &mut TcTokenEntry| it.sender_timestamp = it.sender_timestamp.max(Some(at));
+        let touch = |token: &mut TcTokenEntry| {
+            token.sender_timestamp = token.sender_timestamp.max(Some(at))
+        };
         self.change_privacy_token(user, at, touch).await
     }
 
@@ -198,7 +200,7 @@ impl ProtocolStore for Store {
         let mut writes = Vec::new();
         for row in rows
             .iter()
-            .filter(|it| it.message.len() <= MAX_PENDING_BYTES)
+            .filter(|pending| pending.message.len() <= MAX_PENDING_BYTES)
         {
             let key = key(&[row.chat, row.sender, row.id]);
             writes.push(Table::PendingInbound.row(key, row.message.to_vec()));

@@ -132,7 +132,7 @@ impl SignalStore for Store {
     }
 
     async fn load_signed_prekey(&self, id: u32) -> Result<Option<Vec<u8>>> {
-        Ok(self.signed_prekeys().await?.remove(&id).map(|it| it.0))
+        Ok(self.signed_prekeys().await?.remove(&id).map(|key| key.0))
     }
 
     async fn load_all_signed_prekeys(&self) -> Result<Vec<(u32, Vec<u8>)>> {

@@ -8,7 +8,7 @@ use crate::support::{ALI, GROUP, OWN, Rig, address, stranger};
 fn check(people: std::ops::Range<u32>) -> DeviceCall {
     DeviceCall::CheckNumbers(
         people
-            .filter_map(|it| address(&stranger(it)).phone())
+            .filter_map(|number| address(&stranger(number)).phone())
             .collect(),
     )
 }

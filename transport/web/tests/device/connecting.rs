@@ -32,9 +32,9 @@ async fn refused_login(rig: &mut Rig, reason: u16) -> SessionEvent {
 #[tokio::test]
 async fn device_is_named_zajil_and_not_shown_online() {
     let rig = Rig::without_phones().await;
-    let report = rig
-        .server
-        .until(OWN, |it| it.presence.as_deref() == Some("unavailable"));
+    let report = rig.server.until(OWN, |report| {
+        report.presence.as_deref() == Some("unavailable")
+    });
     assert_eq!(report.await.unwrap().device_name.unwrap(), "Zajil");
 }
 
@@ -197,7 +197,7 @@ async fn dropped_transport_leaves_nothing_behind() {
     rig.transport = None;
     let is_released = || Arc::strong_count(&rig.device) == 1;
     rig.server
-        .until(OWN, |it| !it.connected && is_released())
+        .until(OWN, |report| !report.connected && is_released())
         .await
         .unwrap();
 }

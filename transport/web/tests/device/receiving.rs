@@ -114,7 +114,7 @@ async fn vote_is_decrypted_under_either_address() {
         assert_eq!(*got.reply_to.unwrap(), poll);
         assert_eq!(
             got.options.concat(),
-            sha256(b"b").map(|it| format!("{it:02x}")).concat()
+            sha256(b"b").map(|byte| format!("{byte:02x}")).concat()
         );
     }
 }
@@ -163,7 +163,10 @@ async fn message_comes_again_if_storing_fails() {
     rig.offline().await;
     rig.device.0.lock().fails_events = false;
     assert_eq!(&*take!(rig, Inbound(it) => it.text.unwrap()), "Hello");
-    rig.server.until(OWN, |it| it.unacked == 0).await.unwrap();
+    rig.server
+        .until(OWN, |report| report.unacked == 0)
+        .await
+        .unwrap();
 }
 
 #[tokio::test]
@@ -175,7 +178,10 @@ async fn group_messages_need_the_setting() {
         ..from_ali(Body::text(text))
     };
     rig.server.write(in_group("One")).await.unwrap();
-    rig.server.until(OWN, |it| it.unacked == 0).await.unwrap();
+    rig.server
+        .until(OWN, |report| report.unacked == 0)
+        .await
+        .unwrap();
     rig.settings.set("receive_groups", "true");
     rig.reopen().await;
     let got = rig.receive(in_group("Two")).await;

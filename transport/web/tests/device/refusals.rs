@@ -70,7 +70,10 @@ async fn message_without_an_ack_is_ambiguous() {
     let rig = Rig::without_phones().await;
     spoil_next_ack(&rig, None);
     let id = rig.submit(text(ALI));
-    rig.server.until(OWN, |it| it.messages == 1).await.unwrap();
+    rig.server
+        .until(OWN, |report| report.messages == 1)
+        .await
+        .unwrap();
     rig.server.fault(OWN, Fault::CloseSocket);
     assert_eq!(take!(rig, Ambiguous { wa_id, .. } => wa_id), id);
 }
@@ -110,7 +113,10 @@ async fn time_lock_holds_strangers_until_it_is_lifted() {
         (Hold { .. }, 463)
     ));
     rig.server.reveal_number(OWN, ALI);
-    rig.server.until(OWN, |it| it.unacked == 0).await.unwrap();
+    rig.server
+        .until(OWN, |report| report.unacked == 0)
+        .await
+        .unwrap();
     rig.acked(rig.submit(text(ALI))).await;
     spoil_next_ack(&rig, Some(463));
     // The hold would not delay a message to a known person, so it would be repeated without end.

@@ -103,7 +103,10 @@ async fn receipts_are_handled_after_a_move() {
     rig.reopen().await;
     assert!(rig.transport().knows(&address(&hidden(ALI))).await);
     rig.server.receipt(ALI, &id, Receipt::Retry).unwrap();
-    rig.server.until(OWN, |it| it.messages == 2).await.unwrap();
+    rig.server
+        .until(OWN, |report| report.messages == 2)
+        .await
+        .unwrap();
     assert_eq!(rig.server.ledger().await.delivered[1].id, id);
     rig.server.receipt(ALI, &id, Receipt::Read).unwrap();
     assert_eq!(take!(rig, Read { wa_id, .. } => wa_id.to_string()), id);
@@ -142,10 +145,13 @@ async fn crashes_reuse_no_key() {
     rig.deliver(text(&stranger(4))).await;
     rig.reopen().await;
     for round in 0..5 {
-        let ids = [0, 1, 2, 3, 4].map(|it| rig.submit(text(&stranger(round + it))));
+        let ids = [0, 1, 2, 3, 4].map(|number| rig.submit(text(&stranger(round + number))));
         rig.acked(ids[1]).await;
         rig.transport = None;
-        rig.server.until(OWN, |it| !it.connected).await.unwrap();
+        rig.server
+            .until(OWN, |report| !report.connected)
+            .await
+            .unwrap();
         rig.reopen().await;
     }
     let failures = rig.server.ledger().await.undecryptable;

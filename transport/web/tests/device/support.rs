@@ -97,7 +97,10 @@ impl Rig {
             Pairing::Paired(phone)
         );
         self.online().await;
-        self.server.until(OWN, |it| it.has_keys).await.unwrap();
+        self.server
+            .until(OWN, |report| report.has_keys)
+            .await
+            .unwrap();
         self
     }
 
@@ -163,7 +166,10 @@ impl Rig {
             tokio::time::sleep(Duration::from_millis(5)).await;
             let mut events = self.events.lock();
             events.append(&mut self.device.0.lock().events);
-            if let Some(at) = events.iter().position(|it| read(it.clone()).is_some()) {
+            if let Some(at) = events
+                .iter()
+                .position(|event| read(event.clone()).is_some())
+            {
                 return read(events.remove(at)).unwrap();
             }
         }

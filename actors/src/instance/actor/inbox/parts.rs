@@ -138,7 +138,7 @@ impl Inbox {
         for (queue, entry) in self
             .queues
             .iter_mut()
-            .filter(|(it, _)| it.batch() == Some(batch))
+            .filter(|(queue, _)| queue.batch() == Some(batch))
         {
             let before = entry.gate;
             (entry.gate, entry.changes_at) = self.parts[&batch].gate(*queue, now);
@@ -175,7 +175,7 @@ impl Inbox {
         let timed = self
             .queues
             .iter()
-            .filter(|(it, entry)| it.zone().is_none() && entry.changes_at.is_some());
+            .filter(|(queue, entry)| queue.zone().is_none() && entry.changes_at.is_some());
         timed.filter_map(|(queue, _)| queue.batch()).collect()
     }
 
@@ -190,7 +190,7 @@ impl Inbox {
             .iter()
             .filter(|(queue, _)| queue.zone().is_some());
         zones
-            .filter(|(_, it)| it.gate == Gate::Open && !it.reader.is_at_end())
+            .filter(|(_, entry)| entry.gate == Gate::Open && !entry.reader.is_at_end())
             .count()
     }
 

@@ -60,7 +60,10 @@ impl OwnerRequest for ReadMessages {
 
     async fn execute(self, node: &NodeContext) -> Self::Response {
         let messages = node.store.messages(&self.0).await?;
-        Ok(messages.iter().map(|it| it.as_ref().map(alone)).collect())
+        Ok(messages
+            .iter()
+            .map(|message| message.as_ref().map(alone))
+            .collect())
     }
 
     fn traffic_class(&self) -> TrafficClass {

@@ -23,7 +23,7 @@ const ACCEPT_BLOCK_TIME: Duration = Duration::from_millis(500);
 
 fn unreachable_error(operation: &'static str) -> StoreError {
     StoreError::Io {
-        operation,
+        operation: operation.into(),
         reason: "the database is unreachable".to_owned(),
     }
 }
@@ -191,7 +191,7 @@ impl MessageLog for FaultyStore {
     ) -> Result<(Vec<QueuedChunk>, Option<MessageId>), StoreError> {
         if self.queues_corrupt.load(Ordering::Relaxed) {
             return Err(StoreError::Corrupt {
-                what: "log",
+                what: "log".into(),
                 detail: "no chunk there".to_owned(),
             });
         }

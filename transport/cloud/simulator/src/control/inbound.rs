@@ -103,15 +103,15 @@ fn content(inbound: &Inbound, file: Option<Value>) -> Result<Value, ControlError
         inbound
             .button_reply
             .as_ref()
-            .map(|one| reply("button_reply", one)),
+            .map(|button| reply("button_reply", button)),
         inbound
             .list_reply
             .as_ref()
-            .map(|one| reply("list_reply", one)),
+            .map(|row| reply("list_reply", row)),
         inbound
             .reaction
             .as_ref()
-            .map(|one| json!({"type": "reaction", "reaction": one})),
+            .map(|reaction| json!({"type": "reaction", "reaction": reaction})),
         file,
         inbound.message.clone().filter(Value::is_object),
     ];

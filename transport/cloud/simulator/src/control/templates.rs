@@ -100,7 +100,7 @@ impl TemplateChange {
             template.0["components"] = components.into();
             let mut value = named.clone();
             value["message_template_element"] =
-                json!(template.component("BODY").map(|it| &it["text"]));
+                json!(template.component("BODY").map(|body| &body["text"]));
             events.push(("message_template_components_update", value));
         }
         if let Some(category) = self.category {

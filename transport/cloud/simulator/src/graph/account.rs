@@ -89,7 +89,7 @@ pub(super) async fn phone_numbers(
     let (start, limit) = page(&query)?;
     let end = start.saturating_add(limit).min(simulator.numbers as usize);
     let numbers = (start..end).filter_map(|number| u32::try_from(number).ok());
-    let data: Vec<Value> = numbers.map(|one| describe(&simulator, one)).collect();
+    let data: Vec<Value> = numbers.map(|number| describe(&simulator, number)).collect();
     let mut paging =
         json!({"cursors": {"before": format!("c{start}"), "after": format!("c{end}")}});
     if end < simulator.numbers as usize {

@@ -78,7 +78,9 @@ async fn read_form(request: Request, number: u32) -> Result<StoredFile, ApiError
         match field.name() {
             Some("messaging_product") => product = field.text().await.map_err(malformed)?,
             Some("file") => {
-                let mime_type = field.content_type().map(|one| one.essence_str().to_owned());
+                let mime_type = field
+                    .content_type()
+                    .map(|media_type| media_type.essence_str().to_owned());
                 file = Some(StoredFile {
                     number,
                     mime_type: mime_type.unwrap_or_default(),

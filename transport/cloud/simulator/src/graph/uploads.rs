@@ -32,7 +32,7 @@ pub(super) async fn begin(
     };
     let length = query
         .get("file_length")
-        .and_then(|it| it.parse::<usize>().ok());
+        .and_then(|length| length.parse::<usize>().ok());
     let length = length.ok_or_else(|| ApiError::for_user("The length is required."))?;
     Ok(ok(
         &json!({"id": format!("upload:{format}-{length}?{SIGNATURE}")}),
@@ -40,11 +40,17 @@ pub(super) async fn begin(
 }
 
 pub(super) fn finish(session: &str, head: &Parts, file: &[u8]) -> Result<Response, ApiError> {
-    let is_signed = head.uri.query().is_some_and(|it| it.starts_with(SIGNATURE));
+    let is_signed = head
+        .uri
+        .query()
+        .is_some_and(|query| query.starts_with(SIGNATURE));
     let Some((format, length)) = session.split_once('-').filter(|_| is_signed) else {
         return Err(ApiError::unknown_object(session));
     };
-    let is_from_start = head.headers.get("file_offset").is_some_and(|it| it == "0");
+    let is_from_start = head
+        .headers
+        .get("file_offset")
+        .is_some_and(|offset| offset == "0");
     if !is_from_start || length != file.len().to_string() {
         return Err(ApiError::for_user("The upload must have the whole file."));
     }

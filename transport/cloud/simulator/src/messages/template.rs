@@ -57,7 +57,9 @@ fn filled(part: &Value, sent: &[Value]) -> String {
 }
 
 fn texts(parameters: &[Value]) -> Result<(), ApiError> {
-    let mut texts = parameters.iter().filter_map(|one| one["text"].as_str());
+    let mut texts = parameters
+        .iter()
+        .filter_map(|parameter| parameter["text"].as_str());
     if texts.any(|text| text.contains(['\n', '\r', '\t']) || text.contains("     ")) {
         let details = "Param text cannot have new-line/tab characters or more than 4 consecutive \
                        spaces";
@@ -75,7 +77,9 @@ fn header(template: &Template, content: &Value) -> Result<(), ApiError> {
     if format == "TEXT" {
         return count("header", &variables(header), sent);
     }
-    let received = sent.first().and_then(|one| one["type"].as_str());
+    let received = sent
+        .first()
+        .and_then(|parameter| parameter["type"].as_str());
     let received = received.unwrap_or("unknown").to_uppercase();
     if received != format {
         let details = format!("header: Format mismatch, expected {format}, received {received}");
@@ -89,12 +93,16 @@ fn body(template: &Template, content: &Value) -> Result<(), ApiError> {
     let expected = template.component("BODY").map(variables);
     let expected = expected.unwrap_or_default();
     count("body", &expected, sent)?;
-    if let Some(empty) = sent.iter().position(|one| !has_text(one)) {
+    if let Some(empty) = sent.iter().position(|parameter| !has_text(parameter)) {
         let details = format!("body: parameter {} has no text", empty + 1);
         return Err(ApiError::with_details(100, details));
     }
     if template.text("parameter_format") == "NAMED" {
-        let is_missing = |name: &&str| !sent.iter().any(|one| one["parameter_name"] == **name);
+        let is_missing = |name: &&str| {
+            !sent
+                .iter()
+                .any(|parameter| parameter["parameter_name"] == **name)
+        };
         if let Some(name) = expected.iter().find(|name| is_missing(name)) {
             let details = format!("Parameter name is missing for the parameter '{{{{{name}}}}}'");
             return Err(ApiError::with_details(100, details));

@@ -77,18 +77,24 @@ impl Templates {
         id: Option<&str>,
         now: Mono,
     ) -> Result<Vec<Template>, ApiError> {
-        let is_named =
-            |it: &mut Template| it.text("name") == name && id.is_none_or(|id| it.text("id") == id);
+        let is_named = |template: &mut Template| {
+            template.text("name") == name && id.is_none_or(|id| template.text("id") == id)
+        };
         let deleted: Vec<Template> = self.all.extract_if(.., is_named).collect();
         require(!deleted.is_empty(), "The template does not exist.")?;
-        let approved = deleted.iter().filter(|it| it.text("status") == "APPROVED");
+        let approved = deleted
+            .iter()
+            .filter(|template| template.text("status") == "APPROVED");
         self.blocked
-            .extend(approved.map(|it| (key(it), now + NAME_WAIT)));
+            .extend(approved.map(|template| (key(template), now + NAME_WAIT)));
         Ok(deleted)
     }
 
     pub(crate) fn by_id(&mut self, id: &str) -> Result<&mut Template, ApiError> {
-        let found = self.all.iter_mut().find(|it| it.text("id") == id);
+        let found = self
+            .all
+            .iter_mut()
+            .find(|template| template.text("id") == id);
         found.ok_or_else(|| ApiError::unknown_object(id))
     }
 
@@ -105,7 +111,7 @@ fn key(template: &Template) -> String {
 fn check(template: &mut Template) -> Result<(), ApiError> {
     let is_complete = ["name", "language", "category"]
         .iter()
-        .all(|it| !template.text(it).is_empty());
+        .all(|field| !template.text(field).is_empty());
     require(is_complete, "Name, language and category are required.")?;
     capitalize(&mut template.0);
     require(template.component("BODY").is_some(), "A body is required.")?;
@@ -126,7 +132,7 @@ fn check(template: &mut Template) -> Result<(), ApiError> {
 fn check_examples(holder: &Value, is_named: bool) -> Result<(), ApiError> {
     for part in holder["components"].as_array().into_iter().flatten() {
         let [kind, format, text] =
-            ["type", "format", "text"].map(|it| part[it].as_str().unwrap_or_default());
+            ["type", "format", "text"].map(|field| part[field].as_str().unwrap_or_default());
         let ending = if is_named { "_named_params" } else { "" };
         let values = &part["example"][format!("{}_text{ending}", kind.to_lowercase())];
         require(

@@ -34,7 +34,7 @@ const UNSENT: TypedTable<Shard, (Timestamp, NodeId), (AccountId, LoggedEvent)> =
     TypedTable::new(Table::Events, "unsent event").prefixed("unsent");
 
 #[derive(Debug, Default)]
-pub(super) struct Outbox {
+pub(super) struct UnsentEvents {
     /// Has an entry for each account for which a task appends.
     waiting: Mutex<BTreeMap<AccountId, Vec<UnsentEvent>>>,
     /// Sort key of the last row. It rises even if the clock is set back.
@@ -50,9 +50,6 @@ struct UnsentEvent {
 impl Feed {
     /// Writes rows together with the event that reports them. If a condition fails, writes neither.
     /// `shard` is the one whose owner makes the change.
-    ///
-    /// # Errors
-    /// An error of the store.
     pub(crate) async fn write_with(
         &self,
         (shard, account): (Shard, AccountId),
@@ -66,7 +63,7 @@ impl Feed {
         match written {
             Ok(WriteResult::Applied) => self.push(account, event, Some(row.key)),
             Ok(WriteResult::Conflict { .. }) => {}
-            Err(_) => self.search_outbox(vec![shard], DECIDED_AFTER),
+            Err(_) => self.search_unsent(vec![shard], DECIDED_AFTER),
         }
         written
     }
@@ -78,7 +75,7 @@ impl Feed {
 
     /// Appends the events that former owners of these shards have left.
     pub(crate) fn resume(&self, shards: Vec<Shard>) {
-        self.search_outbox(shards, Duration::ZERO);
+        self.search_unsent(shards, Duration::ZERO);
     }
 
     fn encode(&self, event: &AccountEvent) -> LoggedEvent {
@@ -86,12 +83,12 @@ impl Feed {
     }
 
     fn next_row(&self, now: Timestamp) -> Timestamp {
-        let mut last = self.0.outbox.last_row.lock();
+        let mut last = self.0.unsent.last_row.lock();
         *last = now.max(*last + Duration::from_micros(1));
         *last
     }
 
-    fn search_outbox(&self, shards: Vec<Shard>, delay: Duration) {
+    fn search_unsent(&self, shards: Vec<Shard>, delay: Duration) {
         let feed = self.clone();
         self.spawn(async move {
             sleep(delay).await;
@@ -118,7 +115,7 @@ impl Feed {
     }
 
     fn push(&self, account: AccountId, event: LoggedEvent, row: Option<RowKey>) {
-        let mut waiting = self.0.outbox.waiting.lock();
+        let mut waiting = self.0.unsent.waiting.lock();
         let events = waiting.entry(account).or_insert_with(|| {
             self.spawn(self.clone().append_waiting(account));
             Vec::new()
@@ -140,13 +137,13 @@ impl Feed {
         while let Some(unsent) = self.take_waiting(account) {
             let request = || AppendEvents {
                 account,
-                events: unsent.iter().map(|one| one.event.clone()).collect(),
+                events: unsent.iter().map(|unsent| unsent.event.clone()).collect(),
             };
             while let Err(error) = request().send(node).await {
                 tracing::warn!(%account, %error, "cannot add events to the change feed yet");
                 sleep(RETRY_DELAY).await;
             }
-            for row in unsent.into_iter().filter_map(|one| one.row) {
+            for row in unsent.into_iter().filter_map(|unsent| unsent.row) {
                 if let Err(error) = node.store.write(vec![RowWrite::delete(row)]).await {
                     tracing::warn!(%account, %error, "an event may appear again in the feed");
                 }
@@ -155,7 +152,7 @@ impl Feed {
     }
 
     fn take_waiting(&self, account: AccountId) -> Option<Vec<UnsentEvent>> {
-        let mut waiting = self.0.outbox.waiting.lock();
+        let mut waiting = self.0.unsent.waiting.lock();
         let events = waiting
             .remove(&account)
             .filter(|events| !events.is_empty())?;

@@ -76,7 +76,7 @@ async fn check(customer: &Customer) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn backup_of_0_1_is_restored_and_sends() -> Result<()> {
+async fn backup_of_0_1_is_restored_and_its_batch_finishes() -> Result<()> {
     let home = temp_folder()?;
     let backup = stored("backup");
     let command = ["restore", backup.to_str().context("the path is no text")?];
@@ -90,11 +90,12 @@ async fn backup_of_0_1_is_restored_and_sends() -> Result<()> {
         let path = format!("/batches/{BATCH}/{action}");
         customer.must_post(&path).await;
     }
+    // The release has settled both rows, so the batch runs for a moment only.
     let state = async || {
         let path = format!("/batches/{BATCH}");
         customer.get(&path).await.data()["state"].take()
     };
-    zajil_tests::eventually(seconds(20), json!("running"), state).await;
+    zajil_tests::eventually(seconds(20), json!("finished"), state).await;
     Ok(())
 }
 

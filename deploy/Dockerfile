@@ -15,8 +15,8 @@ ARG ZAJIL_COMMIT
 # The caches keep compiled crates between builds, so that only changed ones are compiled again.
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/source/target \
-    cargo build --release --locked --package zajil-node \
-    && strip -o /zajil target/release/zajil \
+    cargo build --profile dist --locked --package zajil-node \
+    && strip -o /zajil target/dist/zajil \
     && python3 deploy/notices.py Cargo.lock >/licenses.txt
 
 FROM scratch AS built

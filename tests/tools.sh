@@ -90,3 +90,16 @@ install_console_tools() {
   [ -n "${CHROMIUM:-}" ] || install_missing chromium=chromium
   export CHROMIUM=${CHROMIUM:-$(command -v chromium)}
 }
+
+# Puts a program into the PATH, if necessary from conda-forge: NAME VERSION FOLDER
+# Without the program and without micromamba, says SKIPPED and returns 1.
+provide_conda_tool() {
+  PATH=$PATH:$3/$1/bin
+  command -v "$1" >/dev/null && return
+  if ! command -v micromamba >/dev/null; then
+    skip "$1 is missing: run \`cargo install --locked $1\`, or install micromamba"
+    return 1
+  fi
+  micromamba create --yes --quiet --prefix "$3/$1" --channel conda-forge "$1=$2" ||
+    fail "$1 cannot be installed"
+}

@@ -42,7 +42,7 @@ pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;
 pub use contacts::groups::{ContactGroup, GroupMembers};
 pub(crate) use instances::instance_shards;
-pub use instances::{InstanceFeeds, check_instance_name};
+pub use instances::{InstanceFeeds, check_instance_name, stored_instances};
 pub use records::{
     Account, AccountDefaults, ApiKey, Contact, Page, PageRequest, Permission, Role, StoredTemplate,
     User,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use sha2::{Digest, Sha256};
 use zajil_model::address_range::AddressRange;
+use zajil_model::instance::TransportKind;
 
 #[derive(Debug, Clone)]
 pub struct ApiConfig {
@@ -24,6 +25,15 @@ pub struct ApiConfig {
     /// Public address of the API, such as `https://api.example.com`, for links in responses. `None`
     /// uses the `Host` of each request.
     pub public_url: Option<String>,
+    pub left_out_channels: Vec<LeftOutChannel>,
+}
+
+/// A channel that the program was built without.
+#[derive(Debug, Clone)]
+pub struct LeftOutChannel {
+    pub kind: TransportKind,
+    /// Tells somebody who asks for the channel how to get it.
+    pub advice: String,
 }
 
 impl Default for ApiConfig {
@@ -35,6 +45,7 @@ impl Default for ApiConfig {
             max_body_bytes: 256 << 20,
             trusted_proxies: Vec::new(),
             public_url: None,
+            left_out_channels: Vec::new(),
         }
     }
 }

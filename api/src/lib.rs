@@ -37,7 +37,7 @@ mod state;
 mod validate;
 
 pub use access_log::ACCESS_LOG;
-pub use config::{ApiConfig, OperatorToken, ServerLimits};
+pub use config::{ApiConfig, LeftOutChannel, OperatorToken, ServerLimits};
 pub use event_format::ApiEventFormat;
 pub use middleware::Middleware;
 pub use operations::{LogFilter, MetricsRecorder, OpsState};

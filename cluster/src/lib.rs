@@ -16,6 +16,11 @@
 //! `zajil-model`. This crate reads the store and the clock, applies the rules, and carries out the
 //! decisions. A single node with the embedded store needs only [`Ownership::alone`].
 
+#![cfg_attr(
+    not(all(feature = "gossip", feature = "pki")),
+    allow(dead_code, reason = "these features use more of the other modules")
+)]
+
 mod cluster;
 pub mod config;
 mod drain;

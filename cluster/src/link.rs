@@ -27,6 +27,7 @@ pub mod fake;
 mod frame;
 mod handshake;
 mod peer;
+#[cfg(feature = "pki")]
 pub mod pki;
 mod reader;
 mod send_queue;
@@ -38,7 +39,7 @@ mod tcp;
 mod tests;
 mod tls;
 
-pub use config::{ClusterId, Identity, LinkTimeouts, NotAClusterId};
+pub use config::{ClusterId, Identity, LinkTimeouts, MAX_NODES, NotAClusterId};
 pub use dialer::AddressBook;
 pub use handshake::HandshakeError;
 pub use status::{HandshakeFailure, LinkStatus, PeerLinkStatus, PeerState};

@@ -20,14 +20,18 @@ use std::sync::Arc;
 use tokio::sync::watch;
 use zajil_model::lease::{Incarnation, NodeId};
 
+#[cfg(feature = "gossip")]
 mod codec;
 pub mod encryption;
 #[cfg(feature = "test-util")]
 pub mod fake;
+#[cfg(feature = "gossip")]
 pub mod gossip;
 pub mod keys;
 pub mod peer_state;
+#[cfg(feature = "gossip")]
 mod seeds;
+#[cfg(feature = "gossip")]
 mod socket;
 
 /// Gossip of one node: what it knows about its peers, and what it publishes about itself.

@@ -15,11 +15,15 @@ use zajil_api::{ApiConfig, ApiState, OperatorToken, OpsState, ServerReport};
 use zajil_console::Console;
 use zajil_model::time::Clock;
 use zajil_storage::Store;
+#[cfg(feature = "cluster")]
 use zajil_storage::cql::Credentials;
 use zajil_storage::embedded::{EmbeddedConfig, EmbeddedStore};
+#[cfg(feature = "cluster")]
 use zajil_storage::{CqlConfig, CqlStore};
 
-use crate::config::{ClusterStoreConfig, Config};
+#[cfg(feature = "cluster")]
+use crate::config::ClusterStoreConfig;
+use crate::config::Config;
 use crate::data_dir;
 use crate::node::ProcessHooks;
 
@@ -32,14 +36,20 @@ pub async fn open_store(
     clock: &Arc<dyn Clock>,
     process: &ProcessHooks,
 ) -> Result<Arc<dyn Store>> {
-    let Some(shared) = &config.shared else {
-        return open_embedded(config, clock, process).await;
-    };
-    let cql = database(config, shared, clock);
-    open_on_thread(&Handle::current(), move || CqlStore::open(cql)).await
+    match &config.shared {
+        None => open_embedded(config, clock, process).await,
+        #[cfg(feature = "cluster")]
+        Some(shared) => {
+            let cql = database(config, shared, clock);
+            open_on_thread(&Handle::current(), move || CqlStore::open(cql)).await
+        }
+        #[cfg(not(feature = "cluster"))]
+        Some(_) => Err(crate::left_out::LeftOut::Cluster.into()),
+    }
 }
 
 /// Returns the configuration of the shared store.
+#[cfg(feature = "cluster")]
 pub fn database(config: &Config, shared: &ClusterStoreConfig, clock: &Arc<dyn Clock>) -> CqlConfig {
     let (points, keyspace) = (shared.contact_points.clone(), shared.keyspace.clone());
     let credentials = shared.login.clone();

@@ -8,6 +8,8 @@ use zajil_api::{ApiConfig, ServerLimits};
 use zajil_cloud::CloudConfig;
 use zajil_model::address_range::AddressRange;
 
+use crate::left_out;
+
 pub mod layers;
 pub mod schema;
 pub mod shared;
@@ -218,6 +220,7 @@ fn api(layers: &Layers) -> ApiConfig {
         max_body_bytes: usize::try_from(max_body_bytes).unwrap_or(usize::MAX),
         trusted_proxies: networks(layers, "api.trusted_proxies"),
         public_url: (!url.is_empty()).then(|| url.to_owned()),
+        left_out_channels: left_out::channels(),
     }
 }
 

@@ -1,10 +1,10 @@
 //! Report of the first start on an empty store: the account, login, API key and instance that it
 //! created.
 
-use std::fs;
 use std::io::{self, IsTerminal};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::{env, fs};
 
 use zajil_actors::directory::{Bootstrap, Directory};
 
@@ -80,13 +80,15 @@ impl FirstRunReport {
              \x20 password  {}\n\
              \x20 API key   {}\n\
              \x20 instance  {} (a simulated WhatsApp)\n\n\
-             {console}Send a first message:\n\n{}\n",
+             {console}Send a first message:\n\n{}\n\n\
+             See its status, in this folder:\n\n{} message list\n",
             self.bootstrap.account.name,
             self.bootstrap.user.email,
             self.bootstrap.password,
             self.key(),
             self.bootstrap.instance.name,
             self.curl(),
+            program(),
         )
     }
 
@@ -123,4 +125,16 @@ impl FirstRunReport {
             Self::path(data_dir).display()
         )
     }
+}
+
+/// Returns the command that runs this program again, and compiles nothing.
+fn program() -> String {
+    let is_quick_build = !cfg!(any(feature = "cluster", feature = "web"));
+    // Cargo sets this variable for the programs that it runs.
+    let is_run_by_cargo = env::var_os("CARGO").is_some();
+    if is_quick_build && is_run_by_cargo && cfg!(debug_assertions) {
+        return "cargo zajil".to_owned();
+    }
+    let path = env::args_os().next().unwrap_or_else(|| "zajil".into());
+    path.display().to_string()
 }

@@ -8,6 +8,7 @@ pub mod assembly;
 pub mod cli;
 pub mod client;
 pub mod clock;
+#[cfg(feature = "cluster")]
 pub mod cluster_node;
 pub mod command;
 pub mod config;
@@ -15,8 +16,10 @@ pub mod data_dir;
 mod egress;
 pub mod exit;
 pub mod first_run;
+#[cfg(feature = "cluster")]
 pub mod gossip_service;
 mod input;
+mod left_out;
 pub mod maintenance;
 pub mod node;
 pub mod output;

@@ -24,11 +24,16 @@ use zajil_storage::embedded::EmbeddedConfig;
 
 use crate::assembly::{self, BoundListeners, ListenAddresses, RunningListeners};
 use crate::clock::SystemClock;
+#[cfg(feature = "cluster")]
 use crate::cluster_node::{ClusterNode, ClusterSetup};
 use crate::config::{Config, FirstRun};
 use crate::data_dir::{self, NodeEndpoints};
 use crate::first_run::{FirstRunReport, log_missing_account};
-use crate::{egress, maintenance, secret, secret_keys, webhooks};
+use crate::{egress, left_out, maintenance, secret, secret_keys, webhooks};
+
+/// A build without the feature `cluster` has no such value.
+#[cfg(not(feature = "cluster"))]
+type ClusterNode = std::convert::Infallible;
 
 /// Exit code after a permanent store failure, such as a failed sync. The last writes may be lost,
 /// and only a restart can read what the disk holds.
@@ -131,17 +136,23 @@ impl Node {
     /// # Errors
     /// The data folder is in use or damaged, or an address is not available.
     pub async fn start_in(config: Config, process: ProcessHooks) -> Result<Self> {
+        left_out::check_settings(&config)?;
         let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
         let tasks = TaskTracker::new();
         let stopping = CancellationToken::new();
         // Bind first, to report a used port before a store is opened and replayed.
         let bound = BoundListeners::bind(&config).await?;
+        #[cfg(feature = "cluster")]
         let cluster_setup = match &config.shared {
             Some(shared) => Some(ClusterSetup::prepare(shared, &config.data_dir, &*clock).await?),
             None => None,
         };
         let store = assembly::open_store(&config, &clock, &process).await?;
+        left_out::check_data(&*store).await?;
         let token = operator_token(&config)?;
+        #[cfg(not(feature = "cluster"))]
+        let cluster_access = ClusterAccess::alone();
+        #[cfg(feature = "cluster")]
         let cluster_access = cluster_setup
             .as_ref()
             .map_or_else(ClusterAccess::alone, ClusterSetup::cluster_access);
@@ -159,6 +170,9 @@ impl Node {
             sending,
         )
         .await?;
+        #[cfg(not(feature = "cluster"))]
+        let cluster = None;
+        #[cfg(feature = "cluster")]
         let cluster = match cluster_setup {
             Some(cluster_setup) => {
                 let shell = (&process, &tasks, &stopping);
@@ -239,6 +253,7 @@ impl Node {
     /// The store could not be closed. No accepted message is lost.
     pub async fn stop(self) -> Result<DrainReport> {
         let clock = Arc::clone(self.engine.clock());
+        #[cfg_attr(not(feature = "cluster"), expect(unused_mut))]
         let mut time = ShutdownBudget {
             began: clock.mono(),
             clock,
@@ -246,6 +261,9 @@ impl Node {
             has_dropped_shards: false,
         };
         let report = match &self.cluster {
+            #[cfg(not(feature = "cluster"))]
+            Some(never) => match *never {},
+            #[cfg(feature = "cluster")]
             Some(cluster) => {
                 // Serve requests during the handover, so that load balancers have time to notice
                 // that this node is draining.

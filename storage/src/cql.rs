@@ -48,9 +48,7 @@ mod testing;
 mod tls;
 mod writer;
 
-pub use config::{
-    CqlConfig, CqlOpenError, Credentials, IfMissing, SHARD_MEMORY_BUDGETS, Timeouts, Unreachable,
-};
+pub use config::{CqlConfig, CqlOpenError, Credentials, IfMissing, Timeouts, Unreachable};
 pub use log_clock::LogClock;
 pub use source::KeyspaceContents;
 pub use tls::{ClientCertificate, TlsConfig, TlsError};

@@ -4,12 +4,19 @@
 //! the owner of a shard, [`MessageQueries`] for everybody who asks about messages, and
 //! [`ChangeFeed`].
 //!
-//! There are three implementations: [`EmbeddedStore`] in a local directory, [`CqlStore`] in a
-//! database that several nodes share, and `MemoryStore` for tests (feature `test-util`).
+//! There are three implementations: [`EmbeddedStore`] in a local directory, `CqlStore` in a
+//! database that several nodes share (feature `cql`), and `MemoryStore` for tests (feature
+//! `test-util`).
+
+#![cfg_attr(
+    not(feature = "cql"),
+    allow(dead_code, reason = "the CQL store uses more of the shared modules")
+)]
 
 mod blob;
 mod change_feed;
 mod codec;
+#[cfg(feature = "cql")]
 pub mod cql;
 pub mod embedded;
 pub mod error;
@@ -32,6 +39,7 @@ pub use blob::Blob;
 pub use change_feed::{
     ChangeFeed, FEED_RETENTION, FeedItem, FeedKey, FeedQuery, FeedStream, LoggedEvent,
 };
+#[cfg(feature = "cql")]
 pub use cql::{CqlConfig, CqlOpenError, CqlStore};
 pub use embedded::{EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, restore};
 pub use error::StoreError;
@@ -42,7 +50,7 @@ pub use message_log::{
     initial_state,
 };
 pub use message_queries::MessageQueries;
-pub use projection::Budgets;
+pub use projection::{Budgets, SHARD_MEMORY_BUDGETS};
 pub use query::{
     ChangePage, Cursor, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,
     StatusCounts, Totals, TotalsFilter, ZoneBacklog,

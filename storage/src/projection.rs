@@ -71,6 +71,15 @@ pub struct Budgets {
     pub idle_heads: usize,
 }
 
+/// Memory limits of one shard in the CQL store. 1,024 busy shards use about 400 MiB, idle ones
+/// almost nothing.
+pub const SHARD_MEMORY_BUDGETS: Budgets = Budgets {
+    flush_bytes: 512 << 10,
+    hot_bytes: 256 << 10,
+    body_bytes: 128 << 10,
+    idle_heads: 64,
+};
+
 impl Default for Budgets {
     /// For a node with 512 MiB: flushes of 32 MiB, 48 MiB of states (500,000 messages with
     /// outcomes), 64 MiB of chunks and about 4 MiB of queue heads.

@@ -24,6 +24,7 @@ pub use error::{ExportError, ImportError};
 pub use export::export;
 pub use import::{FeedLayout, Import, import};
 pub use source::ExportSource;
+#[cfg(feature = "cql")]
 pub(crate) use source::{ExportPart, RowSource};
 
 /// Number of items in an export, or in the part that was written or read so far.

@@ -19,6 +19,7 @@ pub mod fault_injection;
 pub mod http;
 pub mod interface;
 pub mod ledger;
+#[cfg(feature = "full")]
 pub mod linked_phones;
 pub mod load;
 pub mod metrics_page;

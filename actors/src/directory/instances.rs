@@ -133,6 +133,14 @@ pub fn check_instance_name(name: &str) -> Result<(), DirectoryError> {
     })
 }
 
+/// Reads the instances of an account from a store on which no node runs.
+pub async fn stored_instances(
+    store: &dyn RowStore,
+    account: AccountId,
+) -> Result<Vec<Instance>, StoreError> {
+    INSTANCES.scan(account).all(store).await
+}
+
 impl Directory {
     pub(crate) async fn instance_ids(
         &self,

@@ -38,7 +38,11 @@ pub(crate) async fn create_instance(
 ) -> HandlerResult {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, mut report) = request.read(NewInstance::read)?;
-    let new = body.check(api.engine.channels(), &mut report);
+    let new = body.check(
+        api.engine.channels(),
+        &api.config.left_out_channels,
+        &mut report,
+    );
     let warnings = report.into_warnings()?;
     let new = new.ok_or(ApiError::Internal)?;
     let everywhere = api

@@ -9,6 +9,9 @@ use zajil_model::lease::{Incarnation, NodeId};
 
 use super::DEAD_AFTER;
 
+/// Maximum number of nodes in a cluster: the size that shard placement supports.
+pub const MAX_NODES: u64 = 100;
+
 /// Maximum length of a cluster id. Certificates contain the id as one label of a host name. A label
 /// may have up to 63 characters, so the id always fits.
 const MAX_CLUSTER_ID_LENGTH: usize = 40;

@@ -25,9 +25,6 @@ use zajil_model::time::Timestamp;
 use super::config::ClusterId;
 use super::tls::host;
 
-/// Maximum number of nodes in a cluster: the size that shard placement supports.
-pub const MAX_NODES: u64 = 100;
-
 /// A certificate is valid from this long before its creation. Otherwise, a node whose clock is
 /// behind would reject a new certificate.
 const BEGINS_BEFORE: Duration = Duration::from_secs(24 * 3_600);

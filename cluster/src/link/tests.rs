@@ -21,6 +21,7 @@ mod bounds;
 mod calls;
 mod peers;
 mod proxy;
+#[cfg(feature = "pki")]
 mod secured;
 mod strangers;
 

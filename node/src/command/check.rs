@@ -9,7 +9,7 @@ use serde_json::json;
 use crate::cli::{Settings, environment};
 use crate::config::{Config, schema};
 use crate::exit::{self, Failure};
-use crate::output;
+use crate::{left_out, output};
 
 /// Check the settings.
 #[derive(Args, Debug)]
@@ -33,12 +33,12 @@ pub fn run(settings: &Settings, args: &CheckArgs) -> Result<ExitCode> {
         let errors = exit::settings_errors(layers.errors());
         let report = json!({ "settings": layers.to_json(), "errors": errors });
         output::print_json(&report)?;
-        checked?;
+        left_out::check_settings(&checked?)?;
         return Ok(ExitCode::SUCCESS);
     }
     output::print(&layers.to_toml())?;
     match checked {
-        Ok(_) => Ok(ExitCode::SUCCESS),
+        Ok(config) => left_out::check_settings(&config).map(|()| ExitCode::SUCCESS),
         Err(errors) => {
             eprintln!("\nzajil: {errors}");
             Ok(Failure::Usage.into())

@@ -11,6 +11,7 @@ use crate::client::NodeOptions;
 
 mod drain;
 mod init;
+#[cfg_attr(not(feature = "cluster"), allow(dead_code))]
 mod secrets_key;
 mod status;
 
@@ -69,7 +70,10 @@ pub struct NodeArgs {
 
 pub fn run(settings: &Settings, args: ClusterArgs) -> Result<ExitCode> {
     match args.action {
-        ClusterAction::Init(args) => init::run(args),
+        #[cfg(feature = "cluster")]
+        ClusterAction::Init(args) => init::files::run(args),
+        #[cfg(not(feature = "cluster"))]
+        ClusterAction::Init(_) => Err(crate::left_out::LeftOut::Cluster.into()),
         ClusterAction::Status(args) => run_client(status::run(settings, args.target)),
         ClusterAction::Drain(args) => run_client(drain::run(settings, args.target)),
     }

@@ -10,17 +10,18 @@ use zajil_actors::runtime::shard_router::StoredOwnership;
 use zajil_cluster::Member;
 use zajil_model::lease::LeaseRow;
 use zajil_model::time::Clock;
-use zajil_storage::cql::IfMissing;
+use zajil_storage::EmbeddedStore;
 use zajil_storage::embedded::{self, EmbeddedConfig};
 use zajil_storage::transfer::{self, ExportSource, TransferCounts};
-use zajil_storage::{CqlConfig, CqlStore, EmbeddedStore};
 
-use super::run_client;
 use crate::cli::Settings;
 use crate::clock::SystemClock;
-use crate::config::{ClusterStoreConfig, Config};
+use crate::config::Config;
 use crate::progress::Progress;
-use crate::{assembly, input, output, telemetry};
+use crate::{input, output, telemetry};
+
+#[cfg(feature = "cluster")]
+pub(super) mod database;
 
 /// Number of records between two progress reports.
 const REPORT_INTERVAL: u64 = 100_000;
@@ -41,7 +42,10 @@ pub fn run(settings: &Settings, args: &ExportArgs) -> Result<ExitCode> {
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
     let counts = match &config.shared {
         None => from_folder(&config, clock, args)?,
-        Some(shared) => from_database(&config, shared, &clock, args)?,
+        #[cfg(not(feature = "cluster"))]
+        Some(_) => return Err(crate::left_out::LeftOut::Cluster.into()),
+        #[cfg(feature = "cluster")]
+        Some(shared) => database::export(&config, shared, &clock, args)?,
     };
     output::print_line(&format!(
         "exported {} to {}",
@@ -94,51 +98,6 @@ pub(super) fn open_folder(config: &Config, clock: Arc<dyn Clock>) -> Result<Embe
         ..EmbeddedConfig::new(folder, clock, on_fatal)
     });
     store.context("cannot open the store; stop the node that uses it")
-}
-
-fn from_database(
-    config: &Config,
-    shared: &ClusterStoreConfig,
-    clock: &Arc<dyn Clock>,
-    args: &ExportArgs,
-) -> Result<TransferCounts> {
-    let store = open_database(config, shared, clock)?;
-    let rows = StoredOwnership::new(store.clone(), Arc::clone(clock));
-    let leases = block_on(check_nodes_stopped(&rows))?;
-    let source = block_on(async { Ok(store.source().await?) })?;
-    let counts = write(&source, args, clock.now())?;
-    let after = block_on(async { Ok(rows.leases().await?) })?;
-    if after != leases {
-        let file = args.out.display();
-        bail!(
-            "a node started during the export, so {file} may be incomplete; delete it and export again"
-        );
-    }
-    Ok(counts)
-}
-
-/// Opens a shared store that exists already.
-pub(super) fn open_database(
-    config: &Config,
-    shared: &ClusterStoreConfig,
-    clock: &Arc<dyn Clock>,
-) -> Result<Arc<CqlStore>> {
-    let database = CqlConfig {
-        missing: IfMissing::Fail,
-        ..assembly::database(config, shared, clock)
-    };
-    Ok(Arc::new(
-        CqlStore::open(database).context("cannot open the store")?,
-    ))
-}
-
-fn block_on<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
-    let mut done = None;
-    run_client(async {
-        done = Some(work.await?);
-        Ok(())
-    })?;
-    done.context("interrupted")
 }
 
 /// Returns the leases that stopped nodes left behind. Fails if a node is still running.

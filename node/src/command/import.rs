@@ -6,23 +6,24 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use zajil_actors::runtime::shard_router::free_shards;
 use zajil_model::time::Clock;
-use zajil_storage::cql::KeyspaceContents;
 use zajil_storage::embedded::EmbeddedConfig;
 use zajil_storage::transfer::{
     self, FeedLayout, Import, ImportError, TransferCounts, VerifiedExport,
 };
-use zajil_storage::{CqlStore, EmbeddedStore, RowWrite, StagedFolder, Store};
+use zajil_storage::{EmbeddedStore, RowWrite, StagedFolder, Store};
 
 use super::export::{describe_counts, report_progress};
 use super::restore::ON_HOLD;
 use crate::cli::Settings;
 use crate::clock::SystemClock;
-use crate::config::{ClusterStoreConfig, Config};
+use crate::config::Config;
 use crate::progress::Progress;
 use crate::runtime::build_runtime;
-use crate::{assembly, input, output, telemetry};
+use crate::{input, left_out, output, telemetry};
+
+#[cfg(feature = "cluster")]
+mod database;
 
 /// Options of `zajil import`.
 #[derive(Args, Debug)]
@@ -37,12 +38,16 @@ pub struct ImportArgs {
 /// written. Or the store fails during the import.
 pub fn run(settings: &Settings, args: &ImportArgs) -> Result<ExitCode> {
     let config = settings.read()?;
+    left_out::check_settings(&config)?;
     telemetry::start_log(&config.log);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
     let checked = check(&args.file)?;
     let (counts, into) = match &config.shared {
         None => into_folder(&config, &clock, args, &checked)?,
-        Some(shared) => into_database(&config, shared, &clock, args, &checked)?,
+        #[cfg(not(feature = "cluster"))]
+        Some(_) => return Err(crate::left_out::LeftOut::Cluster.into()),
+        #[cfg(feature = "cluster")]
+        Some(shared) => database::import(&config, shared, &clock, args, &checked)?,
     };
     output::print_line(&format!(
         "imported {} into {into}\n{ON_HOLD}",
@@ -80,26 +85,6 @@ fn into_folder(
     Ok((counts, name))
 }
 
-fn into_database(
-    config: &Config,
-    shared: &ClusterStoreConfig,
-    clock: &Arc<dyn Clock>,
-    args: &ImportArgs,
-    checked: &VerifiedExport,
-) -> Result<(TransferCounts, String)> {
-    let name = format!("keyspace {}", shared.keyspace);
-    let store = CqlStore::open(assembly::database(config, shared, clock));
-    let store = Arc::new(store.context("cannot open the store")?);
-    match build_runtime()?.block_on(store.contents())? {
-        KeyspaceContents::Empty => {}
-        KeyspaceContents::PartialImport => return Err(ImportError::Unfinished(name).into()),
-        KeyspaceContents::Data => return Err(ImportError::NotEmpty(name).into()),
-    }
-    let to = (store, name.clone(), FeedLayout::PerShard, free_shards());
-    let counts = write(args, checked, to, clock.as_ref())?;
-    Ok((counts, name))
-}
-
 /// Imports everything and closes the store.
 fn write<S: Store + 'static>(
     args: &ImportArgs,
@@ -119,9 +104,10 @@ fn write<S: Store + 'static>(
     let mut progress = Progress::new(None, "imported");
     let counts = build_runtime()?.block_on(async {
         let counts = transfer::import(import, &mut report_progress(&mut progress)).await?;
+        left_out::check_data(&*store).await?;
         store.close().await.map_err(ImportError::Store)?;
-        Ok::<_, ImportError>(counts)
+        anyhow::Ok(counts)
     });
     progress.finish();
-    Ok(counts?)
+    counts
 }

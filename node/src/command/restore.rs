@@ -12,13 +12,14 @@ use zajil_model::time::Clock;
 use zajil_storage::transfer::restore_marks;
 use zajil_storage::{Store, embedded};
 
-use super::export::{check_nodes_stopped, open_database, open_folder};
+use super::export::{check_nodes_stopped, open_folder};
 use super::{connect, run_client};
 use crate::cli::Settings;
 use crate::client::NodeOptions;
 use crate::clock::SystemClock;
-use crate::exit::Failure;
-use crate::{input, output, telemetry};
+use crate::exit::{self, Failure};
+use crate::runtime::build_runtime;
+use crate::{input, left_out, output, telemetry};
 
 mod carry_over;
 
@@ -84,7 +85,16 @@ pub fn run(settings: &Settings, args: RestoreArgs) -> Result<ExitCode> {
 fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
     let config = settings.read()?;
     telemetry::start_log(&config.log);
-    let backup_at = embedded::restore(file, &config.data_dir, Arc::new(SystemClock::new()))?;
+    let runtime = build_runtime()?;
+    let backup_at = embedded::restore(
+        file,
+        &config.data_dir,
+        Arc::new(SystemClock::new()),
+        |store| {
+            let checked = runtime.block_on(left_out::check_data(store));
+            checked.map_err(|error| exit::describe(&error))
+        },
+    )?;
     output::print_line(&format!(
         "restored into {}\n{ON_HOLD}",
         config.data_dir.display()
@@ -101,7 +111,10 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
     telemetry::start_log(&config.log);
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::new());
     let store: Arc<dyn Store> = match &config.shared {
-        Some(shared) => open_database(&config, shared, &clock)?,
+        #[cfg(not(feature = "cluster"))]
+        Some(_) => return Err(crate::left_out::LeftOut::Cluster.into()),
+        #[cfg(feature = "cluster")]
+        Some(shared) => super::export::database::open(&config, shared, &clock)?,
         None => Arc::new(open_folder(&config, Arc::clone(&clock))?),
     };
     run_client(async {

@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 
 use zajil_cluster::link::ClusterId;
+#[cfg(feature = "cluster")]
 use zajil_storage::cql::{ClientCertificate, TlsConfig};
 
 use super::{Layers, address, count, schema};
@@ -20,6 +21,7 @@ pub struct ClusterStoreConfig {
     /// User name and password for the database.
     pub login: Option<(String, String)>,
     /// `None` connects to the database without encryption.
+    #[cfg(feature = "cluster")]
     pub tls: Option<TlsConfig>,
     /// Name of the cluster.
     pub cluster: String,
@@ -53,6 +55,7 @@ impl ClusterStoreConfig {
                 .expect("the value was checked"),
             datacenter: layers.optional("storage.datacenter"),
             login: user.map(|user| (user, password)),
+            #[cfg(feature = "cluster")]
             tls: tls(layers),
             cluster: layers.text("cluster.id").to_owned(),
             node: count(layers, "cluster.node") as u64,
@@ -104,6 +107,7 @@ pub(super) fn check(layers: &mut Layers) {
     }
 }
 
+#[cfg(feature = "cluster")]
 fn tls(layers: &Layers) -> Option<TlsConfig> {
     let path = |key| layers.optional(key).map(PathBuf::from);
     let client = path("storage.tls_certificate").zip(path("storage.tls_key"));

@@ -1,4 +1,4 @@
-//! Commands that need no node: help, `zajil check`, `zajil cluster init`, and error messages.
+//! Commands that need no node: help, `zajil check`, and error messages.
 
 use std::path::Path;
 
@@ -235,68 +235,6 @@ fn media_page_sends_to_nobody_who_opted_out() {
 }
 
 #[test]
-fn cluster_is_created_once_and_can_grow() {
-    let folder = tempfile::tempdir().unwrap();
-    let init = |args: &[&str]| {
-        let args = [&["cluster", "init", "--dir", "keys"], args].concat();
-        run(folder.path(), &args)
-    };
-
-    let made = init(&["--nodes", "2", "--name", "souq"]);
-    let again = init(&["--nodes", "2"]);
-    let added = init(&["--add", "3"]);
-
-    assert!(made.status.success(), "{}", stderr(&made));
-    assert!(stdout(&made).contains("keys/node-2  all that node-2.souq.zajil needs"));
-    assert!(stdout(&made).contains("zajil cluster init --dir keys --add 3"));
-    assert!(!again.status.success());
-    assert!(stderr(&again).contains("never overwritten"));
-    assert!(added.status.success(), "{}", stderr(&added));
-    for file in [
-        "ca.pem",
-        "cert.pem",
-        "key.pem",
-        "gossip.key",
-        "secrets.key",
-        "cluster.toml",
-    ] {
-        assert!(
-            folder.path().join("keys/node-3").join(file).exists(),
-            "{file}"
-        );
-    }
-}
-
-#[test]
-fn created_configuration_lacks_only_the_database() {
-    let folder = tempfile::tempdir().unwrap();
-    let made = run(
-        folder.path(),
-        &["cluster", "init", "--dir", "keys", "--nodes", "2"],
-    );
-    assert!(made.status.success(), "{}", stderr(&made));
-    let made = folder.path().join("keys/node-2/cluster.toml");
-    std::fs::copy(made, folder.path().join("zajil.toml")).unwrap();
-
-    let lacking = run(folder.path(), &["check"]);
-    let database = "storage.contact_points=127.0.0.1:9042";
-    let complete = run(folder.path(), &["check", "--set", database]);
-
-    assert_eq!(lacking.status.code(), Some(2));
-    let faults = stderr(&lacking);
-    assert!(
-        faults.contains("storage.contact_points") && faults.lines().count() <= 3,
-        "{faults}"
-    );
-    assert!(complete.status.success(), "{}", stderr(&complete));
-    let shown = stdout(&complete);
-    assert!(
-        shown.contains("keys/node-2\"") && shown.contains("node = \"2\""),
-        "{shown}"
-    );
-}
-
-#[test]
 fn cluster_commands_need_a_running_node() {
     let folder = tempfile::tempdir().unwrap();
     let nobody = "http://127.0.0.1:1";
@@ -318,24 +256,5 @@ fn cluster_commands_need_a_running_node() {
             message.contains("no node responds at 127.0.0.1:1"),
             "{message}"
         );
-    }
-}
-
-#[test]
-fn invalid_cluster_is_refused_and_leaves_no_files() {
-    let folder = tempfile::tempdir().unwrap();
-    let wrong = [
-        ["--nodes", "0", "--name", "souq"],
-        ["--nodes", "3", "--name", "No Name"],
-        ["--nodes", "3", "--days", "0"],
-        ["--add", "3", "--name", "souq"],
-    ];
-
-    for args in wrong {
-        let args = [&["cluster", "init", "--dir", "keys"], &args[..]].concat();
-        let output = run(folder.path(), &args);
-
-        assert_eq!(output.status.code(), Some(2), "{args:?}");
-        assert!(!folder.path().join("keys").exists(), "{args:?}");
     }
 }

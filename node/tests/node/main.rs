@@ -1,8 +1,12 @@
 //! Tests of the `zajil` command line. Each command runs as a process, with or without a node.
 
+#[cfg(feature = "cluster")]
+mod cluster_init;
 mod command_line;
 mod directory;
 mod export_import;
+#[cfg(not(any(feature = "cluster", feature = "web")))]
+mod left_out;
 mod lists;
 mod logs;
 mod media;

@@ -8,7 +8,7 @@ use zajil_model::time::Clock;
 
 use super::tls::{TlsConfig, TlsError};
 use crate::StoreError;
-use crate::projection::Budgets;
+use crate::projection::{Budgets, SHARD_MEMORY_BUDGETS};
 
 #[derive(Clone)]
 pub struct CqlConfig {
@@ -85,14 +85,6 @@ impl Default for Timeouts {
         }
     }
 }
-
-/// Memory limits of one shard. 1,024 busy shards use about 400 MiB, idle ones almost nothing.
-pub const SHARD_MEMORY_BUDGETS: Budgets = Budgets {
-    flush_bytes: 512 << 10,
-    hot_bytes: 256 << 10,
-    body_bytes: 128 << 10,
-    idle_heads: 64,
-};
 
 /// Interval between flushes of a shard with changes. Each flush needs a conditional write, which
 /// costs the database as much as several appends. After a crash, the next owner replays the messages

@@ -7,11 +7,12 @@ use std::time::Duration;
 use tokio::runtime::{Handle, Runtime};
 use zajil_model::time::{Clock, Mono, Timestamp};
 
-use super::config::{CqlConfig, CqlOpenError, SHARD_MEMORY_BUDGETS};
+use super::config::{CqlConfig, CqlOpenError};
 use super::db::CqlDatabase;
 use super::random::random;
 use super::shard::OpenContext;
 use super::{CqlInner, CqlStore};
+use crate::SHARD_MEMORY_BUDGETS;
 
 /// A clock that only tests move.
 #[derive(Debug)]

@@ -19,7 +19,7 @@ use crate::codec::{self, varint::Reader};
 use crate::kv::{Kv, KvSpace, KvWrite};
 use crate::staged::{StageError, StagedFolder};
 use crate::transfer::{backup_time_row_key, restore_marks, time_of_mark};
-use crate::{Entry, StoreError};
+use crate::{Entry, RowStore, StoreError};
 
 /// The backup was not restored. The target directory is unchanged.
 #[derive(Debug, thiserror::Error)]
@@ -48,6 +48,9 @@ pub enum RestoreError {
     Open(#[from] OpenError),
     #[error("cannot write the restored store: {0}")]
     Store(#[from] StoreError),
+    /// The reason that the check of the caller gave.
+    #[error("{0}")]
+    Refused(String),
 }
 
 fn failed<'a>(
@@ -62,7 +65,7 @@ fn failed<'a>(
 }
 
 /// Creates a data directory from a backup. Builds it beside the target and renames it at the end.
-/// Returns the time of the backup, if it has one.
+/// Returns the time of the backup, if it has one. Before the rename, `check` may refuse the data.
 ///
 /// The restored store has a restore hold: nothing is sent before an operator releases it. The hold
 /// is the row `Meta`/`restored`. Its value is the time in microseconds since the Unix epoch, as
@@ -75,10 +78,11 @@ pub fn restore(
     file: &Path,
     dir: &Path,
     clock: Arc<dyn Clock>,
+    check: impl FnOnce(&dyn RowStore) -> Result<(), String>,
 ) -> Result<Option<Timestamp>, RestoreError> {
     let folder = StagedFolder::begin(dir, ".restoring")?;
     let size = build(file, folder.path())?;
-    let backup_time = hold_sending(folder.path(), size, clock)?;
+    let backup_time = hold_sending(folder.path(), size, clock, check)?;
     folder.publish()?;
     Ok(backup_time)
 }
@@ -193,6 +197,7 @@ fn hold_sending(
     part: &Path,
     segment_bytes: u64,
     clock: Arc<dyn Clock>,
+    check: impl FnOnce(&dyn RowStore) -> Result<(), String>,
 ) -> Result<Option<Timestamp>, RestoreError> {
     let row = Entry::Rows(restore_marks(clock.now()));
     let on_failed = Arc::new(|reason: &str| tracing::error!(reason, "the restored store failed"));
@@ -201,6 +206,7 @@ fn hold_sending(
         ..EmbeddedConfig::new(part, clock, on_failed)
     };
     let store = EmbeddedStore::open(config)?;
+    check(&store).map_err(RestoreError::Refused)?;
     let (sender, receiver) = std::sync::mpsc::sync_channel(1);
     // The receiver exists until the result arrives, so sending cannot fail.
     let done = move |result| drop(sender.send(result));

@@ -90,7 +90,7 @@ impl<K: Kv, C: ChunkSource> ExportPart for Projection<K, C> {
 
 /// Contents of a store for an export. Nothing else may use the store meanwhile. See
 /// [`EmbeddedStore::source`](crate::EmbeddedStore::source) and
-/// [`CqlStore::source`](crate::CqlStore::source).
+/// `CqlStore::source`.
 #[derive(Debug)]
 pub struct ExportSource {
     /// Kind of the store, for the header of the export.

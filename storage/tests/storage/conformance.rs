@@ -4,6 +4,7 @@ mod cancels;
 mod claims;
 mod compare;
 mod damage;
+#[cfg(feature = "cql-faults")]
 mod faults;
 mod feed;
 mod groups;
@@ -13,6 +14,7 @@ mod lock_and_backup;
 mod memory_reads;
 mod model;
 mod retention;
+#[cfg(feature = "cql")]
 mod shared;
 mod space;
 mod store_guarantees;

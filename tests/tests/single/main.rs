@@ -31,6 +31,7 @@ mod metrics;
 mod newcomer;
 mod order_and_pace;
 mod overload;
+#[cfg(feature = "full")]
 mod pairing;
 mod personal_data;
 mod released_data;

@@ -126,7 +126,8 @@ async fn every_metric_exists_from_the_start() -> Result<()> {
     let page = MetricsPage::of(&node).await;
 
     page.assert_well_formed();
-    for family in FAMILIES {
+    let is_built = |family: &&str| cfg!(feature = "full") || !family.starts_with("zajil_web_");
+    for family in FAMILIES.iter().copied().filter(is_built) {
         let (name, kind) = family.split_once(' ').expect("a name and a type");
         assert_eq!(
             page.types.get(name).map(String::as_str),

@@ -193,6 +193,10 @@ fn assert_none(changes: &[String]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[cfg_attr(
+    not(feature = "full"),
+    ignore = "needs the metrics of linked phones: ./test parts"
+)]
 async fn clients_and_dashboards_of_released_versions_work() -> Result<()> {
     let mut changes = Vec::new();
     for (file, today) in interfaces(Program::UnderTest).await? {

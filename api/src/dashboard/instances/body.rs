@@ -10,6 +10,7 @@ use zajil_model::instance::{self, Instance, TransportKind};
 use zajil_model::pace::PaceSpec;
 use zajil_transport::{Field, Secrets, TransportFactory};
 
+use crate::config::LeftOutChannel;
 use crate::integration::instances::TransportSettings;
 use crate::integration::instances::pacing::Pacing;
 use crate::json::JsonValue;
@@ -83,9 +84,11 @@ impl NewInstance<'_> {
     pub(super) fn check(
         self,
         channels: &Channels,
+        left_out: &[LeftOutChannel],
         report: &mut ValidationReport,
     ) -> Option<directory::NewInstance> {
-        let Some(factory) = find_channel(self.transport.as_deref(), channels, report) else {
+        let Some(factory) = find_channel(self.transport.as_deref(), channels, left_out, report)
+        else {
             // What the other fields may contain depends on the channel.
             report.keep_errors_of(&["instance_name", "transport"]);
             return None;
@@ -170,11 +173,20 @@ impl InstancePatch {
 fn find_channel<'c>(
     named: Option<&str>,
     channels: &'c Channels,
+    left_out: &[LeftOutChannel],
     report: &mut ValidationReport,
 ) -> Option<&'c Arc<dyn TransportFactory>> {
     let kind = named.map_or(Ok(TransportKind::SIMULATOR), str::parse);
     let factory = kind.ok().and_then(|kind| channels.get(kind));
-    if factory.is_none() {
+    if let Some(channel) = left_out
+        .iter()
+        .find(|channel| named == Some(channel.kind.label()))
+    {
+        report.add_error(
+            "transport",
+            format!("is not available: {}.", channel.advice),
+        );
+    } else if factory.is_none() {
         let names: Vec<String> = channels.kinds().iter().map(ToString::to_string).collect();
         report.add_error(
             "transport",

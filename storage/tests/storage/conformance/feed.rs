@@ -1,19 +1,18 @@
-//! Events in the change feed of every kind of store, and what a read costs a database.
+//! Events in the change feed of every kind of store.
 
 use std::ops::Range;
 use std::time::Duration;
 
 use zajil_model::id::{SHARD_BITS, Tick};
 use zajil_storage::{
-    Blob, ChangeFeed as _, Cursor, Entry, FEED_RETENTION, FeedItem, FeedQuery, FeedStream,
-    LoggedEvent, MessageLog as _, Store, StoreError,
+    Blob, Cursor, Entry, FEED_RETENTION, FeedItem, FeedQuery, FeedStream, LoggedEvent, Store,
 };
 
-use crate::conformance::shared::{Two, append, with_database};
 use crate::conformance::transfer::{Origin, file, imported};
-use crate::conformance::world::{
-    Ending, Kind, SMALL, START, World, account, database, instance, runtime,
-};
+use crate::conformance::world::{Ending, Kind, SMALL, START, World, account, database, runtime};
+
+#[cfg(feature = "cql")]
+mod shared;
 
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -120,52 +119,4 @@ fn cursor_ahead_of_the_clock_stays_valid_after_an_import() {
             });
         }
     }
-}
-
-#[test]
-fn next_owner_appends_above_the_advanced_position() {
-    with_database(async || {
-        let (two, shard) = (Two::new(), instance(1).shard());
-        let advanced = two
-            .first
-            .store
-            .advance_logs(Some(&[shard]), days_ahead())
-            .await;
-        advanced.unwrap();
-        let in_shard = query(None, 10).in_shards(vec![shard]);
-        assert_eq!(
-            two.second.feed(&in_shard).await,
-            Err(StoreError::NotOpen(shard))
-        );
-
-        let epoch = two.second.open_shard(shard, None).await.unwrap().epoch;
-        assert_eq!(two.second.shards_with_feed(account()), []);
-        append(&*two.second, epoch, entries(0..1)).await.unwrap();
-
-        let page = two.second.feed(&in_shard).await.unwrap();
-        assert!(page.changes[0].0.record > days_ahead());
-        assert_eq!(two.second.shards_with_feed(account()), [shard]);
-    });
-}
-
-#[test]
-fn reader_at_the_end_sends_no_request_to_the_database() {
-    with_database(async || {
-        let two = Two::new();
-        two.first.append(1, entries(0..3)).await.unwrap();
-        let (_, cursor) = read(&*two.first.store, None).await;
-        two.first.store.close().await.unwrap();
-        for of in 1..3 {
-            let opened = two.second.open_shard(instance(of).shard(), None).await;
-            opened.unwrap();
-        }
-        read(&*two.second, cursor).await;
-        let before = two.second.requests();
-
-        for _ in 0..10 {
-            assert_eq!(read(&*two.second, cursor).await.0, []);
-        }
-
-        assert_eq!(two.second.requests(), before);
-    });
 }

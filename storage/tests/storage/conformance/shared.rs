@@ -9,11 +9,10 @@ use zajil_model::id::{Epoch, MessageId, Shard, Tick};
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
 use zajil_model::message::{Chunk, Queue};
 use zajil_model::time::Timestamp;
-use zajil_storage::cql::SHARD_MEMORY_BUDGETS;
 use zajil_storage::{
     Append, Condition, CqlConfig, CqlOpenError, CqlStore, Cursor, Entry, ListFilter, ListRequest,
-    MessageLog as _, RowKey, RowStore as _, RowWrite, Store, StoreError, Table, TotalsFilter,
-    WriteResult,
+    MessageLog as _, RowKey, RowStore as _, RowWrite, SHARD_MEMORY_BUDGETS, Store, StoreError,
+    Table, TotalsFilter, WriteResult,
 };
 
 use crate::conformance::compare::assert_matches_model;

@@ -11,22 +11,24 @@ use tempfile::TempDir;
 use zajil_model::id::{Shard, Tick};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::Queue;
-use zajil_storage::cql::SHARD_MEMORY_BUDGETS;
 use zajil_storage::transfer::{
     self, ExportSource, FeedLayout, Import, ImportError, VerifiedExport, held_row_key,
     unfinished_row_key, wa_key_row_key,
 };
 use zajil_storage::{
-    Budgets, CqlConfig, CqlStore, Cursor, EmbeddedConfig, EmbeddedStore, MemoryStore, Row, RowKey,
-    RowWrite, StatusChange, Store, Table,
+    Budgets, Cursor, EmbeddedConfig, EmbeddedStore, MemoryStore, Row, RowKey, RowWrite,
+    SHARD_MEMORY_BUDGETS, StatusChange, Store, Table,
 };
+#[cfg(feature = "cql")]
+use zajil_storage::{CqlConfig, CqlStore};
 
 use crate::conformance::compare::assert_matches_model;
 use crate::conformance::history::{Both, Step, step};
 use crate::conformance::model::Naive;
+#[cfg(feature = "cql")]
+use crate::conformance::world::keyspace;
 use crate::conformance::world::{
-    Ending, Kind, SMALL, START, Still, World, account, database, instance, keyspace, message,
-    runtime,
+    Ending, Kind, SMALL, START, Still, World, account, database, instance, message, runtime,
 };
 
 /// Store that a test fills and exports.
@@ -99,6 +101,9 @@ impl Origin {
                 let store = embedded(world.dir.path(), budgets, 0);
                 write(&store.source().unwrap(), file, now);
             }
+            #[cfg(not(feature = "cql"))]
+            Kind::Cql(_) => unreachable!("only with a database"),
+            #[cfg(feature = "cql")]
             Kind::Cql(_) => {
                 let store = cql(&keyspace(&world.dir));
                 write(&store.source().await.unwrap(), file, now);
@@ -126,6 +131,7 @@ fn embedded(dir: &Path, budgets: Budgets, min_lsn: u64) -> EmbeddedStore {
     EmbeddedStore::open(config).unwrap()
 }
 
+#[cfg(feature = "cql")]
 fn cql(keyspace: &str) -> CqlStore {
     let contact_points = vec![database().unwrap()];
     let config = CqlConfig::new(contact_points, keyspace.to_owned(), Arc::new(Still));
@@ -169,6 +175,9 @@ pub(crate) async fn imported(file: &Path, kind: Kind) -> World {
     let store: Arc<dyn Store> = match kind {
         Kind::Memory(budgets) => Arc::new(MemoryStore::with_budgets(budgets)),
         Kind::Embedded(budgets) => Arc::new(embedded(dir.path(), budgets, checked.feed_end)),
+        #[cfg(not(feature = "cql"))]
+        Kind::Cql(_) => unreachable!("only with a database"),
+        #[cfg(feature = "cql")]
         Kind::Cql(_) => Arc::new(cql(&keyspace(&dir))),
     };
     let counts = import(file, &checked, &store, kind).await.unwrap();

@@ -13,9 +13,11 @@ use zajil_model::message::{Chunk, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{
-    Append, Budgets, CqlConfig, CqlStore, Cursor, EmbeddedConfig, EmbeddedStore, Entry,
-    MemoryStore, MessageLog as _, StatusChange, Store, StoreError,
+    Append, Budgets, Cursor, EmbeddedConfig, EmbeddedStore, Entry, MemoryStore, MessageLog as _,
+    StatusChange, Store, StoreError,
 };
+#[cfg(feature = "cql")]
+use zajil_storage::{CqlConfig, CqlStore};
 
 /// Monday, 2026-11-23 00:00 UTC.
 pub(crate) const START: Timestamp = Timestamp::from_seconds(1_795_392_000);
@@ -295,17 +297,22 @@ fn open(kind: Kind, dir: &TempDir) -> Arc<dyn Store> {
     match kind {
         Kind::Memory(budgets) => Arc::new(MemoryStore::with_budgets(budgets)),
         Kind::Embedded(budgets) => Arc::new(open_embedded(dir.path(), budgets)),
+        #[cfg(not(feature = "cql"))]
+        Kind::Cql(_) => unreachable!("only with a database"),
+        #[cfg(feature = "cql")]
         Kind::Cql(budgets) => Arc::new(open_cql(&keyspace(dir), budgets)),
     }
 }
 
-/// Returns the address of the test database, if there is one.
+/// Returns the address of the test database, if there is one and this build can use it.
 pub(crate) fn database() -> Option<String> {
     #[expect(clippy::disallowed_methods, reason = "a test has no other settings")]
-    std::env::var("ZAJIL_TEST_CQL").ok()
+    let address = std::env::var("ZAJIL_TEST_CQL").ok();
+    address.filter(|_| cfg!(feature = "cql"))
 }
 
 /// Returns a keyspace name for a directory, which is as unique as the directory's name.
+#[cfg(feature = "cql")]
 pub(crate) fn keyspace(dir: &TempDir) -> String {
     let name = dir.path().file_name().unwrap().to_str().unwrap();
     let plain = name.chars().filter(char::is_ascii_alphanumeric);
@@ -313,6 +320,7 @@ pub(crate) fn keyspace(dir: &TempDir) -> String {
 }
 
 /// Opens a CQL store, and the shards of the test instances.
+#[cfg(feature = "cql")]
 pub(crate) fn open_cql(keyspace: &str, budgets: Budgets) -> CqlStore {
     let contact_points = vec![database().expect("only with a database")];
     let config = CqlConfig::new(contact_points, keyspace.to_owned(), Arc::new(Still));
@@ -324,6 +332,7 @@ pub(crate) fn open_cql(keyspace: &str, budgets: Budgets) -> CqlStore {
 }
 
 /// Like [`open_cql`], with other settings.
+#[cfg(feature = "cql")]
 pub(crate) fn open_shared(config: CqlConfig) -> CqlStore {
     let store = CqlStore::open(config).unwrap();
     // The caller may run in a runtime, which cannot block on another one.

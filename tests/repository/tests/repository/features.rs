@@ -1,17 +1,19 @@
-//! `./test CRATE` builds no dependency a second time. This package's `Cargo.toml` says how.
+//! `cargo zajil`, `./test` and `./test CRATE` share one build of each dependency, and so do the
+//! groups of the full build. This package's `Cargo.toml` says how.
 
 use std::collections::BTreeSet;
+use std::fs;
 use std::process::Command;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 
 use crate::repository;
 
-/// Returns the packages that the tests of a selection need, each with its features.
+/// Returns the packages that the options of cargo select, each with its features.
 fn packages(selection: &str) -> Result<BTreeSet<String>> {
     let tree = Command::new(env!("CARGO"))
         .args(["tree", "--frozen", "--prefix=none", "--format={p} {f}"])
-        .arg(selection)
+        .args(selection.split_whitespace())
         .current_dir(repository())
         .output()?;
     let errors = String::from_utf8_lossy(&tree.stderr);
@@ -21,13 +23,58 @@ fn packages(selection: &str) -> Result<BTreeSet<String>> {
     Ok(lines.map(str::to_owned).collect())
 }
 
+/// Returns the text between two marks in a file of the repository.
+fn text_between(file: &str, start: &str, end: &str) -> Result<String> {
+    let text = fs::read_to_string(repository().join(file))?;
+    let found = text
+        .split_once(start)
+        .and_then(|(_, rest)| rest.split_once(end));
+    Ok(found
+        .with_context(|| format!("{file} lacks {start}"))?
+        .0
+        .to_owned())
+}
+
+/// Returns the options with which `./test` selects the quick build.
+fn quick_workspace() -> Result<String> {
+    let excluded = text_between("test", "FULL_ONLY=(", ")")?.replace("zajil-", "--exclude=zajil-");
+    Ok(format!("--workspace --no-default-features {excluded}"))
+}
+
+/// Asserts that all packages of one selection have the same features in another.
+fn assert_shares_build(part: &str, whole: &str) -> Result<()> {
+    let (part, whole) = (packages(part)?, packages(whole)?);
+    let built_twice: Vec<_> = part.difference(&whole).collect();
+    assert_eq!(built_twice, Vec::<&String>::new());
+    Ok(())
+}
+
 #[test]
-fn this_package_asks_for_all_features_of_the_workspace() -> Result<()> {
-    let workspace = packages("--workspace")?;
+fn this_package_asks_for_all_features_of_the_quick_build() -> Result<()> {
+    let own = "--package=zajil-repository --no-default-features";
+    assert_shares_build(own, &quick_workspace()?)
+}
 
-    let own = packages("--package=zajil-repository")?;
+#[test]
+fn this_package_asks_for_all_features_of_the_full_build() -> Result<()> {
+    assert_shares_build("--package=zajil-repository", "--workspace")
+}
 
-    let with_fewer_features: Vec<_> = own.difference(&workspace).collect();
-    assert_eq!(with_fewer_features, Vec::<&String>::new());
+#[test]
+fn tests_share_the_build_of_the_first_start() -> Result<()> {
+    let alias = text_between(".cargo/config.toml", "zajil = \"run ", " --\"")?;
+    assert_shares_build(&format!("{alias} --edges=no-dev"), &quick_workspace()?)
+}
+
+#[test]
+fn quick_build_has_no_heavy_library() -> Result<()> {
+    let quick = packages(&quick_workspace()?)?;
+
+    for heavy in ["aws-lc-sys ", "chitchat ", "scylla-cql ", "waproto "] {
+        assert!(
+            !quick.iter().any(|package| package.starts_with(heavy)),
+            "{heavy}"
+        );
+    }
     Ok(())
 }

@@ -29,6 +29,24 @@ async fn repeated_forms_send_once() -> Result<()> {
     Ok(())
 }
 
+#[cfg(not(feature = "full"))]
+#[tokio::test(flavor = "multi_thread")]
+async fn quick_build_says_how_to_link_a_phone() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let admin = Browser::signed_in(&scenario, scenario.account.id, "admin").await;
+
+    let refused = admin
+        .post("/console/numbers/new", "transport=web&instance_name=shop")
+        .await;
+
+    let page = refused.expect_status(422).text();
+    assert!(
+        page.contains("use the full build, `cargo run --`"),
+        "{page}"
+    );
+    Ok(())
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn forms_change_what_they_name() -> Result<()> {
     let scenario = Scenario::start_default().await?;

@@ -1,0 +1,83 @@
+//! Writes the files of `zajil cluster init`, and says what to do with them.
+
+use std::path::Path;
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::Result;
+use zajil_cluster::link::pki::{self, NodeKeys};
+use zajil_model::lease::NodeId;
+use zajil_model::time::{Clock, Timestamp};
+
+use super::InitArgs;
+use crate::clock::SystemClock;
+use crate::command::cluster::secrets_key;
+use crate::output;
+
+pub(in crate::command::cluster) fn run(args: InitArgs) -> Result<ExitCode> {
+    let made = init(args, SystemClock::new().now())?;
+    output::print(&made)?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Creates the files. Returns the text to print.
+fn init(args: InitArgs, now: Timestamp) -> Result<String> {
+    let dir = &args.dir;
+    let validity = Duration::from_secs(u64::from(args.days) * 24 * 3_600);
+    if args.secrets_key {
+        pki::cluster_in(dir)?;
+        secrets_key::create(dir)?;
+        let folders = secrets_key::share(dir)?;
+        return Ok(secrets_key::next_steps(dir, &folders));
+    }
+    if let Some(node) = args.add {
+        let made = pki::add(dir, NodeId(node), now, validity)?;
+        let cluster = pki::cluster_in(dir)?;
+        secrets_key::share(dir)?;
+        return Ok(format!(
+            "node {node} of cluster {cluster}:\n{}\n{}",
+            lines(&[made]),
+            copy_instructions()
+        ));
+    }
+    let cluster = match args.name {
+        Some(name) => name,
+        None => pki::unique_id()?,
+    };
+    let nodes = pki::create(dir, &cluster, args.nodes.unwrap_or(1), now, validity)?;
+    secrets_key::create(dir)?;
+    secrets_key::share(dir)?;
+    Ok(format!(
+        "cluster {cluster}, certificates valid for {} days:\n{}\n{}{}",
+        args.days,
+        lines(&nodes),
+        copy_instructions(),
+        ca_key_instructions(dir, nodes.len() + 1)
+    ))
+}
+
+fn lines(nodes: &[NodeKeys]) -> String {
+    let line = |made: &NodeKeys| {
+        let (folder, name) = (made.folder.display(), &made.name);
+        format!("  {folder}  all that {name} needs\n")
+    };
+    nodes.iter().map(line).collect()
+}
+
+fn copy_instructions() -> &'static str {
+    "Next, for each node:\n  \
+      1. Copy its folder to its machine. Only the user that runs zajil may read it.\n  \
+      2. Use its cluster.toml as the zajil.toml there, or as a part of it. Set the path of the \
+      folder, and the addresses of the database and of the other nodes.\n  \
+      3. Check the settings with `zajil check`, then start the node with `zajil serve`.\n"
+}
+
+fn ca_key_instructions(dir: &Path, next: usize) -> String {
+    format!(
+        "Do not copy {dir}/ca-key.pem to the nodes: anyone who has it can add nodes to the cluster. To \
+         add one:\n  zajil cluster init --dir {dir} --add {next}\n\
+         Keep a copy of {dir}/secrets.key: backups do not contain it, and without it the access tokens \
+         of instances are lost.\n",
+        dir = dir.display()
+    )
+}

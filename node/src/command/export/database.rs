@@ -1,0 +1,60 @@
+//! Exports the database of a cluster.
+
+use std::sync::Arc;
+
+use anyhow::{Context, Result, bail};
+use zajil_actors::runtime::shard_router::StoredOwnership;
+use zajil_model::time::Clock;
+use zajil_storage::cql::IfMissing;
+use zajil_storage::transfer::TransferCounts;
+use zajil_storage::{CqlConfig, CqlStore};
+
+use super::{ExportArgs, check_nodes_stopped, write};
+use crate::assembly;
+use crate::command::run_client;
+use crate::config::{ClusterStoreConfig, Config};
+
+pub(super) fn export(
+    config: &Config,
+    shared: &ClusterStoreConfig,
+    clock: &Arc<dyn Clock>,
+    args: &ExportArgs,
+) -> Result<TransferCounts> {
+    let store = open(config, shared, clock)?;
+    let rows = StoredOwnership::new(store.clone(), Arc::clone(clock));
+    let leases = block_on(check_nodes_stopped(&rows))?;
+    let source = block_on(async { Ok(store.source().await?) })?;
+    let counts = write(&source, args, clock.now())?;
+    let after = block_on(async { Ok(rows.leases().await?) })?;
+    if after != leases {
+        let file = args.out.display();
+        bail!(
+            "a node started during the export, so {file} may be incomplete; delete it and export again"
+        );
+    }
+    Ok(counts)
+}
+
+/// Opens a shared store that exists already.
+pub(in crate::command) fn open(
+    config: &Config,
+    shared: &ClusterStoreConfig,
+    clock: &Arc<dyn Clock>,
+) -> Result<Arc<CqlStore>> {
+    let database = CqlConfig {
+        missing: IfMissing::Fail,
+        ..assembly::database(config, shared, clock)
+    };
+    Ok(Arc::new(
+        CqlStore::open(database).context("cannot open the store")?,
+    ))
+}
+
+fn block_on<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
+    let mut done = None;
+    run_client(async {
+        done = Some(work.await?);
+        Ok(())
+    })?;
+    done.context("interrupted")
+}

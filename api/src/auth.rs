@@ -1,36 +1,51 @@
-//! Authentication by API key, session or operator token, and permissions of the caller.
+//! Authentication by API key, session or operator token.
 
-use std::marker::PhantomData;
 use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::Router;
-use axum::extract::{FromRequestParts, Request};
+use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use http::header::AUTHORIZATION;
-use http::request::Parts;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use tower::Service;
+use tracing::Level;
 use zajil_actors::audit::AuditLine;
-use zajil_actors::directory::{ApiKey, AuthError, Permission, Role, SessionUser};
+use zajil_actors::directory::{ApiKey, AuthError, Role, SessionUser};
 use zajil_actors::key_quota::{Quota, QuotaError};
+use zajil_contract::route::{Access, DASHBOARD, INTEGRATION};
+use zajil_contract::words::AuditAction;
 use zajil_model::id::{AccountId, InstanceId};
 
-use crate::access_log::naming;
-use crate::account::find_account;
+use crate::config::ACCESS_LOG;
 use crate::error::ApiError;
 use crate::limits;
 use crate::state::ApiState;
+use account::find_account;
 
-pub(crate) mod roles;
+mod access;
+pub(crate) mod account;
+
+pub(crate) use access::{Anybody, Authorized, Operator};
 
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
+
 const LIMIT: HeaderName = HeaderName::from_static("x-ratelimit-limit");
+
 const REMAINING: HeaderName = HeaderName::from_static("x-ratelimit-remaining");
+
 const RESET: HeaderName = HeaderName::from_static("x-ratelimit-reset");
 
 /// Header with the id or name of the account for which an operator acts.
 const ACCOUNT: HeaderName = HeaderName::from_static("x-account");
+
+/// Lets the line of a response name its caller.
+pub(crate) fn naming(mut response: Response, caller: Arc<Caller>) -> Response {
+    if tracing::enabled!(target: ACCESS_LOG, Level::INFO) {
+        response.extensions_mut().insert(caller);
+    }
+    response
+}
 
 /// An authenticated client that acts for one account.
 #[derive(Debug)]
@@ -50,14 +65,6 @@ pub(crate) enum Identity {
 }
 
 impl Caller {
-    /// Whether the caller has one of these permissions. An empty list allows every caller.
-    pub(crate) fn may(&self, any_of: &[Permission]) -> bool {
-        match &self.identity {
-            Identity::Key(key, _) => any_of.is_empty() || any_of.iter().any(|one| key.may(*one)),
-            Identity::User(..) | Identity::Operator => true,
-        }
-    }
-
     pub(crate) fn may_use(&self, instance: InstanceId) -> bool {
         match &self.identity {
             Identity::Key(key, _) => key.may_use(instance),
@@ -72,11 +79,6 @@ impl Caller {
             Identity::User(signed_in, _) => signed_in.user.operator,
             Identity::Operator => true,
         }
-    }
-
-    /// Whether the API key is limited to some instances.
-    fn is_restricted(&self) -> bool {
-        matches!(&self.identity, Identity::Key(key, _) if !key.allowed_instances.is_empty())
     }
 
     /// Value of `source` in opt-outs that the caller creates.
@@ -98,10 +100,10 @@ impl Caller {
 
     /// Adds an entry to the audit log. A failure is only logged, because the action is already
     /// done.
-    pub(crate) async fn audit(
+    pub(crate) async fn audit_as(
         &self,
         api: &ApiState,
-        action: &str,
+        action: AuditAction,
         subject: impl ToString,
         detail: Option<String>,
     ) {
@@ -113,125 +115,13 @@ impl Caller {
                 Identity::User(signed_in, _) => Some(signed_in.user.email.clone()),
                 Identity::Operator => None,
             },
-            action: action.to_owned(),
+            action: action.to_string(),
             subject: subject.to_string(),
             address: Some(self.address),
             detail,
         };
         if let Err(error) = api.engine.audit_log().append(self.account, &line).await {
-            tracing::error!(%error, action, "cannot write an audit line");
-        }
-    }
-}
-
-/// Permissions that a route requires.
-pub(crate) trait RouteGrant: Send + Sync + 'static {
-    /// The caller needs at least one of these permissions. An empty list allows every caller.
-    const ANY_OF: &'static [Permission];
-
-    /// Set for routes that return data of all instances. Such a route refuses keys that are limited
-    /// to some instances. The error then names this text as the missing permission.
-    const ALL_INSTANCES: Option<&'static str> = None;
-}
-
-#[derive(Debug)]
-pub(crate) struct AnyKeyGrant;
-#[derive(Debug)]
-pub(crate) struct SendGrant;
-#[derive(Debug)]
-pub(crate) struct ReadGrant;
-/// For routes such as the status of a message. Either permission is enough: to send or to read
-/// messages.
-#[derive(Debug)]
-pub(crate) struct SendOrReadGrant;
-/// For the change feed, which shows messages of all instances.
-#[derive(Debug)]
-pub(crate) struct FeedGrant;
-#[derive(Debug)]
-pub(crate) struct InstancesGrant;
-#[derive(Debug)]
-pub(crate) struct ContactsGrant;
-#[derive(Debug)]
-pub(crate) struct TemplatesGrant;
-/// For templates at the channel, which several instances may share.
-#[derive(Debug)]
-pub(crate) struct SharedTemplatesGrant;
-/// For webhook endpoints, which can get the events of all instances.
-#[derive(Debug)]
-pub(crate) struct EndpointsGrant;
-
-/// For exports and erasures, which cover all instances.
-#[derive(Debug)]
-pub(crate) struct PersonalDataGrant;
-
-impl RouteGrant for PersonalDataGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ManageContacts];
-    const ALL_INSTANCES: Option<&'static str> = Some("manage_contacts for all instances");
-}
-
-impl RouteGrant for AnyKeyGrant {
-    const ANY_OF: &'static [Permission] = &[];
-}
-impl RouteGrant for SendGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::SendMessage];
-}
-impl RouteGrant for ReadGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ReadMessages];
-}
-impl RouteGrant for SendOrReadGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::SendMessage, Permission::ReadMessages];
-}
-impl RouteGrant for FeedGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ReadMessages];
-    const ALL_INSTANCES: Option<&'static str> = Some("read_messages for all instances");
-}
-impl RouteGrant for InstancesGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ManageInstances];
-}
-impl RouteGrant for ContactsGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ManageContacts];
-}
-impl RouteGrant for TemplatesGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ManageTemplates];
-}
-impl RouteGrant for SharedTemplatesGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ManageTemplates];
-    const ALL_INSTANCES: Option<&'static str> = Some("manage_templates for all instances");
-}
-impl RouteGrant for EndpointsGrant {
-    const ANY_OF: &'static [Permission] = &[Permission::ManageWebhooks];
-    const ALL_INSTANCES: Option<&'static str> = Some("manage_webhooks for all instances");
-}
-
-/// Extracts the caller. Refuses the request if the caller lacks the permissions of `G`.
-#[derive(Debug)]
-pub(crate) struct Authorized<G>(pub(crate) Arc<Caller>, PhantomData<G>);
-
-impl<G> std::ops::Deref for Authorized<G> {
-    type Target = Caller;
-
-    fn deref(&self) -> &Caller {
-        &self.0
-    }
-}
-
-impl<G: RouteGrant> FromRequestParts<ApiState> for Authorized<G> {
-    type Rejection = ApiError;
-
-    async fn from_request_parts(parts: &mut Parts, _: &ApiState) -> Result<Self, ApiError> {
-        let caller = parts
-            .extensions
-            .get::<Arc<Caller>>()
-            .ok_or(ApiError::InvalidKey)?;
-        if !caller.may(G::ANY_OF) {
-            let needed = G::ANY_OF
-                .first()
-                .map_or("", |permission| permission.label());
-            return Err(ApiError::MissingPermission(needed));
-        }
-        match G::ALL_INSTANCES {
-            Some(needed) if caller.is_restricted() => Err(ApiError::MissingPermission(needed)),
-            _ => Ok(Self(Arc::clone(caller), PhantomData)),
+            tracing::error!(%error, %action, "cannot write an audit line");
         }
     }
 }
@@ -242,6 +132,18 @@ pub(crate) enum AuthScheme {
     ApiKey,
     /// A session token or the operator's token.
     Session,
+}
+
+impl AuthScheme {
+    /// Returns the scheme of a route in the API at `root`. Handlers of the operations API check the
+    /// operator's token themselves.
+    pub(crate) fn of(access: Access, root: &str) -> Self {
+        match root {
+            INTEGRATION => Self::ApiKey,
+            DASHBOARD if access != Access::Login => Self::Session,
+            _ => Self::Public,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug)]

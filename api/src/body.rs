@@ -17,6 +17,7 @@ use zajil_actors::runtime::time_limit::LazyTimer;
 
 use crate::error::ApiError;
 use crate::limits::{BodyBudget, BodyPermit};
+use form_fields::Encoding;
 
 pub(crate) mod form;
 mod form_fields;
@@ -72,7 +73,7 @@ pub(crate) async fn json_or_form(
     limit: usize,
     budget: &BodyBudget,
 ) -> Result<BufferedBody, ApiError> {
-    let Some(encoding) = media_type(headers).and_then(form_fields::Encoding::of) else {
+    let Some(encoding) = media_type(headers).and_then(Encoding::of) else {
         return json(headers, body, limit, budget).await;
     };
     let form = read_all(headers, body, limit, budget).await?;

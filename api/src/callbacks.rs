@@ -18,10 +18,6 @@ use crate::state::ApiState;
 /// Maximum size of a callback in bytes. Meta sends up to 3 MB.
 const MAX_BODY: usize = 4 << 20;
 
-/// Maximum size of the callbacks that are stored at the same time, in KiB. A callback with one status
-/// has less than one, so this is a second of 16,000 of them, or four of the largest.
-pub(crate) const MAX_STORING_KIB: usize = 16 << 10;
-
 /// Answers the challenge with which a channel verifies that this URL belongs to the owner of the
 /// app.
 pub(crate) async fn verify_callback(
@@ -49,7 +45,7 @@ pub(crate) async fn receive_callback(
     State(api): State<ApiState>,
     Path((channel, app)): Path<(String, String)>,
     request: Request,
-) -> HandlerResult {
+) -> HandlerResult<()> {
     let kind = parse_kind(&channel)?;
     let (parts, stream) = request.into_parts();
     let body = body::read_all(&parts.headers, stream, MAX_BODY, &api.bodies).await?;

@@ -3,9 +3,13 @@
 use std::fmt;
 use std::time::Duration;
 
-use sha2::{Digest, Sha256};
+use sha2::Digest;
+use sha2::Sha256;
 use zajil_model::address_range::AddressRange;
 use zajil_model::instance::TransportKind;
+
+/// Target of the lines, by which the filter of the log turns them on.
+pub const ACCESS_LOG: &str = "access";
 
 #[derive(Debug, Clone)]
 pub struct ApiConfig {

@@ -1,87 +1,71 @@
-//! Format of successful responses: `{"success": true, "message"?, "data"?, "warnings"?}`.
+//! Successful responses of handlers, in the envelope of the contract.
 
-use std::borrow::Cow;
+use std::marker::PhantomData;
 
-use axum::body::Body;
-use axum::response::Response;
+use axum::response::{IntoResponse, Response};
 use http::StatusCode;
-use http::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderValue, X_CONTENT_TYPE_OPTIONS};
 use serde::Serialize;
-use utoipa::ToSchema;
+use zajil_actors::runtime::Barrier;
+use zajil_contract::envelope::{Data, Done};
 
 use crate::error::ApiError;
+use crate::response::{USUAL_BODY, raw_json, serialize};
 
-/// Initial capacity of a body, in bytes: enough for the response to a single message.
-const USUAL_BODY: usize = 512;
+/// Result of a handler whose route returns a `T`.
+pub(crate) type HandlerResult<T> = Result<Reply<T>, ApiError>;
 
-/// Initial capacity for headers. Ordinary responses have at most 10 headers, so their header map
-/// never grows.
-const USUAL_HEADERS: usize = 10;
+/// A response whose `data` is a `T`. The router takes a handler only for a route that returns it.
+#[derive(Debug)]
+pub(crate) struct Reply<T>(Response, PhantomData<fn() -> T>);
 
-pub(crate) type HandlerResult = Result<Response, ApiError>;
+/// The body of a response whose `data` is a `T`, for callers that store it before they send it.
+#[derive(Debug)]
+pub(crate) struct Json<T>(pub(crate) Vec<u8>, PhantomData<fn() -> T>);
 
-/// A successful response.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Data<T> {
-    /// Always `true`.
-    success: bool,
-    /// Result as a sentence for people.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<String>)]
-    message: Option<Cow<'static, str>>,
-    /// Result of the request.
-    data: T,
-    /// Fields that were ignored, and other warnings.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schema(value_type = Option<Vec<String>>)]
-    warnings: Vec<String>,
-    #[serde(skip)]
+/// A successful response that is being put together.
+#[derive(Debug)]
+pub(crate) struct Success<T> {
     status: StatusCode,
+    message: Option<String>,
+    /// `None` leaves the field out.
+    data: Option<T>,
+    warnings: Vec<String>,
 }
 
-/// A successful response without data.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Done {
-    /// Always `true`.
-    success: bool,
-    /// Result as a sentence for people.
-    #[schema(value_type = Option<String>)]
-    message: &'static str,
-    #[serde(skip_serializing_if = "Vec::is_empty")]
-    #[schema(ignore)]
-    warnings: Vec<String>,
-    #[serde(skip)]
-    status: StatusCode,
-}
+/// The `data` of routes that may respond without any.
+pub(crate) trait MayBeAbsent {}
+
+impl MayBeAbsent for () {}
+
+impl<T> MayBeAbsent for Option<T> {}
 
 /// A 200 response with data.
-pub(crate) const fn data<T: Serialize>(data: T) -> Data<T> {
-    Data {
-        success: true,
-        message: None,
-        data,
-        warnings: Vec::new(),
+pub(crate) const fn data<T>(data: T) -> Success<T> {
+    Success {
         status: StatusCode::OK,
+        message: None,
+        data: Some(data),
+        warnings: Vec::new(),
     }
 }
 
 /// A 200 response with a message and no data.
-pub(crate) const fn message_only(message: &'static str) -> Done {
-    Done {
-        success: true,
-        message,
-        warnings: Vec::new(),
+pub(crate) fn message_only<T: MayBeAbsent>(message: &str) -> Success<T> {
+    Success {
         status: StatusCode::OK,
+        message: Some(message.to_owned()),
+        data: None,
+        warnings: Vec::new(),
     }
 }
 
-impl<T: Serialize> Data<T> {
+impl<T: Serialize> Success<T> {
     pub(crate) fn status(mut self, status: StatusCode) -> Self {
         self.status = status;
         self
     }
 
-    pub(crate) fn message(mut self, message: impl Into<Cow<'static, str>>) -> Self {
+    pub(crate) fn message(mut self, message: impl Into<String>) -> Self {
         self.message = Some(message.into());
         self
     }
@@ -91,87 +75,60 @@ impl<T: Serialize> Data<T> {
         self
     }
 
-    pub(crate) fn answer(self) -> HandlerResult {
-        Ok(json(self.status, &self))
+    pub(crate) fn answer(self) -> HandlerResult<T> {
+        let status = self.status;
+        let json = self.into_json(USUAL_BODY);
+        Ok(Reply::unchecked(raw_json(status, json.0)))
+    }
+
+    /// `size` is about the size of the body in bytes.
+    pub(crate) fn into_json(self, size: usize) -> Json<T> {
+        let (success, message, warnings) = (true, self.message, self.warnings);
+        let bytes = match self.data {
+            Some(data) => serialize(
+                &Data {
+                    success,
+                    message,
+                    data,
+                    warnings,
+                },
+                size,
+            ),
+            None => {
+                let message = message.unwrap_or_default();
+                serialize(
+                    &Done {
+                        success,
+                        message,
+                        warnings,
+                    },
+                    size,
+                )
+            }
+        };
+        Json(bytes, PhantomData)
     }
 }
 
-impl Done {
-    pub(crate) fn status(mut self, status: StatusCode) -> Self {
-        self.status = status;
-        self
-    }
-
-    pub(crate) fn warnings(mut self, warnings: Vec<String>) -> Self {
-        self.warnings = warnings;
-        self
-    }
-
-    pub(crate) fn answer(self) -> HandlerResult {
-        Ok(json(self.status, &self))
+impl<T> Reply<T> {
+    /// For a body that was not made from a `T` here: a stored one, a stream or a file.
+    pub(crate) const fn unchecked(response: Response) -> Self {
+        Self(response, PhantomData)
     }
 }
 
-/// Body of a successful response, for callers that store it before they send it.
-pub(crate) fn to_json<T: Serialize>(
-    message: &'static str,
-    data: &T,
-    warnings: Vec<String>,
-) -> Vec<u8> {
-    to_large_json(USUAL_BODY, message, data, warnings)
-}
-
-/// Like [`to_json`], for a body of about `size` bytes.
-pub(crate) fn to_large_json<T: Serialize>(
-    size: usize,
-    message: &'static str,
-    data: &T,
-    warnings: Vec<String>,
-) -> Vec<u8> {
-    let success = self::data(data).message(message).warnings(warnings);
-    // Serialization fails only for maps whose keys are not strings. No response contains such a
-    // map.
-    serialize(&success, size).unwrap_or_default()
-}
-
-fn serialize(body: &impl Serialize, size: usize) -> serde_json::Result<Vec<u8>> {
-    let mut bytes = Vec::with_capacity(size);
-    serde_json::to_writer(&mut bytes, body)?;
-    Ok(bytes)
-}
-
-pub(crate) fn json(status: StatusCode, body: &impl Serialize) -> Response {
-    match serialize(body, USUAL_BODY) {
-        Ok(bytes) => raw_json(status, bytes),
-        Err(error) => {
-            tracing::error!(%error, "cannot serialize a response");
-            let bytes = br#"{"success":false,"message":"Something went wrong on our side.","error_code":"internal"}"#;
-            raw_json(StatusCode::INTERNAL_SERVER_ERROR, bytes.to_vec())
-        }
+impl<T> IntoResponse for Reply<T> {
+    fn into_response(self) -> Response {
+        self.0
     }
 }
 
-pub(crate) fn raw_json(status: StatusCode, bytes: impl Into<Body>) -> Response {
-    let mut response = Response::new(bytes.into());
-    *response.status_mut() = status;
-    let headers = response.headers_mut();
-    headers.reserve(USUAL_HEADERS);
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    response
-}
-
-/// A response that browsers save as a file.
-pub(crate) fn download(content_type: &'static str, file_name: &str, body: Body) -> Response {
-    let mut response = Response::new(body);
-    let headers = response.headers_mut();
-    headers.insert(CONTENT_TYPE, HeaderValue::from_static(content_type));
-    headers.insert(CACHE_CONTROL, HeaderValue::from_static("no-store"));
-    headers.insert(X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
-    if let Ok(disposition) = HeaderValue::from_str(&format!("attachment; filename=\"{file_name}\""))
-    {
-        headers.insert(http::header::CONTENT_DISPOSITION, disposition);
+/// Returns the status `confirmed`, or 202 if some instances or nodes have not confirmed the change
+/// yet.
+pub(crate) const fn status(barrier: &Barrier, confirmed: StatusCode) -> StatusCode {
+    if barrier.is_confirmed() {
+        confirmed
+    } else {
+        StatusCode::ACCEPTED
     }
-    response
 }

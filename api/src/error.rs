@@ -5,21 +5,22 @@ use std::borrow::Cow;
 use axum::response::{IntoResponse, Response};
 use http::header::{HeaderValue, RETRY_AFTER};
 use http::{HeaderName, StatusCode};
-use serde::Serialize;
-use utoipa::ToSchema;
 use zajil_actors::accept::AcceptError;
 use zajil_actors::batch::BatchError;
 use zajil_actors::channel_management::ChannelError;
 use zajil_actors::directory::{DirectoryError, Role};
 use zajil_actors::engine::StoreError;
-use zajil_actors::instance::CancelError;
-use zajil_actors::instance::ChangeError;
+use zajil_actors::instance::{CancelError, ChangeError};
 use zajil_actors::runtime::EngineError;
+use zajil_contract::envelope::Failure;
+use zajil_contract::validate::FieldError;
+use zajil_contract::validate::InvalidRequest;
+use zajil_contract::validate::{FieldErrors, ValidationReport};
+use zajil_contract::words::ErrorCode;
+use zajil_model::instance::CloseReason;
 use zajil_transport::ManagementError;
 
-use crate::envelope;
-use crate::integration::linked_phones;
-use crate::validate::FieldErrors;
+use crate::response;
 
 /// `Retry-After` of errors that usually end soon: overload, a stopping node, or data that is moving
 /// to another node.
@@ -27,34 +28,6 @@ const RETRY_SOON_S: u64 = 1;
 
 /// `Retry-After` while the disk is full. Somebody has to free space first.
 const RETRY_FULL_S: u64 = 30;
-
-/// All values of `error_code`.
-pub(crate) const ERROR_CODES: [&str; 24] = [
-    "idempotency_in_flight",
-    "idempotency_mismatch",
-    "instance_unavailable",
-    "internal",
-    "invalid_credentials",
-    "invalid_key",
-    "invalid_signature",
-    "ip_not_allowed",
-    "malformed",
-    "method_not_allowed",
-    "missing_permission",
-    "no_open_window",
-    "not_found",
-    "outcome_unknown",
-    "rate_limited",
-    "recipient_suppressed",
-    "request_timeout",
-    "row_gap",
-    "too_large",
-    "unavailable",
-    "unsupported_by_channel",
-    "unsupported_media_type",
-    "validation",
-    "wrong_state",
-];
 
 #[derive(Debug)]
 pub(crate) enum ApiError {
@@ -67,7 +40,7 @@ pub(crate) enum ApiError {
     /// The email address or the password is wrong. The response does not say which, so that it does
     /// not reveal who has a login.
     InvalidCredentials,
-    MissingPermission(&'static str),
+    MissingPermission(String),
     /// The role of the user, and the lowest one that the route allows.
     MissingRole(Role, Role),
     NoOperator,
@@ -121,10 +94,10 @@ impl ApiError {
     }
 
     /// A validation error of one field. `error` completes the sentence "The NAME field …".
-    pub(crate) fn field(name: &str, error: impl Into<crate::validate::FieldError>) -> Self {
-        let mut report = crate::validate::ValidationReport::default();
+    pub(crate) fn field(name: &str, error: impl Into<FieldError>) -> Self {
+        let mut report = ValidationReport::default();
         report.add_error(name, error);
-        report.into_warnings().err().unwrap_or(Self::Internal)
+        Self::Invalid(report.field_errors())
     }
 
     /// A validation error of one field, as a complete sentence.
@@ -164,36 +137,35 @@ impl ApiError {
         }
     }
 
-    /// The `error_code`, one of [`ERROR_CODES`]. Clients rely on these names.
-    pub(crate) const fn code(&self) -> &'static str {
+    pub(crate) const fn code(&self) -> ErrorCode {
         match self {
-            Self::Malformed(_) => "malformed",
-            Self::InvalidKey | Self::InvalidSession => "invalid_key",
-            Self::InvalidCredentials => "invalid_credentials",
+            Self::Malformed(_) => ErrorCode::Malformed,
+            Self::InvalidKey | Self::InvalidSession => ErrorCode::InvalidKey,
+            Self::InvalidCredentials => ErrorCode::InvalidCredentials,
             Self::MissingPermission(_)
             | Self::MissingRole(..)
             | Self::NoOperator
-            | Self::Suspended => "missing_permission",
-            Self::IpNotAllowed => "ip_not_allowed",
-            Self::RecipientSuppressed => "recipient_suppressed",
-            Self::UnsupportedByChannel(_) => "unsupported_by_channel",
-            Self::NoOpenWindow => "no_open_window",
-            Self::CallbackRefused => "invalid_signature",
-            Self::NotFound => "not_found",
-            Self::MethodNotAllowed => "method_not_allowed",
-            Self::TooSlow => "request_timeout",
-            Self::TooLarge(_) => "too_large",
-            Self::UnsupportedMediaType(_) => "unsupported_media_type",
-            Self::IdempotencyInFlight => "idempotency_in_flight",
-            Self::InstanceUnavailable(_) => "instance_unavailable",
-            Self::RowGap { .. } => "row_gap",
-            Self::WrongState(_) => "wrong_state",
-            Self::Invalid(_) => "validation",
-            Self::IdempotencyMismatch => "idempotency_mismatch",
-            Self::RateLimited(_) | Self::LimitReached(..) => "rate_limited",
-            Self::Unavailable { .. } => "unavailable",
-            Self::OutcomeUnknown => "outcome_unknown",
-            Self::Internal => "internal",
+            | Self::Suspended => ErrorCode::MissingPermission,
+            Self::IpNotAllowed => ErrorCode::IpNotAllowed,
+            Self::RecipientSuppressed => ErrorCode::RecipientSuppressed,
+            Self::UnsupportedByChannel(_) => ErrorCode::UnsupportedByChannel,
+            Self::NoOpenWindow => ErrorCode::NoOpenWindow,
+            Self::CallbackRefused => ErrorCode::InvalidSignature,
+            Self::NotFound => ErrorCode::NotFound,
+            Self::MethodNotAllowed => ErrorCode::MethodNotAllowed,
+            Self::TooSlow => ErrorCode::RequestTimeout,
+            Self::TooLarge(_) => ErrorCode::TooLarge,
+            Self::UnsupportedMediaType(_) => ErrorCode::UnsupportedMediaType,
+            Self::IdempotencyInFlight => ErrorCode::IdempotencyInFlight,
+            Self::InstanceUnavailable(_) => ErrorCode::InstanceUnavailable,
+            Self::RowGap { .. } => ErrorCode::RowGap,
+            Self::WrongState(_) => ErrorCode::WrongState,
+            Self::Invalid(_) => ErrorCode::Validation,
+            Self::IdempotencyMismatch => ErrorCode::IdempotencyMismatch,
+            Self::RateLimited(_) | Self::LimitReached(..) => ErrorCode::RateLimited,
+            Self::Unavailable { .. } => ErrorCode::Unavailable,
+            Self::OutcomeUnknown => ErrorCode::OutcomeUnknown,
+            Self::Internal => ErrorCode::Internal,
         }
     }
 
@@ -274,38 +246,14 @@ fn summary(errors: &FieldErrors) -> String {
     }
 }
 
-/// An error response.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Failure<'e> {
-    /// Always `false`.
-    #[schema(example = json!(false))]
-    success: bool,
-    /// Error as a sentence for people.
-    message: Cow<'static, str>,
-    /// Stable code of the error, for programs.
-    #[schema(format = "ErrorCode", example = "validation")]
-    error_code: &'static str,
-    /// Error messages by the path of the field.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schema(value_type = Option<BTreeMap<String, Vec<String>>>)]
-    errors: Option<&'e FieldErrors>,
-    /// Number of the row at which an upload must continue, after `row_gap`.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    expected_row: Option<u64>,
-}
-
-/// Response extension with the `error_code`, for metrics.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct ErrorCode(pub(crate) &'static str);
-
 impl ApiError {
-    pub(crate) fn body(&self) -> Failure<'_> {
+    pub(crate) fn body(&self) -> Failure {
         Failure {
             success: false,
-            message: self.message(),
+            message: self.message().into_owned(),
             error_code: self.code(),
             errors: if let Self::Invalid(errors) = self {
-                Some(errors)
+                Some(errors.clone())
             } else {
                 None
             },
@@ -320,8 +268,7 @@ impl ApiError {
 
 impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
-        debug_assert!(ERROR_CODES.contains(&self.code()), "{}", self.code());
-        let mut response = envelope::json(self.status(), &self.body());
+        let mut response = response::json(self.status(), &self.body());
         if let Some(seconds) = self.retry_after() {
             response
                 .headers_mut()
@@ -333,8 +280,19 @@ impl IntoResponse for ApiError {
                 .headers_mut()
                 .insert(HeaderName::from_static("www-authenticate"), scheme);
         }
-        response.extensions_mut().insert(ErrorCode(self.code()));
+        response.extensions_mut().insert(self.code());
         response
+    }
+}
+
+impl From<InvalidRequest> for ApiError {
+    fn from(error: InvalidRequest) -> Self {
+        match error {
+            InvalidRequest::Json(reason) => {
+                Self::Malformed(format!("The body is not valid JSON: {reason}."))
+            }
+            InvalidRequest::Fields(errors) => Self::Invalid(errors),
+        }
     }
 }
 
@@ -415,7 +373,7 @@ impl From<ChangeError> for ApiError {
 impl From<AcceptError> for ApiError {
     fn from(error: AcceptError) -> Self {
         match error {
-            AcceptError::InstanceUnavailable(reason) => linked_phones::unavailable(reason),
+            AcceptError::InstanceUnavailable(reason) => unavailable(reason),
             AcceptError::AccountOverloaded => {
                 Self::unavailable("too many requests of this account wait to be stored")
             }
@@ -465,4 +423,16 @@ impl From<ChannelError> for ApiError {
             }
         }
     }
+}
+
+pub(crate) fn unavailable(reason: CloseReason) -> ApiError {
+    let mut message = format!(
+        "The instance is not available: {}.",
+        reason.label().replace('_', " ")
+    );
+    message.push_str(match reason {
+        CloseReason::Unpaired => " Link a phone with `zajil instance pair`.",
+        _ => " See `zajil instance show`.",
+    });
+    ApiError::InstanceUnavailable(message)
 }

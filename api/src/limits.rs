@@ -39,6 +39,14 @@ const SMALL_BODY: usize = 16 * 1_024;
 /// Number of bytes for each permit of the [`BodyBudget`].
 const PERMIT_BYTES: usize = 1_024;
 
+/// Maximum number of bytes that are read and discarded after a request was refused: the maximum
+/// size of an ordinary body. If the rest of a body is not read, the connection has to be closed,
+/// and a client that is still sending may miss the response.
+const MAX_DISCARDED: usize = 1 << 20;
+
+/// Time limit for discarding the body of a refused request.
+const DISCARD_TIMEOUT: Duration = Duration::from_secs(1);
+
 #[derive(Debug)]
 pub(crate) struct RequestLimit {
     now: AtomicUsize,
@@ -117,14 +125,6 @@ impl BodyBudget {
         Ok(())
     }
 }
-
-/// Maximum number of bytes that are read and discarded after a request was refused: the maximum
-/// size of an ordinary body. If the rest of a body is not read, the connection has to be closed,
-/// and a client that is still sending may miss the response.
-const MAX_DISCARDED: usize = 1 << 20;
-
-/// Time limit for discarding the body of a refused request.
-const DISCARD_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Discards the body of a refused request, so that its connection can be reused.
 pub(crate) async fn discard(mut body: Body) {

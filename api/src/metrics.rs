@@ -4,18 +4,25 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use http::{Method, StatusCode};
-use metrics::{Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge};
-use metrics::{describe_histogram, gauge, histogram};
+use metrics::{
+    Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram,
+    gauge, histogram,
+};
 use parking_lot::RwLock;
 use rustc_hash::FxHashMap;
 
 pub(crate) mod keys;
 
 const REQUESTS: &str = "zajil_http_requests_total";
+
 const DURATION: &str = "zajil_http_request_duration_seconds";
+
 const IN_FLIGHT: &str = "zajil_http_in_flight";
+
 const REJECTED: &str = "zajil_http_rejected_total";
+
 const CONNECTIONS: &str = "zajil_http_connections";
+
 const ROWS: &str = "zajil_http_upload_rows_total";
 
 /// Label `route` of requests that match no route.

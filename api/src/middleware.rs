@@ -17,34 +17,24 @@ use http::header::CONNECTION;
 use http::{HeaderName, HeaderValue, Method};
 use tower::Service;
 use zajil_actors::runtime::time_limit::TimeLimit;
+use zajil_contract::route::INTEGRATION;
+use zajil_contract::route::RouteClass;
+use zajil_contract::words::ErrorCode;
 
-use crate::access_log;
-use crate::auth::roles::PathRoles;
-use crate::auth::{self, AuthScheme, RouteAccess};
-use crate::error::{ApiError, ErrorCode};
+use crate::auth::{self, RouteAccess};
+use crate::error::ApiError;
 use crate::limits::{self, RequestSlot};
-use crate::metrics::RouteMetrics;
-use crate::routes::INTEGRATION;
 use crate::state::ApiState;
+
+mod access_log;
+mod route_table;
+
+pub(crate) use route_table::RouteTable;
 
 pub(crate) const REQUEST_ID: HeaderName = HeaderName::from_static("x-request-id");
 
 /// Maximum length of an `X-Request-Id` from a client. A longer one is replaced.
 const MAX_REQUEST_ID: usize = 64;
-
-/// Time limit of the requests of a route, and their treatment under overload.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) enum RouteClass {
-    /// A request ends after `api.request_timeout`.
-    #[default]
-    Ordinary,
-    /// Like `Ordinary`, for requests that accept messages for sending. Under overload, the engine
-    /// refuses these requests first.
-    AcceptsMessages,
-    /// Requests have no time limit, because their duration depends on the amount of data. Uploads
-    /// still need the minimum rate in `body`.
-    NoTimeout,
-}
 
 /// Cheap to clone: all clones share one state. Each request gets a clone.
 #[derive(Clone, Debug)]
@@ -55,60 +45,6 @@ struct MiddlewareInner {
     state: ApiState,
     table: RouteTable,
     router: Router,
-}
-
-#[derive(Debug)]
-struct RoutePolicy {
-    scheme: AuthScheme,
-    /// Whether a request ends after `api.request_timeout`.
-    is_limited: bool,
-    /// Whether the route accepts messages for sending. Under overload, the engine may refuse
-    /// requests to such a route.
-    accepts: bool,
-    roles: PathRoles,
-    metrics: RouteMetrics,
-}
-
-impl RoutePolicy {
-    fn new(scheme: AuthScheme, class: RouteClass, metrics: RouteMetrics) -> Self {
-        Self {
-            scheme,
-            is_limited: class != RouteClass::NoTimeout,
-            accepts: class == RouteClass::AcceptsMessages,
-            roles: PathRoles::of(&metrics.name),
-            metrics,
-        }
-    }
-}
-
-#[derive(Debug)]
-pub(crate) struct RouteTable {
-    routes: matchit::Router<RoutePolicy>,
-    /// For requests that match no route.
-    other: RoutePolicy,
-}
-
-impl RouteTable {
-    pub(crate) fn new<'p>(
-        declared: impl IntoIterator<Item = (&'p str, AuthScheme, RouteClass)>,
-    ) -> Self {
-        let mut routes = matchit::Router::new();
-        for (path, scheme, class) in declared {
-            let route = RoutePolicy::new(scheme, class, RouteMetrics::new(path));
-            routes
-                .insert(path, route)
-                .expect("the router takes the same paths");
-        }
-        let (scheme, class) = (AuthScheme::Public, RouteClass::default());
-        let other = RoutePolicy::new(scheme, class, RouteMetrics::other());
-        Self { routes, other }
-    }
-
-    fn route(&self, path: &str) -> &RoutePolicy {
-        self.routes
-            .at(path)
-            .map_or(&self.other, |route| route.value)
-    }
 }
 
 impl Service<Request> for Middleware {
@@ -145,18 +81,14 @@ impl Middleware {
         if let Some(uri) = without_spare_slashes(request.uri()) {
             *request.uri_mut() = uri;
         }
-        let route = table.route(request.uri().path());
+        let path = table.path(request.uri().path());
         let id = request_id(&request);
         let method = request.method().clone();
-        let response = match self.acquire_slot(route) {
+        let (access, class) = path.access(&method);
+        let response = match self.acquire_slot(access) {
             Ok(_slot) => {
-                let access = RouteAccess {
-                    scheme: route.scheme,
-                    accepts: route.accepts,
-                    role: route.roles.lowest(&method),
-                };
                 let inner = auth::authenticate(state, access, request, router.clone());
-                let limit = route.is_limited.then_some(&state.request_timeout);
+                let limit = (class != RouteClass::NoTimeout).then_some(&state.request_timeout);
                 run_with_timeout(inner, &method, limit).await
             }
             Err(refusal) => {
@@ -168,12 +100,12 @@ impl Middleware {
             state.refusals.delay(state.engine.clock().as_ref()).await;
         }
         if let Some(code) = error_code(&response) {
-            state.metrics.refused(code);
+            state.metrics.refused(code.as_str());
         }
         let took = state.engine.clock().mono().since(began);
-        route.metrics.answered(&method, response.status(), took);
+        path.metrics.answered(&method, response.status(), took);
         let mut response = with_request_id(response, id);
-        access_log::write(&method, &route.metrics.name, &response, took);
+        access_log::write(&method, &path.metrics.name, &response, took);
         if state.engine.is_stopping() {
             // Ask the client to close the connection. Otherwise, it may send its next request just
             // when this node closes the connection, and get no response.
@@ -186,9 +118,9 @@ impl Middleware {
 
 impl Middleware {
     /// Admits a request, or refuses it before any work is spent on it.
-    fn acquire_slot(&self, route: &RoutePolicy) -> Result<RequestSlot, ApiError> {
+    fn acquire_slot(&self, access: RouteAccess) -> Result<RequestSlot, ApiError> {
         let state = &self.0.state;
-        if route.accepts {
+        if access.accepts {
             state.engine.acceptor().may_accept(None)?;
             if !state.refusals.admits(state.engine.clock().mono()) {
                 return Err(ApiError::unavailable("too many requests are waiting"));
@@ -215,7 +147,10 @@ fn without_spare_slashes(uri: &http::Uri) -> Option<http::Uri> {
 }
 
 fn is_overload(response: &Response) -> bool {
-    matches!(error_code(response), Some("unavailable" | "rate_limited"))
+    matches!(
+        error_code(response),
+        Some(ErrorCode::Unavailable | ErrorCode::RateLimited)
+    )
 }
 
 /// Runs a request within its time limit. A panic becomes a 500 response.
@@ -239,7 +174,8 @@ async fn run_with_timeout(
         // A GET request changes nothing. So even if the store reports an unknown outcome, the
         // client may simply repeat the request.
         Ok(response)
-            if *method == Method::GET && error_code(&response) == Some("outcome_unknown") =>
+            if *method == Method::GET
+                && error_code(&response) == Some(&ErrorCode::OutcomeUnknown) =>
         {
             ApiError::unavailable("the store failed").into_response()
         }
@@ -255,11 +191,8 @@ async fn run_with_timeout(
     }
 }
 
-pub(crate) fn error_code(response: &Response) -> Option<&'static str> {
-    response
-        .extensions()
-        .get::<ErrorCode>()
-        .map(|ErrorCode(code)| *code)
+pub(crate) fn error_code(response: &Response) -> Option<&ErrorCode> {
+    response.extensions().get()
 }
 
 fn with_request_id(mut response: Response, id: HeaderValue) -> Response {

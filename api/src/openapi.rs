@@ -1,20 +1,17 @@
-//! Common parts of the OpenAPI documents: title, tags, authentication, and the errors of all
-//! operations.
+//! Describes the routes of the contract in one OpenAPI document, from which the others are derived.
 
+use http::Method;
+use serde_json::{Value, json};
 use utoipa::OpenApi as _;
-use utoipa::openapi::path::Operation;
-use utoipa::openapi::security::{
-    ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityRequirement, SecurityScheme,
-};
-use utoipa::openapi::{ContentBuilder, OpenApi, PathItem, Ref, ResponseBuilder};
-
-use crate::error::Failure;
+use utoipa::openapi::OpenApi;
+use utoipa::openapi::security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme};
+use zajil_contract::route::{self, RouteInfo};
 
 mod documents;
 mod events;
 mod examples;
 mod headers;
-mod words;
+mod operation;
 
 pub(crate) use documents::{DASHBOARD, INTEGRATION, ORIGIN, documents};
 
@@ -23,45 +20,6 @@ const KEY: &str = "api_key";
 
 /// Security scheme of the Dashboard API.
 const SESSION: &str = "session";
-
-/// Errors of every operation, unless its handler describes the status itself.
-const REFUSALS: [(&str, &str); 8] = [
-    ("400", "`malformed`: no valid JSON, or a wrong header."),
-    (
-        "401",
-        "`invalid_key`: key or token is missing, unknown, revoked or expired.",
-    ),
-    (
-        "403",
-        "`missing_permission`, `ip_not_allowed` or `recipient_suppressed`.",
-    ),
-    ("404", "`not_found`: the account has nothing with this id."),
-    (
-        "409",
-        "`idempotency_in_flight`, `instance_unavailable`, `row_gap` or `wrong_state`.",
-    ),
-    (
-        "422",
-        "`validation` (`errors` lists all wrong fields), `idempotency_mismatch`, \
-         `no_open_window` or `unsupported_by_channel`.",
-    ),
-    ("429", "`rate_limited`: wait for `Retry-After` seconds."),
-    (
-        "503",
-        "`unavailable`: nothing was accepted, try again. `outcome_unknown`: the request may have \
-         been carried out.",
-    ),
-];
-
-/// Further errors of operations with a body.
-const BODY_REFUSALS: [(&str, &str); 3] = [
-    ("408", "`request_timeout`: the body did not arrive in time."),
-    ("413", "`too_large`: the body exceeds the size limit."),
-    (
-        "415",
-        "`unsupported_media_type`: `message` gives the right `Content-Type`.",
-    ),
-];
 
 /// Id or name of an instance.
 #[derive(serde::Serialize, utoipa::ToSchema)]
@@ -81,7 +39,7 @@ enum InstanceIdOrName {
         description = "API for sending WhatsApp messages. A 2xx response to a send request means \
                        the message is stored durably.",
     ),
-    components(schemas(Failure<'static>, InstanceIdOrName)),
+    components(schemas(InstanceIdOrName)),
     tags(
         (name = "Session", description = "Sign in and out."),
         (name = "Messages", description = "Send messages, follow them, and read replies."),
@@ -102,7 +60,35 @@ enum InstanceIdOrName {
 )]
 struct Document;
 
-pub(crate) fn empty() -> OpenApi {
+/// Returns the document of both APIs. The `format` of a string names its enum or date format.
+fn describe(routes: &[&RouteInfo]) -> Value {
+    let mut document = serde_json::to_value(empty()).expect("the keys of all maps are texts");
+    headers::add_components(&mut document["components"]);
+    for route in routes {
+        let Some(about) = &route.description else {
+            continue;
+        };
+        for root in route.access.roots() {
+            let mut schemas = Vec::new();
+            let mut operation = operation::describe(route, about, root, &mut schemas);
+            let known = &mut document["components"]["schemas"];
+            for (name, schema) in schemas {
+                if known.get(&name).is_none() {
+                    known[name] = json!(schema);
+                }
+            }
+            let is_integration = *root == route::INTEGRATION;
+            let has_key = is_integration && route.method == Method::POST && !about.is_repeatable;
+            headers::add(&mut operation, is_integration, has_key);
+            examples::add(&mut operation, route.access, root, known);
+            let (path, method) = (format!("{root}{}", route.path), route.method.as_str());
+            document["paths"][path][method.to_lowercase()] = operation;
+        }
+    }
+    document
+}
+
+fn empty() -> OpenApi {
     let mut document = Document::openapi();
     let components = document.components.get_or_insert_default();
     let about = "An API key. The first start of a node shows one.";
@@ -115,55 +101,4 @@ pub(crate) fn empty() -> OpenApi {
         ));
     components.add_security_scheme(SESSION, SecurityScheme::Http(bearer.build()));
     document
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum ApiSide {
-    Integration,
-    Dashboard,
-}
-
-/// Adds authentication and common errors to all operations. With `prefix_names`, their ids begin
-/// with `dashboard_`: both APIs share these handlers, but the ids must be unique.
-pub(crate) fn finish(document: &mut OpenApi, side: ApiSide, prefix_names: bool) {
-    let scheme = if side == ApiSide::Integration {
-        KEY
-    } else {
-        SESSION
-    };
-    for operation in document.paths.paths.values_mut().flat_map(operations) {
-        if prefix_names && let Some(name) = &mut operation.operation_id {
-            name.insert_str(0, "dashboard_");
-        }
-        if operation.security.is_none() {
-            operation.security = Some(vec![SecurityRequirement::new(scheme, Vec::<String>::new())]);
-        }
-        let of_body = operation.request_body.iter().flat_map(|_| BODY_REFUSALS);
-        for (status, description) in REFUSALS.into_iter().chain(of_body) {
-            let body = ContentBuilder::new()
-                .schema(Some(Ref::from_schema_name("Failure")))
-                .build();
-            let response = ResponseBuilder::new()
-                .description(description)
-                .content("application/json", body)
-                .build();
-            operation
-                .responses
-                .responses
-                .entry(status.to_owned())
-                .or_insert(response.into());
-        }
-    }
-}
-
-pub(crate) fn operations(item: &mut PathItem) -> impl Iterator<Item = &mut Operation> {
-    let PathItem {
-        get,
-        put,
-        post,
-        delete,
-        patch,
-        ..
-    } = item;
-    [get, put, post, delete, patch].into_iter().flatten()
 }

@@ -1,18 +1,16 @@
 //! Pagination of lists: page numbers, cursors, and responses in the format of Laravel's paginator.
 
 use serde::Serialize;
-use utoipa::ToSchema;
 use zajil_actors::directory::{Page, PageRequest};
+use zajil_contract::json::JsonValue;
+use zajil_contract::page::{MAX_PER_PAGE, PageLink, Paged};
+use zajil_contract::validate::{FieldError, ObjectReader, field};
 use zajil_model::id::MessageId;
 
-use crate::envelope::HandlerResult;
-use crate::json::JsonValue;
+use crate::envelope::{self, HandlerResult};
 use crate::request::RequestUrl;
-use crate::validate::{FieldError, ObjectReader, field};
 
 const DEFAULT_PER_PAGE: i64 = 50;
-
-const MAX_PER_PAGE: i64 = 200;
 
 /// Maximum number of entries that a request can skip with a page number, because each skipped entry
 /// costs time. Cursors have no such limit, because a client gets each cursor with the previous page
@@ -159,81 +157,32 @@ pub(crate) struct PageItems<T> {
     pub(crate) next: Option<PageCursor>,
 }
 
-/// A page of a list, in the format of Laravel's paginator.
-#[derive(Debug, Serialize, ToSchema)]
-pub(crate) struct Paged<T> {
-    /// Number of this page.
-    current_page: u64,
-    /// Entries of this page.
-    data: Vec<T>,
-    /// URL of the first page.
-    first_page_url: String,
-    /// Position of the first entry of this page in the whole list, from 1.
-    from: Option<u64>,
-    /// Number of the last page.
-    last_page: u64,
-    /// URL of the last page.
-    last_page_url: String,
-    /// Links to other pages, for display.
-    links: Vec<PageLink>,
-    /// URL of the next page.
-    next_page_url: Option<String>,
-    /// URL of the list, without a query.
-    path: String,
-    /// Maximum number of entries on a page.
-    per_page: u64,
-    /// URL of the previous page.
-    prev_page_url: Option<String>,
-    /// Position of the last entry of this page in the whole list.
-    to: Option<u64>,
-    /// Number of entries on all pages.
-    total: u64,
-    /// `true` if more entries match than `total` says.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    total_capped: Option<bool>,
-    /// Pass this as `cursor` to get the next page. Cost does not grow with the page number.
-    next_cursor: Option<String>,
-}
-
-/// A link to a page.
-#[derive(Debug, PartialEq, Eq, Serialize, ToSchema)]
-pub(crate) struct PageLink {
-    /// URL of the page.
-    url: Option<String>,
-    /// Text of the link.
-    label: String,
-    /// Whether this is the current page.
-    active: bool,
-}
-
-impl<T: Serialize> Paged<T> {
-    pub(crate) fn new(url: &RequestUrl, query: PageQuery, page: PageItems<T>) -> Self {
-        let per_page = query.per_page as u64;
-        let last = page.total.div_ceil(per_page).max(1);
-        let current = query.number;
-        let count = page.items.len() as u64;
-        // A cursor of messages contains only an id, so the number of entries before this page is
-        // unknown.
-        let first = (count > 0 && query.below().is_none()).then(|| query.skip().saturating_add(1));
-        let page_url = |page: u64| url.url_with_page(page);
-        let has_next = page.next.is_some() || current < last;
-        Self {
-            current_page: current,
-            first_page_url: page_url(1),
-            from: first,
-            last_page: last,
-            last_page_url: page_url(last),
-            links: links(current, last, page_url),
-            next_page_url: (has_next && current < last).then(|| page_url(current + 1)),
-            path: url.base(),
-            per_page,
-            prev_page_url: (current > 1).then(|| page_url(current - 1)),
-            to: first.map(|first| first.saturating_add(count - 1)),
-            total: page.total,
-            total_capped: page.capped.then_some(true),
-            next_cursor: page.next.map(PageCursor::text),
-            data: page.items,
-        }
+fn paged<T>(url: &RequestUrl, query: PageQuery, page: PageItems<T>) -> Paged<T> {
+    let per_page = query.per_page as u64;
+    let last = page.total.div_ceil(per_page).max(1);
+    let current = query.number;
+    let count = page.items.len() as u64;
+    // A cursor of messages contains only an id, so the number of entries before this page is
+    // unknown.
+    let first = (count > 0 && query.below().is_none()).then(|| query.skip().saturating_add(1));
+    let page_url = |page: u64| url.url_with_page(page);
+    let has_next = page.next.is_some() || current < last;
+    Paged {
+        current_page: current,
+        first_page_url: page_url(1),
+        from: first,
+        last_page: last,
+        last_page_url: page_url(last),
+        links: links(current, last, page_url),
+        next_page_url: (has_next && current < last).then(|| page_url(current + 1)),
+        path: url.base(),
+        per_page,
+        prev_page_url: (current > 1).then(|| page_url(current - 1)),
+        to: first.map(|first| first.saturating_add(count - 1)),
+        total: page.total,
+        total_capped: page.capped.then_some(true),
+        next_cursor: page.next.map(PageCursor::text),
+        data: page.items,
     }
 }
 
@@ -298,8 +247,8 @@ pub(crate) fn answer<T: Serialize>(
     url: &RequestUrl,
     query: PageQuery,
     page: PageItems<T>,
-) -> HandlerResult {
-    crate::envelope::data(Paged::new(url, query, page)).answer()
+) -> HandlerResult<Paged<T>> {
+    envelope::data(paged(url, query, page)).answer()
 }
 
 /// Responds with a page of a list of [`PageQuery::read_keyed`]. `next` is the key after which the
@@ -309,7 +258,7 @@ pub(crate) fn answer_keyed<T: Serialize>(
     query: PageQuery,
     (items, total): (Vec<T>, u64),
     next: Option<String>,
-) -> HandlerResult {
+) -> HandlerResult<Paged<T>> {
     let position = PageCursor::After(query.skip().saturating_add(items.len() as u64));
     let page = PageItems {
         items,
@@ -318,9 +267,9 @@ pub(crate) fn answer_keyed<T: Serialize>(
         next: next.as_ref().map(|_| position),
     };
     let next_cursor = next.map(|key| format!("{}-{key}", position.text()));
-    crate::envelope::data(Paged {
+    envelope::data(Paged {
         next_cursor,
-        ..Paged::new(url, query, page)
+        ..paged(url, query, page)
     })
     .answer()
 }
@@ -332,7 +281,7 @@ pub(crate) fn answer_stored<T, S: Serialize>(
     query: PageQuery,
     page: Page<T>,
     show: impl FnMut(T) -> Option<S>,
-) -> HandlerResult {
+) -> HandlerResult<Paged<S>> {
     let next = query.cursor_after(page.items.len(), page.total);
     let shown = PageItems {
         items: page.items.into_iter().filter_map(show).collect(),
@@ -350,7 +299,7 @@ pub(crate) fn answer_part<T: Serialize>(
     query: PageQuery,
     list: impl ExactSizeIterator<Item = T>,
     capped: bool,
-) -> HandlerResult {
+) -> HandlerResult<Paged<T>> {
     let total = list.len() as u64;
     let skip = usize::try_from(query.skip()).unwrap_or(usize::MAX);
     let items: Vec<T> = list.skip(skip).take(query.per_page).collect();

@@ -11,21 +11,28 @@ use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, Uri};
 use serde::de::DeserializeOwned;
 use zajil_actors::accept::KeyedError;
 use zajil_actors::idempotency::{IdempotencyError, IdempotencyStatus, Scope, Ticket};
+use zajil_contract::route::{DASHBOARD, INTEGRATION};
+use zajil_contract::validate::ValidationReport;
+use zajil_contract::validate::typed::{self, FromObject};
+use zajil_contract::validate::{self, ObjectReader};
 
 use crate::auth::Caller;
 use crate::body::{self, BufferedBody};
-use crate::envelope::{self, HandlerResult};
+use crate::envelope::HandlerResult;
+use crate::envelope::Reply;
 use crate::error::ApiError;
-use crate::integration::people::erase::without_erased;
-use crate::routes::{DASHBOARD, INTEGRATION};
+use crate::response;
 use crate::state::ApiState;
-use crate::validate::typed::{self, FromObject};
-use crate::validate::{ObjectReader, ValidationReport};
+use replay::without_erased;
+
+mod replay;
 
 const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
+
 const REPLAYED: HeaderName = HeaderName::from_static("idempotency-replayed");
 
 const MAX_IDEMPOTENCY_KEY: usize = 255;
+
 pub(crate) const WRONG_KEY: &str = "The Idempotency-Key must be 1 to 255 visible ASCII characters.";
 
 /// Room for the names of all fields that a body may have, in characters.
@@ -135,11 +142,11 @@ pub(crate) struct WriteRequest {
 }
 
 /// Result of the check whether a request was carried out before.
-pub(crate) enum IdempotencyCheck {
+pub(crate) enum IdempotencyCheck<T> {
     /// The request is new. With an `Idempotency-Key`, it gets a ticket to store its response.
     New(Option<Ticket>),
     /// The request was carried out before, with this response.
-    Replay(Response),
+    Replay(Reply<T>),
 }
 
 impl WriteRequest {
@@ -185,7 +192,7 @@ impl WriteRequest {
     pub(crate) fn parse<T: FromObject + DeserializeOwned>(
         &self,
     ) -> Result<(T, ValidationReport), ApiError> {
-        typed::parse(&self.body)
+        Ok(typed::parse(&self.body)?)
     }
 
     /// Reads a body field by field. Requests that send messages use this, because
@@ -194,7 +201,7 @@ impl WriteRequest {
         &'a self,
         read: impl FnOnce(&mut ObjectReader<'_, 'a>) -> T,
     ) -> Result<(T, ValidationReport), ApiError> {
-        crate::validate::body(&self.body, read)
+        Ok(validate::body(&self.body, read)?)
     }
 
     /// Returns the names of the fields in the body, for the audit log. Values may be secret.
@@ -205,11 +212,11 @@ impl WriteRequest {
     }
 
     /// Checks whether the request was carried out before.
-    pub(crate) async fn check_idempotency(
+    pub(crate) async fn check_idempotency<T>(
         &self,
         api: &ApiState,
         caller: &Caller,
-    ) -> Result<IdempotencyCheck, ApiError> {
+    ) -> Result<IdempotencyCheck<T>, ApiError> {
         let Some(key) = &self.key else {
             return Ok(IdempotencyCheck::New(None));
         };
@@ -223,7 +230,9 @@ impl WriteRequest {
             IdempotencyStatus::Fresh(ticket) => Ok(IdempotencyCheck::New(Some(ticket))),
             IdempotencyStatus::Replay { status, body, at } => {
                 let body = Box::pin(without_erased(api, caller, body, at)).await?;
-                Ok(IdempotencyCheck::Replay(replay(status, body)))
+                Ok(IdempotencyCheck::Replay(Reply::unchecked(replay(
+                    status, body,
+                ))))
             }
             IdempotencyStatus::InFlight => Err(ApiError::IdempotencyInFlight),
             IdempotencyStatus::Mismatch => Err(ApiError::IdempotencyMismatch),
@@ -233,24 +242,27 @@ impl WriteRequest {
     /// Runs `work`, and stores its response under the `Idempotency-Key`. A repeated request gets
     /// the stored response. Errors are not stored. So if the first request failed, a repeated one
     /// runs `work` again, even if the outcome of the first is unknown.
-    pub(crate) async fn run_once(
+    pub(crate) async fn run_once<T>(
         &self,
         api: &ApiState,
         caller: &Caller,
-        work: impl Future<Output = HandlerResult>,
-    ) -> HandlerResult {
+        work: impl Future<Output = HandlerResult<T>>,
+    ) -> HandlerResult<T> {
         let ticket = match self.check_idempotency(api, caller).await? {
             IdempotencyCheck::Replay(response) => return Ok(response),
             IdempotencyCheck::New(None) => return work.await,
             IdempotencyCheck::New(Some(ticket)) => ticket,
         };
-        let response = work.await?;
+        let response = work.await?.into_response();
         let (parts, body) = response.into_parts();
         let bytes = to_bytes(body, usize::MAX)
             .await
             .map_err(|_| ApiError::Internal)?;
         store_response(ticket, parts.status, &bytes).await;
-        Ok(Response::from_parts(parts, Body::from(bytes)))
+        Ok(Reply::unchecked(Response::from_parts(
+            parts,
+            Body::from(bytes),
+        )))
     }
 }
 
@@ -264,7 +276,7 @@ async fn store_response(ticket: Ticket, status: StatusCode, body: &[u8]) {
 
 fn replay(status: u16, body: Vec<u8>) -> Response {
     let status = StatusCode::from_u16(status).unwrap_or(StatusCode::OK);
-    let mut response = envelope::raw_json(status, body);
+    let mut response = response::raw_json(status, body);
     response
         .headers_mut()
         .insert(REPLAYED, HeaderValue::from_static("true"));

@@ -27,10 +27,9 @@ use tower::{Service, ServiceExt};
 use crate::config::ServerLimits;
 use crate::metrics::ConnectionMetrics;
 use crate::state::Peer;
+use timeout_stream::{ConnectionState, TimeoutStream, TrackedBody};
 
 mod timeout_stream;
-
-use timeout_stream::{ConnectionState, TimeoutStream, TrackedBody};
 
 /// Maximum number of header fields of a request.
 const MAX_HEADERS: usize = 64;

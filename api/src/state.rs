@@ -4,19 +4,28 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::ops::Deref;
 use std::sync::Arc;
 
-use http::Extensions;
-use http::HeaderMap;
+use http::{Extensions, HeaderMap};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use zajil_actors::engine::Engine;
 use zajil_actors::runtime::time_limit::TimeLimit;
 use zajil_model::time::Timestamp;
 
 use crate::config::ApiConfig;
-use crate::dashboard::overview::recent::RecentOverviews;
 use crate::error::ApiError;
 use crate::limits::{AuthFailureLimiter, BodyBudget, RefusalDelayer, RequestLimit};
 use crate::metrics::HttpMetrics;
 use crate::metrics::keys::KeyMetrics;
+use recent_overviews::RecentOverviews;
+
+mod recent_overviews;
+
+/// Maximum size of the callbacks that are stored at the same time, in KiB. A callback with one status
+/// has less than one, so this is a second of 16,000 of them, or four of the largest.
+pub(crate) const MAX_STORING_KIB: usize = 16 << 10;
+
+/// Maximum number of workbooks and previews that are read at the same time. Each uses a processor
+/// for seconds, and up to 200 MiB for the texts of a workbook.
+const MAX_WHOLE_FILES: usize = 2;
 
 /// Cheap to clone: all clones share one state.
 #[derive(Clone, Debug)]
@@ -38,10 +47,6 @@ pub struct ApiStateInner {
     whole_files: Arc<Semaphore>,
 }
 
-/// Maximum number of workbooks and previews that are read at the same time. Each uses a processor
-/// for seconds, and up to 200 MiB for the texts of a workbook.
-const MAX_WHOLE_FILES: usize = 2;
-
 impl ApiState {
     /// Registers metrics, so the metrics recorder must be installed first.
     pub fn new(engine: Engine, config: ApiConfig) -> Self {
@@ -55,7 +60,7 @@ impl ApiState {
             bodies: BodyBudget::new(config.max_body_bytes),
             auth_failures: AuthFailureLimiter::new(),
             refusals: RefusalDelayer::default(),
-            callbacks: Semaphore::new(crate::callbacks::MAX_STORING_KIB),
+            callbacks: Semaphore::new(MAX_STORING_KIB),
             whole_files: Arc::new(Semaphore::new(MAX_WHOLE_FILES)),
             config,
         }))

@@ -8,11 +8,11 @@ use bytes::Bytes;
 use futures_util::stream;
 use http::HeaderMap;
 use multer::Multipart;
+use zajil_contract::json::JsonValue;
 use zajil_model::message::link;
 
 use super::form::{boundary, malformed};
 use crate::error::ApiError;
-use crate::json::JsonValue;
 
 /// Maximum number of fields: a bulk of 100 messages with 100 each.
 const MAX_FIELDS: usize = 10_000;
@@ -23,7 +23,7 @@ const MAX_DEPTH: usize = 12;
 const PHONES: [&str; 3] = ["recipient", "phone_number", "phone_numbers"];
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Encoding {
+pub(crate) enum Encoding {
     Url,
     /// What PHP's curl sends for an array.
     Multipart,

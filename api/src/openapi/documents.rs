@@ -1,24 +1,26 @@
 //! Generates the OpenAPI documents: one for both APIs, and one for the generated clients of each
 //! API.
 //!
-//! All are derived from the document that utoipa builds from the handlers. `/openapi.json` has the
+//! All are derived from the document of all routes. `/openapi.json` has the
 //! names and types of version 0.1. The documents for clients have short names, enums and date
 //! formats, and references in place of copied schemas.
 //!
-//! Handlers describe each field once. The `format` of a string names its enum or date format.
+//! Types describe each field once. The `format` of a string names its enum or date format.
 //! `/openapi.json` leaves it out, because version 0.1 had plain strings.
 
 use std::collections::BTreeSet;
 use std::mem;
 
 use serde_json::{Map, Value, json};
-use utoipa::openapi::OpenApi;
+use zajil_contract::route::{self, RouteInfo};
+use zajil_contract::words;
 
-use super::{KEY, SESSION, events, examples, headers, words};
-use crate::routes;
+use super::{KEY, SESSION, events};
 
 const RELEASED: &str = "/openapi.json";
+
 pub(crate) const INTEGRATION: &str = "/openapi/integration.json";
+
 pub(crate) const DASHBOARD: &str = "/openapi/dashboard.json";
 
 /// Placeholder for the address of the node, which is only known when a request arrives.
@@ -61,18 +63,44 @@ const NAMES: &[(&str, &str)] = &[
 ];
 
 /// Returns the documents by path, as JSON in which [`ORIGIN`] must be replaced.
-pub(crate) fn documents(document: &OpenApi) -> [(&'static str, String); 3] {
-    let mut both = serde_json::to_value(document).expect("the keys of all maps are texts");
-    headers::add(&mut both);
-    examples::add(&mut both);
+pub(crate) fn documents(routes: &[&RouteInfo]) -> [(&'static str, String); 3] {
+    let mut both = super::describe(routes);
+    inline_texts(&mut both);
     let one = |title, base, security| one_api(both.clone(), title, base, security);
-    let integration = one("Zajil Integration API", routes::INTEGRATION, KEY);
-    let dashboard = one("Zajil Dashboard API", routes::DASHBOARD, SESSION);
+    let integration = one("Zajil Integration API", route::INTEGRATION, KEY);
+    let dashboard = one("Zajil Dashboard API", route::DASHBOARD, SESSION);
     [
         (RELEASED, released(both).to_string()),
         (INTEGRATION, integration),
         (DASHBOARD, dashboard),
     ]
+}
+
+/// Replaces each reference to the schema of a time or an enum by a string with its `format`, as
+/// requests have it.
+fn inline_texts(document: &mut Value) {
+    let schemas = members(&mut document["components"]["schemas"]);
+    let (texts, others): (Map<_, _>, _) = mem::take(schemas)
+        .into_iter()
+        .partition(|(_, schema)| schema["type"] == "string");
+    *schemas = others;
+    for_each_object(document, &mut |object| {
+        if let Some(schema) = reference(object).and_then(|name| texts.get(name)?.as_object()) {
+            object.remove("$ref");
+            object.extend(schema.clone());
+        }
+        let kinds = object.get("oneOf").and_then(Value::as_array);
+        let optional = kinds.filter(|kinds| kinds.contains(&json!({ "type": "null" })));
+        let text = optional
+            .into_iter()
+            .flatten()
+            .find(|kind| kind["type"] == "string");
+        if let Some(text) = text.and_then(Value::as_object).cloned() {
+            object.remove("oneOf");
+            object.extend(text);
+            object.insert("type".to_owned(), json!(["string", "null"]));
+        }
+    });
 }
 
 fn released(mut document: Value) -> Value {
@@ -94,8 +122,9 @@ fn one_api(mut document: Value, title: &str, base: &str, security: &str) -> Stri
     let paths = mem::take(members(&mut document["paths"])).into_iter();
     let own = paths.filter_map(|(path, item)| Some((path.strip_prefix(base)?.to_owned(), item)));
     document["paths"] = own.collect::<Map<_, _>>().into();
-    if base == routes::INTEGRATION {
+    if base == route::INTEGRATION {
         events::add(&mut document);
+        inline_texts(&mut document);
     }
     let schemas = members(&mut document["components"]["schemas"]);
     replace_copies(schemas);

@@ -1,24 +1,27 @@
 //! Adds the events of webhooks to the OpenAPI document, with the schemas of the types that make them.
 
 use serde_json::{Map, Value, json};
-use utoipa::PartialSchema;
+use utoipa::ToSchema;
 use zajil_actors::webhooks::EventFormat;
+use zajil_contract::events::{
+    BatchData, DisabledData, GapData, InstanceData, OptOutData, ReceivedData, StatusData, TestData,
+};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::EventKind;
 
-use super::ORIGIN;
-use crate::ApiEventFormat;
-use crate::event_format::data::{
-    BatchData, DisabledData, GapData, InstanceData, OptOutData, ReceivedData, StatusData, TestData,
-};
+use super::documents::ORIGIN;
+use crate::events::ApiEventFormat;
 
 /// 2026-08-21, so that the document is always the same.
 const EXAMPLE_TIME: Timestamp = Timestamp::from_seconds(1_787_306_400);
 
+type Describe = fn(&mut Value) -> Value;
+
 pub(super) fn add(document: &mut Value) {
     let format = ApiEventFormat::new(ORIGIN.to_owned());
     for kind in EventKind::ALL {
-        let (name, data, required) = group(kind);
+        let (name, describe, required) = group(kind);
+        let data = describe(document);
         let mut fields = Map::new();
         let cursor = "Value of `after` for `GET /messages/changes`, to read the later events.";
         fields.insert(
@@ -54,34 +57,37 @@ pub(super) fn add(document: &mut Value) {
 
 /// Returns the name of an event's schema, that of its data, and the fields that it always has: also
 /// if the message is no longer stored, or the person is erased.
-fn group(kind: EventKind) -> (&'static str, Value, &'static [&'static str]) {
+fn group(kind: EventKind) -> (&'static str, Describe, &'static [&'static str]) {
     use EventKind as Kind;
-    let (name, schema, required): (_, _, &[&str]) = match kind {
-        Kind::MessageReceived => ("ReceivedEvent", ReceivedData::schema(), &["id"]),
+    match kind {
+        Kind::MessageReceived => ("ReceivedEvent", describe::<ReceivedData>, &["id"]),
         Kind::InstanceConnected
         | Kind::InstanceDisconnected
         | Kind::InstanceRestricted
-        | Kind::InstanceWarned => ("InstanceEvent", InstanceData::schema(), &["instance"]),
+        | Kind::InstanceWarned => ("InstanceEvent", describe::<InstanceData>, &["instance"]),
         Kind::BatchStarted | Kind::BatchProgress | Kind::BatchFinished => (
             "BatchEvent",
-            BatchData::schema(),
+            describe::<BatchData>,
             &["batch_id", "state", "taken"],
         ),
-        Kind::RecipientOptedOut => ("OptOutEvent", OptOutData::schema(), &["recipient", "scope"]),
+        Kind::RecipientOptedOut => (
+            "OptOutEvent",
+            describe::<OptOutData>,
+            &["recipient", "scope"],
+        ),
         Kind::EndpointDisabled => (
             "EndpointDisabledEvent",
-            DisabledData::schema(),
+            describe::<DisabledData>,
             &["id", "url", "reason"],
         ),
-        Kind::EndpointGap => ("EndpointGapEvent", GapData::schema(), &["since", "until"]),
-        Kind::EndpointTest => ("EndpointTestEvent", TestData::schema(), &["message"]),
+        Kind::EndpointGap => ("EndpointGapEvent", describe::<GapData>, &["since", "until"]),
+        Kind::EndpointTest => ("EndpointTestEvent", describe::<TestData>, &["message"]),
         _ => (
             "StatusEvent",
-            StatusData::schema(),
+            describe::<StatusData>,
             &["message_id", "status"],
         ),
-    };
-    (name, json!(schema), required)
+    }
 }
 
 /// Adds the fields of a schema, and of those that are flattened into it.
@@ -101,4 +107,14 @@ fn collect_fields(schema: &Value, document: &Value, fields: &mut Map<String, Val
             .cloned()
             .unwrap_or_default(),
     );
+}
+
+/// Returns the schema of `T`, and adds those that it refers to.
+fn describe<T: ToSchema>(document: &mut Value) -> Value {
+    let mut schemas = Vec::new();
+    T::schemas(&mut schemas);
+    for (name, schema) in schemas {
+        document["components"]["schemas"][name] = json!(schema);
+    }
+    json!(T::schema())
 }

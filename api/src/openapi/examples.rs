@@ -1,39 +1,27 @@
-//! Adds an example to each error response, made by the code that makes the real ones, and the role
-//! that an operation needs.
+//! Adds an example to each error response, made by the code that makes the real ones.
 
 use serde_json::{Value, json};
 use zajil_actors::directory::Role;
+use zajil_contract::route::Access;
 
 use crate::auth::AuthScheme;
-use crate::auth::roles::PathRoles;
 use crate::body::MAX_BODY;
 use crate::error::ApiError;
-use crate::routes::auth_scheme;
+use crate::request;
 
-pub(super) fn add(document: &mut Value) {
-    let schemas = document["components"]["schemas"].clone();
-    for (path, item) in document["paths"].as_object_mut().into_iter().flatten() {
-        for (method, operation) in item.as_object_mut().into_iter().flatten() {
-            let method = method
-                .to_uppercase()
-                .parse()
-                .expect("OpenAPI has methods here");
-            let (scheme, role) = (auth_scheme(path), PathRoles::of(path).lowest(&method));
-            if scheme == AuthScheme::Session {
-                let about = operation["description"].as_str().unwrap_or_default();
-                operation["description"] = format!("{about}\n\nLowest role: `{}`.", role.label())
-                    .trim()
-                    .into();
-            }
-            for error in errors(scheme, role, invalid(operation, &schemas)) {
-                let at = format!(
-                    "/responses/{}/content/application~1json",
-                    error.status().as_u16()
-                );
-                if let Some(content) = operation.pointer_mut(&at) {
-                    content["example"] = json!(error.body());
-                }
-            }
+pub(super) fn add(operation: &mut Value, access: Access, root: &str, schemas: &Value) {
+    let role = access.role().unwrap_or_default();
+    for error in errors(
+        AuthScheme::of(access, root),
+        role,
+        invalid(operation, schemas),
+    ) {
+        let at = format!(
+            "/responses/{}/content/application~1json",
+            error.status().as_u16()
+        );
+        if let Some(content) = operation.pointer_mut(&at) {
+            content["example"] = json!(error.body());
         }
     }
 }
@@ -49,7 +37,7 @@ fn errors(scheme: AuthScheme, role: Role, invalid: ApiError) -> [ApiError; 11] {
         ),
     };
     [
-        ApiError::Malformed(crate::request::WRONG_KEY.to_owned()),
+        ApiError::Malformed(request::WRONG_KEY.to_owned()),
         unknown,
         forbidden,
         ApiError::NotFound,

@@ -1,24 +1,11 @@
 //! Adds the headers of requests and responses to the OpenAPI documents.
 //!
-//! Many operations have the same headers, so handlers do not declare them.
+//! Many operations have the same headers, so routes do not declare them.
 
 use serde_json::{Value, json};
 
-use crate::routes::INTEGRATION;
-
-/// Operations with POST that have no `Idempotency-Key`, because a repetition changes nothing.
-const REPEATABLE: [&str; 6] = [
-    "import_contacts",
-    "import_suppressions",
-    "preview_batch",
-    "sync_channel_templates",
-    "upload_media",
-    "upload_recipients",
-];
-
-/// Adds the headers to all operations.
-pub(super) fn add(document: &mut Value) {
-    document["components"]["parameters"] = json!({ "IdempotencyKey": {
+pub(super) fn add_components(components: &mut Value) {
+    components["parameters"] = json!({ "IdempotencyKey": {
         "name": "Idempotency-Key",
         "in": "header",
         "required": false,
@@ -27,26 +14,21 @@ pub(super) fn add(document: &mut Value) {
                         new request.",
         "schema": { "type": "string", "minLength": 1, "maxLength": 255 },
     }});
-    document["components"]["headers"] = responses();
-    let paths = document["paths"].as_object_mut().into_iter().flatten();
-    for (path, item) in paths {
-        let is_integration = path.starts_with(INTEGRATION);
-        for (method, operation) in item.as_object_mut().into_iter().flatten() {
-            let name = operation["operationId"].as_str().unwrap_or_default();
-            let has_key = is_integration && method == "post" && !REPEATABLE.contains(&name);
-            if has_key {
-                let parameters = &mut operation["parameters"];
-                let mut all = parameters.as_array().cloned().unwrap_or_default();
-                all.push(json!({ "$ref": "#/components/parameters/IdempotencyKey" }));
-                *parameters = all.into();
-            }
-            let responses = operation["responses"].as_object_mut().into_iter().flatten();
-            for (status, response) in responses {
-                for header in names(status, is_integration, has_key) {
-                    let link = format!("#/components/headers/{header}");
-                    response["headers"][header] = json!({ "$ref": link });
-                }
-            }
+    components["headers"] = responses();
+}
+
+/// `has_key` says whether the operation takes an `Idempotency-Key`.
+pub(super) fn add(operation: &mut Value, is_integration: bool, has_key: bool) {
+    if has_key {
+        let parameters = &mut operation["parameters"];
+        let mut all = parameters.as_array().cloned().unwrap_or_default();
+        all.push(json!({ "$ref": "#/components/parameters/IdempotencyKey" }));
+        *parameters = all.into();
+    }
+    for (status, response) in operation["responses"].as_object_mut().into_iter().flatten() {
+        for header in names(status, is_integration, has_key) {
+            let link = format!("#/components/headers/{header}");
+            response["headers"][header] = json!({ "$ref": link });
         }
     }
 }

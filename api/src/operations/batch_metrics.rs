@@ -7,8 +7,11 @@ use zajil_model::results::MessageResult;
 use super::exposition::{Exposition, Kind};
 
 const STATE: &str = "zajil_batch_state";
+
 const MESSAGES: &str = "zajil_batch_messages";
+
 const RATE: &str = "zajil_batch_rate";
+
 const RESULTS: &str = "zajil_batch_results";
 
 pub(super) fn exposition(all: &[BatchFigures]) -> String {

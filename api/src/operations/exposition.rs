@@ -8,14 +8,14 @@ use std::fmt::Write as _;
 use zajil_model::id::AccountId;
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Kind {
+pub(crate) enum Kind {
     Counter,
     Gauge,
 }
 
 /// A page of metrics.
 #[derive(Debug, Default)]
-pub(super) struct Exposition(String);
+pub(crate) struct Exposition(String);
 
 impl Exposition {
     /// Begins a metric. Its samples follow.

@@ -4,13 +4,6 @@ use zajil_actors::instance::InstanceFigures;
 
 use super::exposition::{Exposition, Kind};
 
-type Released = (
-    &'static str,
-    Kind,
-    &'static str,
-    fn(&InstanceFigures) -> f64,
-);
-
 /// Name, type, help and value of the metrics of version 0.1. Their labels have two flaws that
 /// cannot be corrected any more: Prometheus renames the label `instance`, because it adds a label
 /// with this name itself. Each new value of the label `state` starts another time series.
@@ -49,17 +42,6 @@ const RELEASED: [Released; 5] = [
 
 const OLDEST_AGE: &str = "zajil_instance_oldest_age_seconds";
 
-/// Values of a label with their samples.
-type Samples = Vec<(&'static str, f64)>;
-
-type Metric = (
-    &'static str,
-    Kind,
-    &'static str,
-    &'static str,
-    fn(&InstanceFigures) -> Samples,
-);
-
 /// Name, type, help, label and samples of the other metrics.
 const METRICS: [Metric; 3] = [
     (
@@ -93,6 +75,24 @@ const METRICS: [Metric; 3] = [
         },
     ),
 ];
+
+type Released = (
+    &'static str,
+    Kind,
+    &'static str,
+    fn(&InstanceFigures) -> f64,
+);
+
+/// Values of a label with their samples.
+type Samples = Vec<(&'static str, f64)>;
+
+type Metric = (
+    &'static str,
+    Kind,
+    &'static str,
+    &'static str,
+    fn(&InstanceFigures) -> Samples,
+);
 
 pub(super) fn exposition(all: &[InstanceFigures]) -> String {
     let mut page = Exposition::default();

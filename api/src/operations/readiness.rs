@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use serde::Serialize;
 use zajil_actors::engine::{ClusterStatus, Engine, Health};
+use zajil_contract::operations::{Readiness, ReadinessCheck};
 use zajil_model::id::SHARDS;
 
 /// Durability with the embedded store.
@@ -15,19 +15,11 @@ const CQL: &str = "cql: in the memory of a quorum of the database's replicas bef
                    the last moments, unless they sync their commit log before they respond \
                    (commitlog_sync: batch or group)";
 
-#[derive(Debug, Serialize)]
-pub(super) struct Readiness {
-    pub(super) ready: bool,
-    checks: BTreeMap<&'static str, Check>,
-    durability: &'static str,
-}
-
-#[derive(Debug, Serialize)]
+#[derive(Debug)]
 struct Check {
     ok: bool,
     detail: String,
     /// Whether the node is ready only if this check passes. The other checks only inform operators.
-    #[serde(skip)]
     vital: bool,
 }
 
@@ -43,16 +35,17 @@ impl Check {
     }
 }
 
-impl Readiness {
-    pub(super) fn of(engine: &Engine, is_draining: bool) -> Self {
-        let cluster = engine.cluster().map(|cluster| cluster.status());
-        let mut checks = of_node(engine, is_draining);
-        checks.extend(cluster.iter().flat_map(of_cluster));
-        Self {
-            ready: checks.values().all(|check| check.ok || !check.vital),
-            checks,
-            durability: if cluster.is_some() { CQL } else { EMBEDDED },
-        }
+pub(super) fn of(engine: &Engine, is_draining: bool) -> Readiness {
+    let cluster = engine.cluster().map(|cluster| cluster.status());
+    let mut checks = of_node(engine, is_draining);
+    checks.extend(cluster.iter().flat_map(of_cluster));
+    let shown = |(name, Check { ok, detail, .. }): (&str, Check)| {
+        (name.to_owned(), ReadinessCheck { ok, detail })
+    };
+    Readiness {
+        ready: checks.values().all(|check| check.ok || !check.vital),
+        checks: checks.into_iter().map(shown).collect(),
+        durability: if cluster.is_some() { CQL } else { EMBEDDED }.to_owned(),
     }
 }
 

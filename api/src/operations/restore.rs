@@ -3,37 +3,26 @@
 use std::path::PathBuf;
 
 use axum::extract::{Request, State};
-use serde::Deserialize;
-use serde_json::json;
-use zajil_actors::people::{CarriedOver, Waiting};
-use zajil_model::id::AccountId;
-use zajil_model::suppression::OptOutRequest;
+use zajil_contract::operations::{
+    Backup, CarriedOver, CarryOver, CreateBackup, NoteSource, Noted, PreviewRestore,
+    ReleaseRestore, Released, RestorePreview,
+};
+use zajil_contract::operations::{CarryOverRequests, HeldMessages};
+use zajil_contract::operations::{NewBackup, Release, Source};
+use zajil_contract::time::optional_time;
 
-use super::{OperatorAuth, OpsState};
-use crate::api_time::optional_time;
+use super::OpsState;
+use crate::auth::Operator;
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::request::WriteRequest;
-use crate::validate::typed::request_body;
-use crate::validate::values::Text;
 
-const MAX_FILE_NAME: usize = 4_096;
-const MAX_SOURCE: usize = "opt-outs".len();
-
-request_body! {
-    struct NewBackup {
-        /// Absolute path of a new file.
-        file: Text<1, MAX_FILE_NAME>,
-    }
-}
-
-/// Writes a consistent copy of the store to a new file.
 pub(super) async fn backup(
     State(ops): State<OpsState>,
-    _operator: OperatorAuth,
+    _operator: Operator<CreateBackup>,
     request: Request,
-) -> HandlerResult {
+) -> HandlerResult<Backup> {
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<NewBackup>()?;
     let warnings = report.into_warnings()?;
@@ -45,25 +34,17 @@ pub(super) async fn backup(
         tracing::error!(%error, "a backup failed");
         ApiError::WrongState(format!("The backup failed: {error}.").into())
     })?;
-    envelope::data(json!({ "file": file }))
+    envelope::data(Backup { file })
         .message("Backup written")
         .warnings(warnings)
         .answer()
 }
 
-request_body! {
-    struct Release {
-        /// Whether to send unsettled messages. Otherwise they get the status `unknown`.
-        resend: Option<bool>,
-    }
-}
-
-/// Ends the restore hold. After a restore or import, the node sends no messages until this request.
 pub(super) async fn release(
     State(ops): State<OpsState>,
-    operator: OperatorAuth,
+    operator: Operator<ReleaseRestore>,
     request: Request,
-) -> HandlerResult {
+) -> HandlerResult<Released> {
     let request = WriteRequest::empty(&ops.api, request).await?;
     let (body, report) = if request.body.is_empty() {
         Default::default()
@@ -81,49 +62,45 @@ pub(super) async fn release(
             let detail = backup_at.map(|at| format!("backup of {at}"));
             operator
                 .acting_for(account.id)
-                .audit(api, "restore.released", account.id, detail)
+                .audit(api, account.id, detail)
                 .await;
         }
     }
-    envelope::data(json!({ "settled": settled, "resend": resend }))
+    envelope::data(Released { settled, resend })
         .message("Released")
         .warnings(warnings)
         .answer()
 }
 
-/// Shows what a release with `resend` would send.
-pub(super) async fn preview(State(ops): State<OpsState>, _operator: OperatorAuth) -> HandlerResult {
+pub(super) async fn preview(
+    State(ops): State<OpsState>,
+    _operator: Operator<PreviewRestore>,
+) -> HandlerResult<RestorePreview> {
     let engine = &ops.api.engine;
     let waiting = if engine.is_held() {
-        engine.people().waiting().await?
+        let waiting = engine.people().waiting().await?;
+        HeldMessages {
+            messages: waiting.messages,
+            people: waiting.people,
+        }
     } else {
-        Waiting::default()
+        HeldMessages::default()
     };
     let backup_at = optional_time(engine.instances().backup_time().await?);
-    envelope::data(json!({
-        "held": engine.is_held(),
-        "backup_at": backup_at,
-        "waiting": waiting,
-        "carried_over": engine.instances().carried_over().await?,
-    }))
+    envelope::data(RestorePreview {
+        held: engine.is_held(),
+        backup_at,
+        waiting,
+        carried_over: engine.instances().carried_over().await?,
+    })
     .answer()
 }
 
-request_body! {
-    struct Source {
-        /// `folder`, `opt-outs` or `erasures`.
-        name: Text<1, MAX_SOURCE>,
-        /// Whether all of it is carried over.
-        complete: bool,
-    }
-}
-
-/// Notes how far a carry-over has got, for the preview.
 pub(super) async fn note_source(
     State(ops): State<OpsState>,
-    _operator: OperatorAuth,
+    _operator: Operator<NoteSource>,
     request: Request,
-) -> HandlerResult {
+) -> HandlerResult<Noted> {
     let request = WriteRequest::json(&ops.api, request, MAX_BODY).await?;
     let (source, report) = request.parse::<Source>()?;
     let warnings = report.into_warnings()?;
@@ -132,27 +109,19 @@ pub(super) async fn note_source(
         .instances()
         .note_carry_over(&source.name.0, source.complete)
         .await?;
-    envelope::data(json!({})).warnings(warnings).answer()
+    envelope::data(Noted {}).warnings(warnings).answer()
 }
 
-/// Written by `zajil restore carry-over`, in the stored form of the requests.
-#[derive(Deserialize)]
-struct CarryOver {
-    account_id: AccountId,
-    requests: Vec<OptOutRequest>,
-}
-
-/// Adds the opt-outs, opt-ins and erasures of the store that the restore has replaced.
 pub(super) async fn carry_over(
     State(ops): State<OpsState>,
-    operator: OperatorAuth,
+    operator: Operator<CarryOver>,
     request: Request,
-) -> HandlerResult {
+) -> HandlerResult<CarriedOver> {
     let (api, request) = (
         &ops.api,
         WriteRequest::json(&ops.api, request, MAX_BODY).await?,
     );
-    let CarryOver {
+    let CarryOverRequests {
         account_id,
         requests,
     } = serde_json::from_slice(&request.body)
@@ -163,17 +132,18 @@ pub(super) async fn carry_over(
         .await?
         .ok_or(ApiError::NotFound)?;
     let carried = api.engine.people().carry_over(account_id, requests).await?;
-    let CarriedOver {
-        opt_outs,
-        opt_ins,
-        erasures,
-    } = carried;
+    let (opt_outs, opt_ins, erasures) = (carried.opt_outs, carried.opt_ins, carried.erasures);
     if opt_outs + opt_ins + erasures > 0 {
         let detail = format!("{opt_outs} opt-outs, {opt_ins} opt-ins, {erasures} erasures");
         operator
             .acting_for(account_id)
-            .audit(api, "restore.carried_over", account_id, Some(detail))
+            .audit(api, account_id, Some(detail))
             .await;
     }
-    envelope::data(carried).answer()
+    envelope::data(CarriedOver {
+        opt_outs,
+        opt_ins,
+        erasures,
+    })
+    .answer()
 }

@@ -23,7 +23,7 @@ use crate::config::ServerLimits;
 
 /// State that a connection shares with its requests.
 #[derive(Debug, Default, Clone)]
-pub(super) struct ConnectionState(Arc<SharedState>);
+pub(crate) struct ConnectionState(Arc<SharedState>);
 
 #[derive(Debug, Default)]
 struct SharedState {
@@ -67,7 +67,7 @@ impl Drop for ActiveRequest {
 
 /// Body of a response. Its request is in progress until the body is sent.
 #[derive(Debug)]
-pub(super) struct TrackedBody {
+pub(crate) struct TrackedBody {
     body: Body,
     _request: ActiveRequest,
 }
@@ -102,7 +102,7 @@ impl HttpBody for TrackedBody {
 }
 
 #[derive(Debug)]
-pub(super) struct TimeoutStream {
+pub(crate) struct TimeoutStream {
     stream: TcpStream,
     state: ConnectionState,
     /// Value of `changes` at the last read. If `changes` has another value now, the head to which

@@ -4,6 +4,7 @@
 mod batch_rules;
 mod batches;
 mod channel_templates;
+mod contract;
 mod days;
 mod descriptions;
 mod errors;
@@ -18,6 +19,7 @@ mod people;
 mod php;
 mod placeholders;
 mod resources;
+mod send_options;
 mod sends;
 mod server;
 mod specification;

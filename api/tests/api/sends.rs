@@ -416,7 +416,7 @@ async fn invalid_recipient_beside_contact_gets_both_errors() {
             "The contact id field must not be present beside recipient.",
             "The contact id field is not the id of one of your contacts.",
         ],
-        "ttl": ["The ttl field must be an integer."],
+        "ttl": ["The ttl field must be an integer between 60 and 604800."],
     });
     assert_eq!(errors, expected);
 }

@@ -301,3 +301,11 @@ pub struct Wait {
     /// Whether messages are due and Zajil knows no reason why it has sent none for a minute.
     pub stalled: bool,
 }
+
+impl InstanceSummary {
+    /// Returns the first of its problems, or else of its warnings.
+    pub fn trouble(&self) -> Option<&str> {
+        let problem = self.problems.first().map(String::as_str);
+        problem.or_else(|| self.warning_kinds.first().map(WarningKind::as_str))
+    }
+}

@@ -1,4 +1,4 @@
-//! The folders of `actors` import each other in one direction only.
+//! The folders of `actors` and those of `api` import each other in one direction only.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -11,8 +11,8 @@ type Imports = BTreeMap<String, BTreeSet<String>>;
 
 /// Returns for each folder the others that it names. Unit tests may start a whole engine, so they
 /// do not count.
-fn imports() -> Result<Imports> {
-    let source = repository().join("actors/src");
+fn imports(source: &str) -> Result<Imports> {
+    let source = repository().join(source);
     let mut imports = Imports::new();
     for file in files(&source, "rs")? {
         let path = file.strip_prefix(&source)?.to_string_lossy();
@@ -22,7 +22,8 @@ fn imports() -> Result<Imports> {
         let text = fs::read_to_string(&file)?;
         let code = text.lines().take_while(|line| *line != "mod tests {");
         let code = code.filter(|line| !line.trim_start().starts_with("//"));
-        let named = code.flat_map(|line| line.split("crate::").skip(1).flat_map(first_names));
+        let code: String = code.collect();
+        let named = code.split("crate::").skip(1).flat_map(first_names);
         let folder = path.split(['/', '.']).next().unwrap_or_default();
         let others = named.filter(|name| *name != folder).map(str::to_owned);
         imports.entry(folder.to_owned()).or_default().extend(others);
@@ -33,6 +34,7 @@ fn imports() -> Result<Imports> {
 /// Returns `a` for `a::b;`, and `a` and `b` for `{a, b};`.
 fn first_names(path: &str) -> impl Iterator<Item = &str> {
     let count = if path.starts_with('{') { usize::MAX } else { 1 };
+    let path = path.split(';').next().unwrap_or_default();
     let names = path.split(|c: char| !c.is_alphanumeric() && c != '_');
     names.filter(|name| !name.is_empty()).take(count)
 }
@@ -50,9 +52,19 @@ fn in_circles(mut imports: Imports) -> Imports {
 
 #[test]
 fn folders_of_actors_form_no_circle() -> Result<()> {
-    let imports = imports()?;
+    let imports = imports("actors/src")?;
 
     assert!(imports["accept"].contains("instance"));
+    assert_eq!(in_circles(imports), Imports::new());
+    Ok(())
+}
+
+/// So no shared part, such as `error` or `state`, imports a feature: all features import them.
+#[test]
+fn folders_of_api_form_no_circle() -> Result<()> {
+    let imports = imports("api/src")?;
+
+    assert!(imports["routes"].contains("batches") && imports["batches"].contains("state"));
     assert_eq!(in_circles(imports), Imports::new());
     Ok(())
 }

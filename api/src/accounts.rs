@@ -1,0 +1,85 @@
+//! Routes that show and change the default rules and the prices of an account.
+
+use axum::extract::{Request, State};
+use zajil_actors::directory::CampaignSettings;
+use zajil_contract::accounts::{
+    AccountSettings, AccountSettingsChange, GetAccount, Prices, UpdateAccount,
+};
+use zajil_contract::batches::{AutoPauseRules, RuleFields, SendingHours};
+use zajil_contract::instances::Rate;
+use zajil_contract::validate::typed::read_strictly;
+
+use crate::auth::Authorized;
+use crate::body::MAX_BODY;
+use crate::envelope::{self, HandlerResult};
+use crate::request::WriteRequest;
+use crate::router::Router;
+use crate::state::ApiState;
+
+pub(crate) mod country;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(get_account);
+    router.serve(update_account);
+}
+
+async fn get_account(
+    State(api): State<ApiState>,
+    caller: Authorized<GetAccount>,
+) -> HandlerResult<AccountSettings> {
+    let settings = api
+        .engine
+        .directory()
+        .campaign_settings(caller.account)
+        .await?;
+    envelope::data(show_account_settings(settings)).answer()
+}
+
+async fn update_account(
+    State(api): State<ApiState>,
+    caller: Authorized<UpdateAccount>,
+    request: Request,
+) -> HandlerResult<AccountSettings> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, mut report) = request.read(read_strictly::<AccountSettingsChange>)?;
+    let directory = api.engine.directory();
+    let before = directory.campaign_settings(caller.account).await?.rules;
+    let fields = RuleFields {
+        sending_hours: body.sending_hours,
+        end_at: None,
+        rate: body.rate,
+        auto_pause: body.auto_pause,
+    };
+    let rules = fields.applied_to(before.clone(), &mut report);
+    let prices = body
+        .prices
+        .0
+        .map(|prices| prices.map(|it| it.check(&mut report)));
+    report.into_warnings()?;
+    let change = |settings: &mut CampaignSettings| {
+        if rules != before {
+            settings.rules = rules.clone();
+        }
+        if let Some(prices) = &prices {
+            settings.prices.clone_from(prices);
+        }
+    };
+    let settings = directory
+        .change_campaign_settings(caller.account, change)
+        .await?;
+    caller
+        .audit(&api, caller.account, request.field_names())
+        .await;
+    envelope::data(show_account_settings(settings))
+        .message("Account updated successfully")
+        .answer()
+}
+
+fn show_account_settings(CampaignSettings { rules, prices }: CampaignSettings) -> AccountSettings {
+    AccountSettings {
+        sending_hours: rules.hours.as_deref().map(SendingHours::from),
+        rate: rules.rate.map(Rate::from),
+        auto_pause: AutoPauseRules::of(&rules.auto_pause),
+        prices: prices.map(Prices::from),
+    }
+}

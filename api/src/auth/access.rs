@@ -1,0 +1,131 @@
+//! Extractors that check whether a caller may use a route, as its declaration says.
+
+use std::marker::PhantomData;
+use std::net::IpAddr;
+use std::sync::Arc;
+
+use axum::extract::{FromRef, FromRequestParts};
+use http::request::Parts;
+use zajil_contract::route::{Access, AuditedRoute, Grant, Route};
+use zajil_model::id::AccountId;
+
+use super::{Caller, Identity, bearer};
+use crate::error::ApiError;
+use crate::router::ForRoute;
+use crate::state::ApiState;
+
+/// The caller of the route `R`, who has its permissions. The middleware has checked the role.
+#[derive(Debug)]
+pub(crate) struct Authorized<R>(Arc<Caller>, PhantomData<R>);
+
+/// A request with the operator's token to the route `R` of the operations API.
+#[derive(Debug)]
+pub(crate) struct Operator<R>(IpAddr, PhantomData<R>);
+
+/// A request to the route `R`, which needs no credentials.
+#[derive(Debug)]
+pub(crate) struct Anybody<R>(PhantomData<R>);
+
+impl<R: AuditedRoute> Authorized<R> {
+    /// Adds the action of the route to the audit log.
+    pub(crate) async fn audit(
+        &self,
+        api: &ApiState,
+        subject: impl ToString,
+        detail: Option<String>,
+    ) {
+        self.audit_as(api, R::ACTION, subject, detail).await;
+    }
+}
+
+impl<R> Operator<R> {
+    pub(crate) fn acting_for(&self, account: AccountId) -> Authorized<R> {
+        let caller = Caller {
+            account,
+            identity: Identity::Operator,
+            address: self.0,
+        };
+        Authorized(Arc::new(caller), PhantomData)
+    }
+}
+
+impl<R> std::ops::Deref for Authorized<R> {
+    type Target = Caller;
+
+    fn deref(&self) -> &Caller {
+        &self.0
+    }
+}
+
+impl<R: Route> FromRequestParts<ApiState> for Authorized<R> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, _: &ApiState) -> Result<Self, ApiError> {
+        Ok(Self(authorize(parts, R::INFO.access.grant())?, PhantomData))
+    }
+}
+
+impl<R: Route, S: Sync> FromRequestParts<S> for Operator<R>
+where
+    ApiState: FromRef<S>,
+{
+    type Rejection = ApiError;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
+        Ok(Self(
+            operator_address(parts, &ApiState::from_ref(state))?,
+            PhantomData,
+        ))
+    }
+}
+
+impl<R: Route, S: Sync> FromRequestParts<S> for Anybody<R> {
+    type Rejection = ApiError;
+
+    async fn from_request_parts(_: &mut Parts, _: &S) -> Result<Self, ApiError> {
+        const { assert!(matches!(R::INFO.access, Access::Login | Access::Probe)) };
+        Ok(Self(PhantomData))
+    }
+}
+
+impl<R: Route> ForRoute for Authorized<R> {
+    type Route = R;
+}
+
+impl<R: Route> ForRoute for Operator<R> {
+    type Route = R;
+}
+
+impl<R: Route> ForRoute for Anybody<R> {
+    type Route = R;
+}
+
+/// Only API keys have permissions.
+fn authorize(parts: &Parts, grant: Option<Grant>) -> Result<Arc<Caller>, ApiError> {
+    let caller = parts.extensions.get::<Arc<Caller>>();
+    let caller = caller.ok_or(ApiError::InvalidKey)?;
+    if let Identity::Key(key, _) = &caller.identity {
+        let grant = grant.ok_or(ApiError::InvalidSession)?;
+        let lacks = |permission: &str| Err(ApiError::MissingPermission(permission.to_owned()));
+        if let Some(first) = grant.any_of.first() {
+            if !grant.any_of.iter().any(|permission| key.may(*permission)) {
+                return lacks(first.label());
+            }
+            if grant.all_instances && !key.allowed_instances.is_empty() {
+                return lacks(&format!("{} for all instances", first.label()));
+            }
+        }
+        if let Some(also) = grant.also.filter(|also| !key.may(*also)) {
+            return lacks(also.label());
+        }
+    }
+    Ok(Arc::clone(caller))
+}
+
+fn operator_address(parts: &Parts, api: &ApiState) -> Result<IpAddr, ApiError> {
+    let address = api.address(&parts.extensions, &parts.headers);
+    match (bearer(&parts.headers), &api.config.operator) {
+        (Some(token), Some(operator)) if operator.matches(token) => Ok(address),
+        _ => Err(api.auth_failures.record(address, ApiError::InvalidSession)),
+    }
+}

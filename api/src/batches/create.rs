@@ -1,0 +1,181 @@
+//! Route that creates a batch. It looks up the instances, the template and the file that the
+//! request names.
+
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use http::StatusCode;
+use zajil_actors::batch::{self, BatchText};
+use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, read_new_batch};
+use zajil_contract::validate::ValidationReport;
+use zajil_contract::validate::values::IdOrName;
+use zajil_model::batch::{BatchRules, MAX_BATCH_AGE};
+use zajil_model::id::TemplateId;
+use zajil_model::instance::Instance;
+use zajil_model::template::Template;
+use zajil_model::time::Timestamp;
+
+use super::view::show_batch_detail;
+use crate::auth::{Authorized, Caller};
+use crate::body::MAX_BODY;
+use crate::channel_templates::shared;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::lookup::{find_optional, unknown_instance};
+use crate::media::choice::file_choice;
+use crate::request::WriteRequest;
+use crate::state::ApiState;
+
+pub(super) async fn create_batch(
+    State(api): State<ApiState>,
+    caller: Authorized<CreateBatch>,
+    request: Request,
+) -> HandlerResult<BatchDetail> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = read_new_batch(&request.body, api.now())?;
+    request
+        .run_once(&api, &caller, async {
+            let last_attempt = Some(api.now() + MAX_BATCH_AGE);
+            let (new, warnings) = complete_batch(body, &api, &caller, report, last_attempt).await?;
+            let view = api.engine.batches().create(caller.account, new).await?;
+            caller.audit(&api, view.record.id, None).await;
+            envelope::data(show_batch_detail(&api, &view, Vec::new()).await)
+                .status(StatusCode::CREATED)
+                .message("Batch created successfully")
+                .warnings(warnings)
+                .answer()
+        })
+        .await
+}
+
+/// Looks up the instances, the text and the file that the request names. Returns the batch and
+/// warnings.
+///
+/// The file stays stored until `last_attempt`. A preview passes `None`, because it sends
+/// nothing.
+pub(super) async fn complete_batch(
+    body: NewBatch,
+    api: &ApiState,
+    caller: &Caller,
+    mut report: ValidationReport,
+    last_attempt: Option<Timestamp>,
+) -> Result<(batch::NewBatch, Vec<String>), ApiError> {
+    let several = body.instances.unwrap_or_default().0;
+    let named: Vec<IdOrName> = body.instance.into_iter().chain(several).collect();
+    let senders = find_senders(api, caller, &named, &mut report).await?;
+    let (text, file) = if let Some(chosen) = body.channel_template {
+        shared::find(api, &senders, chosen, body.media, &mut report).await?
+    } else {
+        let text = match body.content {
+            Some(content) => Some(BatchText {
+                content,
+                ..BatchText::default()
+            }),
+            None => find_template(api, caller, body.template_id, &mut report).await?,
+        };
+        (text, body.media.map(|media| file_choice(media, "media.")))
+    };
+    let file = match file {
+        Some(choice) => choice.find(api, caller, &mut report).await?,
+        None => None,
+    };
+    let base = match body.account_rules {
+        Some(false) => BatchRules::default(),
+        _ => {
+            api.engine
+                .directory()
+                .campaign_settings(caller.account)
+                .await?
+                .rules
+        }
+    };
+    let rules = RuleFields {
+        sending_hours: body.sending_hours.without_null(),
+        end_at: Some(body.end_at),
+        rate: body.rate.without_null(),
+        auto_pause: body.auto_pause.without_null(),
+    };
+    let rules = rules.applied_to(base, &mut report);
+    let warnings = report.into_warnings()?;
+    let text = text.or_else(|| file.as_ref().map(|_| BatchText::default()));
+    let mut text = text.ok_or(ApiError::Internal)?;
+    if let Some(file) = file {
+        let file = Box::pin(file.take(api, caller, &senders, last_attempt)).await?;
+        if !file.kind.has_caption() && !text.content.is_empty() {
+            let kind = file.kind.label();
+            let error = format!("must be empty: WhatsApp shows no text with the type {kind}.");
+            return Err(ApiError::field("content", error));
+        }
+        text.media = Some(Box::new(file));
+    }
+    text.variables = body.template_variables.unwrap_or_default().0;
+    text.purpose = body.purpose;
+    let defaults = api.engine.directory().defaults(caller.account).await?;
+    let new = batch::NewBatch {
+        name: body.name.0,
+        instances: senders,
+        text,
+        ttl_seconds: body.ttl.map(|ttl| ttl.0),
+        start_at: body.start_at,
+        deadline: body.deadline,
+        duplicates: body.duplicates.unwrap_or_default(),
+        on_ambiguous: body.on_ambiguous.unwrap_or(defaults.on_ambiguous),
+        country: body.country.or(defaults.country),
+        recipient_column: body.recipient_column.map(|column| column.0),
+        rules,
+    };
+    Ok((new, warnings))
+}
+
+async fn find_senders(
+    api: &ApiState,
+    caller: &Caller,
+    named: &[IdOrName],
+    report: &mut ValidationReport,
+) -> Result<Vec<Arc<Instance>>, ApiError> {
+    let mut senders: Vec<Arc<Instance>> = Vec::with_capacity(named.len());
+    for (index, IdOrName(name)) in named.iter().enumerate() {
+        match find_optional(api, caller, name).await? {
+            None => {
+                report.add_error(format_args!("instances.{index}"), unknown_instance(name));
+            }
+            Some(instance) if senders.iter().any(|sender| sender.id == instance.id) => {
+                report.add_error(format_args!("instances.{index}"), "has a duplicate value.");
+            }
+            Some(instance) => senders.push(instance),
+        }
+    }
+    if senders
+        .iter()
+        .filter(|sender| api.engine.channels().is_device(sender))
+        .count()
+        > 1
+    {
+        let error = "must not have more than one linked phone: use the Cloud API for campaigns.";
+        report.add_error("instances", error);
+    }
+    Ok(senders)
+}
+
+async fn find_template(
+    api: &ApiState,
+    caller: &Caller,
+    id: Option<TemplateId>,
+    report: &mut ValidationReport,
+) -> Result<Option<BatchText>, ApiError> {
+    let Some(id) = id else { return Ok(None) };
+    let template = api.engine.directory().template(caller.account, id).await?;
+    match template.as_ref().map(|it| Template::strict(&it.content)) {
+        Some(Ok(_)) => {}
+        Some(Err(error)) => {
+            let error = format!("names a template that is not valid: {error}.");
+            report.add_error("template_id", error);
+        }
+        None => report.add_error("template_id", "is not the id of one of your templates."),
+    }
+    Ok(template.map(|template| BatchText {
+        content: template.content.clone(),
+        template: Some(id),
+        ..BatchText::default()
+    }))
+}

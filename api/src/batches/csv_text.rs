@@ -1,0 +1,78 @@
+//! Writer for CSV downloads, in plain form or in a form that Excel shows correctly.
+
+use axum::extract::Query;
+use bytes::Bytes;
+use http::Uri;
+use serde::Deserialize;
+use zajil_lists::ExcelCsv;
+
+use crate::error::ApiError;
+use crate::response::StreamError;
+
+/// Text of a CSV download, which is written and sent in steps.
+pub(crate) enum CsvText {
+    /// Values are unchanged.
+    Plain(Box<csv::Writer<Vec<u8>>>),
+    /// Values are written so that Excel shows them unchanged.
+    Excel(ExcelCsv),
+}
+
+/// Query of a CSV download. Other parameters are ignored, as in version 0.1.
+#[derive(Deserialize)]
+struct FormatQuery {
+    format: Option<String>,
+}
+
+impl CsvText {
+    /// Begins a text in the format that the query names.
+    pub(super) fn from_query(uri: &Uri) -> Result<Self, ApiError> {
+        let query = Query::<FormatQuery>::try_from_uri(uri)
+            .map_err(|_| ApiError::Malformed("The query is not well formed.".to_owned()))?;
+        match query.0.format.as_deref() {
+            None => Ok(Self::Plain(plain())),
+            Some("excel") => Ok(Self::Excel(ExcelCsv::new())),
+            Some(_) => Err(ApiError::field("format", "must be excel, or left out.")),
+        }
+    }
+
+    pub(super) const fn is_excel(&self) -> bool {
+        matches!(self, Self::Excel(_))
+    }
+
+    pub(super) fn write<T: AsRef<str>>(
+        &mut self,
+        cells: impl IntoIterator<Item = T>,
+    ) -> Result<(), StreamError> {
+        match self {
+            Self::Plain(csv) => {
+                for cell in cells {
+                    csv.write_field(cell.as_ref()).map_err(broken)?;
+                }
+                csv.write_record(None::<&[u8]>).map_err(broken)
+            }
+            Self::Excel(csv) => {
+                csv.write_row(cells);
+                Ok(())
+            }
+        }
+    }
+
+    /// Returns what was written since the last call.
+    pub(super) fn take(&mut self) -> Result<Bytes, StreamError> {
+        match self {
+            Self::Plain(csv) => {
+                let written = std::mem::replace(csv, plain()).into_inner();
+                written.map(Bytes::from).map_err(broken)
+            }
+            Self::Excel(csv) => Ok(csv.take().into()),
+        }
+    }
+}
+
+fn plain() -> Box<csv::Writer<Vec<u8>>> {
+    Box::new(csv::Writer::from_writer(Vec::new()))
+}
+
+fn broken(error: impl std::fmt::Display) -> StreamError {
+    StreamError(error.to_string())
+}

@@ -1,0 +1,141 @@
+//! Route that previews a batch: shows what it would send to a list, and stores nothing.
+
+use std::ops::ControlFlow;
+
+use axum::extract::{Request, State};
+use tokio_util::sync::CancellationToken;
+use zajil_actors::batch::{BatchPreview, Progress, Wording};
+use zajil_contract::batches::{Cost, Preview, PreviewBatch, PreviewCounts, read_new_batch};
+use zajil_lists::{ListOptions, Row, Summary, read_list};
+use zajil_model::message::Message;
+use zajil_model::results::{Charge, PriceCategory};
+use zajil_model::time::Timestamp;
+
+use super::create::complete_batch;
+use super::results::estimate_cost;
+use super::view::show_time_zone_rows;
+use super::warnings::{closed_windows, united_states};
+use crate::auth::Authorized;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::lists::block::RowBlock;
+use crate::lists::rows::{RowReader, refused_list};
+use crate::lists::show_refused_row;
+use crate::state::ApiState;
+use form::PreviewForm;
+use sample::show_sample;
+
+mod form;
+mod sample;
+
+fn show_preview(list: Summary, preview: BatchPreview, cost: Cost, now: Timestamp) -> Preview {
+    let Progress {
+        rows_received,
+        accepted,
+        duplicates,
+        suppressed,
+        refused,
+        ..
+    } = preview.progress;
+    let template = preview.record().text.channel_template.as_deref();
+    let sample = |(row, message): &(u64, Message)| show_sample(*row, message, template);
+    Preview {
+        time_zones: preview.zones(now).iter().map(show_time_zone_rows).collect(),
+        cost: Some(cost),
+        format: list.format.name().into(),
+        encoding: list.encoding.map(str::to_owned),
+        delimiter: list.delimiter,
+        worksheet: list.worksheet,
+        columns: list.columns,
+        recipient_column_reason: list.recipient.reason.to_string(),
+        recipient_column: list.recipient.name,
+        rows: rows_received,
+        hidden: list.hidden.left_out(),
+        counts: PreviewCounts {
+            taken: accepted,
+            duplicates,
+            suppressed,
+            refused,
+        },
+        samples: preview.samples.iter().map(sample).collect(),
+        refused: preview.refused.into_iter().map(show_refused_row).collect(),
+    }
+}
+
+pub(super) async fn preview_batch(
+    State(api): State<ApiState>,
+    caller: Authorized<PreviewBatch>,
+    request: Request,
+) -> HandlerResult<Preview> {
+    let form = PreviewForm::read(&api, request).await?;
+    let (body, report) = read_new_batch(&form.batch, api.now())?;
+    let (new, mut warnings) = complete_batch(body, &api, &caller, report, None).await?;
+    let options = ListOptions {
+        recipient_column: new.recipient_column.clone(),
+        worksheet: form.worksheet.clone(),
+        includes_hidden_rows: form.includes_hidden_rows,
+    };
+    let preview = api.engine.batches().preview(caller.account, new).await?;
+    let (list, preview, reader) = try_out(&api, preview, form, options).await?;
+    warnings.extend(list.warnings().into_iter().chain(reader.warnings()));
+    let (people, rows) = (&preview.people, preview.progress.accepted);
+    warnings.extend(closed_windows(&api, preview.record(), people, rows).await);
+    let charges = charges(&preview);
+    warnings.extend(united_states(&charges));
+    let cost = estimate_cost(&api, caller.account, charges).await;
+    envelope::data(show_preview(list, preview, cost, api.now()))
+        .warnings(warnings)
+        .answer()
+}
+
+fn charges(preview: &BatchPreview) -> Vec<(Charge, u64)> {
+    let template = preview.record().text.channel_template.as_ref();
+    let category = template
+        .and_then(|it| PriceCategory::parse(it.template.category.label()))
+        .unwrap_or_default();
+    preview
+        .countries
+        .iter()
+        .map(|(country, rows)| (Charge::new(category, *country), *rows))
+        .collect()
+}
+
+/// Reads all rows outside the event loop. Ends early if the client disconnects.
+async fn try_out(
+    api: &ApiState,
+    mut preview: BatchPreview,
+    form: PreviewForm,
+    options: ListOptions,
+) -> Result<(Summary, BatchPreview, RowReader), ApiError> {
+    let permit = api.acquire_read_permit().await?;
+    let client = CancellationToken::new();
+    let disconnected = client.clone();
+    let _present = client.drop_guard();
+    let converting = tokio::task::spawn_blocking(move || {
+        let _permit = permit;
+        let (mut block, batch) = (RowBlock::default(), preview.record());
+        let mut reader = RowReader::new(batch.country, Some(Wording::parse(&batch.text)));
+        let mut add = |rows: Vec<Row>| {
+            preview.add_rows(rows.into_iter().map(|row| reader.read(row)).collect())
+        };
+        let mut added = Ok(());
+        let list = read_list(&*form.file, &options, |row| {
+            if let Some(rows) = block.push(row) {
+                added = add(rows);
+            }
+            if added.is_err() || disconnected.is_cancelled() {
+                ControlFlow::Break(())
+            } else {
+                ControlFlow::Continue(())
+            }
+        });
+        let list = list.map_err(|error| refused_list(&error))?;
+        added?;
+        block.finish().map_or(Ok(()), add)?;
+        Ok((list, preview, reader))
+    });
+    converting.await.map_err(|error| {
+        tracing::error!(%error, "a list could not be read");
+        ApiError::Internal
+    })?
+}

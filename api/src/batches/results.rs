@@ -1,0 +1,94 @@
+//! Shows what a batch has achieved and cost.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use zajil_actors::batch::BatchText;
+use zajil_contract::batches::{ButtonTaps, Cost, CostItem};
+use zajil_model::id::AccountId;
+use zajil_model::results::{Amount, ButtonKey, Charge, ResultCounts};
+
+use crate::state::ApiState;
+
+/// The buttons of the template of a batch.
+#[derive(Debug, Default)]
+pub(crate) struct ButtonLabels(BTreeMap<ButtonKey, String>);
+
+/// If the prices cannot be read, the estimate is missing: the request may have had its effect.
+pub(super) async fn estimate_cost(
+    api: &ApiState,
+    account: AccountId,
+    mut charges: Vec<(Charge, u64)>,
+) -> Cost {
+    let prices = api
+        .engine
+        .directory()
+        .campaign_settings(account)
+        .await
+        .ok()
+        .and_then(|it| it.prices);
+    let price = |charge: &Charge| prices.as_ref()?.of(*charge);
+    charges.sort_unstable_by_key(|(charge, count)| (Reverse(*count), *charge));
+    let total: Amount = charges
+        .iter()
+        .filter_map(|(it, count)| Some(price(it)?.times(*count)))
+        .sum();
+    let item = |(charge, count): &(Charge, u64)| CostItem {
+        category: charge.category.into(),
+        country: charge.country().map(str::to_owned),
+        count: *count,
+        price: price(charge).map(|it| it.to_string()),
+        estimate: price(charge).map(|it| it.times(*count).to_string()),
+    };
+    let items: Vec<_> = charges.iter().map(item).collect();
+    Cost {
+        billable: items.iter().map(|it| it.count).sum(),
+        unpriced: items
+            .iter()
+            .filter(|it| it.price.is_none())
+            .map(|it| it.count)
+            .sum(),
+        estimate: prices.as_ref().map(|_| total.to_string()),
+        currency: prices.map(|it| it.currency),
+        items,
+    }
+}
+
+impl ButtonLabels {
+    pub(crate) fn of(text: &BatchText) -> Self {
+        let mut labels = Self::default();
+        if let Some(chosen) = &text.channel_template {
+            labels.add(&serde_json::from_str(&chosen.template.components).unwrap_or_default());
+        }
+        labels
+    }
+
+    pub(crate) fn label(&self, key: ButtonKey) -> String {
+        self.0.get(&key).map_or("other", String::as_str).to_owned()
+    }
+
+    /// Returns the most frequent first.
+    pub(super) fn taps(&self, results: &ResultCounts) -> Vec<ButtonTaps> {
+        let mut counts = BTreeMap::new();
+        for (key, count) in results.taps() {
+            *counts.entry(self.label(key)).or_default() += count;
+        }
+        let mut taps: Vec<_> = counts
+            .into_iter()
+            .map(|(button, count)| ButtonTaps { button, count })
+            .collect();
+        taps.sort_by_key(|it| Reverse(it.count));
+        taps
+    }
+
+    fn add(&mut self, components: &Value) {
+        for component in components.as_array().into_iter().flatten() {
+            let items = |name: &str| component[name].as_array().into_iter().flatten();
+            let labels = items("buttons").filter_map(|button| button["text"].as_str());
+            self.0
+                .extend(labels.map(|label| (ButtonKey::of(label), label.to_owned())));
+            items("cards").for_each(|card| self.add(&card["components"]));
+        }
+    }
+}

@@ -1,0 +1,110 @@
+//! Route that sends the message of one row to a few people of your choice.
+
+use axum::extract::{Request, State};
+use http::StatusCode;
+use zajil_actors::batch::BatchRecord;
+use zajil_contract::batches::{BatchTest, TestBatch, TestMessage};
+use zajil_contract::validate::field;
+use zajil_contract::validate::typed::read_strictly;
+use zajil_model::address::Address;
+use zajil_model::message::{Lane, Message};
+
+use super::find_record;
+use crate::auth::Authorized;
+use crate::body::MAX_BODY;
+use crate::envelope;
+use crate::envelope::HandlerResult;
+use crate::error::ApiError;
+use crate::outgoing::channel_rules::ChannelRules;
+use crate::outgoing::{self, DeliveryOptions, SendPlan};
+use crate::request::{IdempotencyCheck, PathParam, WriteRequest};
+use crate::response::USUAL_BODY;
+use crate::state::ApiState;
+
+pub(super) async fn test_batch(
+    State(api): State<ApiState>,
+    caller: Authorized<TestBatch>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<Vec<TestMessage>> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let record = find_record(&api, &caller, &id).await?;
+    let ticket = match request.check_idempotency(&api, &caller).await? {
+        IdempotencyCheck::Replay(response) => return Ok(response),
+        IdempotencyCheck::New(ticket) => ticket,
+    };
+    let (recipients, row) = read(&api, &request, &record).await?;
+    let plan = Box::pin(plan(&api, &record, &recipients, row)).await?;
+    outgoing::accept(&api, ticket, plan, StatusCode::CREATED, |ids| {
+        let sent = (0..).zip(&recipients).map(|(index, to)| TestMessage {
+            message_id: ids.first.plus(index).get(),
+            recipient: to.to_string(),
+        });
+        envelope::data(sent.collect())
+            .message("Test messages queued")
+            .into_json(USUAL_BODY)
+    })
+    .await
+}
+
+async fn read(
+    api: &ApiState,
+    request: &WriteRequest,
+    record: &BatchRecord,
+) -> Result<(Vec<Address>, Option<u32>), ApiError> {
+    let (body, mut report) = request.read(read_strictly::<BatchTest>)?;
+    let opt_outs = api
+        .engine
+        .opt_outs()
+        .list()
+        .suppressions(record.account)
+        .await?;
+    let mut recipients = Vec::new();
+    for (index, text) in body.recipients.0.iter().enumerate() {
+        let address = field::read_address(text, record.country).and_then(|to| {
+            let is_wanted = !opt_outs.suppresses(&to, record.text.purpose());
+            is_wanted
+                .then_some(to)
+                .ok_or("has opted out: test with another number.".into())
+        });
+        recipients.extend(report.check(&format!("recipients.{index}"), address));
+    }
+    report.into_warnings()?;
+    Ok((recipients, body.row.map(|row| row.0 as u32)))
+}
+
+async fn plan(
+    api: &ApiState,
+    record: &BatchRecord,
+    recipients: &[Address],
+    row: Option<u32>,
+) -> Result<SendPlan, ApiError> {
+    let row = api.engine.batches().message_of_row(record, row).await?;
+    let instance = api
+        .engine
+        .directory()
+        .instance_of(record.account, row.chunk.instance)
+        .await?;
+    let instance = instance
+        .ok_or_else(|| ApiError::field("row", "belongs to a deleted instance: name another."))?;
+    let mut messages = Vec::new();
+    for to in recipients {
+        let delivery = DeliveryOptions {
+            purpose: Some(record.text.purpose()),
+            ..DeliveryOptions::default()
+        };
+        let mut message =
+            outgoing::message(to.clone(), row.message().payload.clone(), delivery, None);
+        ChannelRules::of(api, &instance)?
+            .check(&mut message)
+            .await?;
+        messages.push(message);
+    }
+    Ok(SendPlan {
+        instance,
+        lane: Lane::Normal,
+        bulk: false,
+        bytes: messages.iter().map(Message::size_bytes).sum(),
+        messages,
+    })
+}

@@ -1,0 +1,85 @@
+//! Shows what holds a batch up: its pause, its waits and its failures.
+
+use zajil_actors::batch::{BatchFailure, BatchRecord, PartWait};
+use zajil_contract::batches::{BatchPause, BatchWait, FailedRows};
+use zajil_contract::instances::InstanceName;
+use zajil_contract::time::ApiTime;
+use zajil_contract::words::PausedBy;
+use zajil_model::advice::{Advice, Resend};
+use zajil_model::batch::auto_pause::{PauseCause, PauseRule};
+use zajil_model::refusal::Failure;
+
+use crate::instances::waits::show_wait;
+
+pub(crate) fn show_batch_pause(
+    record: &BatchRecord,
+    advice: impl Fn(Failure) -> Advice,
+) -> Option<BatchPause> {
+    let cause = record.pause_cause;
+    let failure = cause.and_then(|cause| cause.failure);
+    let counted = cause.filter(|cause| cause.of > 0);
+    Some(BatchPause {
+        by: cause.map_or(PausedBy::Client, |_| PausedBy::Rule),
+        since: ApiTime(record.life.paused_since?),
+        rule: cause.map(|cause| cause.rule.into()),
+        reason: failure.map(|failure| failure.reason.into()),
+        channel_code: failure.and_then(channel_code),
+        count: counted.map(|cause| cause.count),
+        of: counted.map(|cause| cause.of),
+        message: cause.map_or_else(|| "A client has paused the batch.".to_owned(), sentence),
+        remedy: failure
+            .map(|failure| advice(failure).remedy)
+            .map(str::to_owned),
+    })
+}
+
+/// Describes an automatic pause.
+pub(crate) fn sentence(cause: PauseCause) -> String {
+    let PauseCause { count, of, .. } = cause;
+    let why = cause.failure.map(|failure| failure.reason.message());
+    match (cause.rule, why) {
+        (PauseRule::Restriction, None) => "WhatsApp rates a number of the batch low.".to_owned(),
+        (PauseRule::Restriction, Some(why)) => why.to_owned(),
+        (PauseRule::OptOuts, _) => format!("{count} people opted out while {of} rows were sent."),
+        (PauseRule::SameFailure | PauseRule::Failed | PauseRule::Limited, why) => {
+            format!(
+                "{count} of the latest {of} rows failed. {}",
+                why.unwrap_or_default()
+            )
+        }
+    }
+}
+
+pub(super) fn show_batch_wait(
+    instance: InstanceName,
+    part: &PartWait,
+    advice: impl Fn(Failure) -> Advice,
+) -> BatchWait {
+    BatchWait {
+        instance,
+        rows: part.rows,
+        wait: show_wait(&part.wait, part.error.as_ref(), advice),
+    }
+}
+
+pub(super) fn show_failed_rows(
+    rows: &BatchFailure,
+    advice: impl Fn(Failure) -> Advice,
+) -> FailedRows {
+    let (failure, error) = (rows.failure, rows.error.as_ref());
+    let advice = advice(failure);
+    FailedRows {
+        reason: failure.reason.into(),
+        channel_code: channel_code(failure),
+        count: rows.count,
+        message: failure.reason.message().to_owned(),
+        detail: error.map(|error| error.text.clone()),
+        trace_id: error.and_then(|error| error.trace_id.clone()),
+        remedy: advice.remedy.to_owned(),
+        retryable: matches!(advice.resend, Resend::Yes | Resend::After(_)),
+    }
+}
+
+fn channel_code(failure: Failure) -> Option<u32> {
+    Some(failure.code).filter(|code| *code != 0)
+}

@@ -1,0 +1,111 @@
+//! Shows a batch with its progress.
+
+use zajil_actors::batch::{BatchRecord, BatchView, PartWait, ZoneRows};
+use zajil_actors::engine::StatusCounts;
+use zajil_contract::batches::{
+    AutoPauseRules, BatchDetail, BatchSummary, SendingHours, TimeZoneRows,
+};
+use zajil_contract::instances::{InstanceName, Rate};
+use zajil_contract::time::{ApiTime, optional_time};
+use zajil_model::batch::BatchState;
+use zajil_model::id::InstanceId;
+use zajil_model::lifecycle::Status;
+use zajil_model::results::MessageResult;
+
+use super::results::{ButtonLabels, estimate_cost};
+use super::troubles::{show_batch_pause, show_batch_wait, show_failed_rows};
+use crate::state::ApiState;
+use crate::stats::{counts, show_instance_stats};
+
+pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
+    let name = |sender: &zajil_actors::batch::record::Sender| InstanceName {
+        id: sender.instance.get(),
+        name: sender.name.clone(),
+    };
+    let not_before = record.retry_of.map(|retry| retry.not_before);
+    BatchSummary {
+        id: record.id.get(),
+        name: record.name.clone(),
+        state: record.life.state.into(),
+        sealed: record.life.sealed,
+        instances: record.senders.iter().map(name).collect(),
+        ttl: record.ttl_seconds,
+        duplicates: record.duplicates.into(),
+        on_ambiguous: record.on_ambiguous.into(),
+        country: record.country.map(String::from),
+        recipient_column: record.recipient_column.clone(),
+        start_at: optional_time(record.start_at),
+        deadline: optional_time(record.deadline),
+        created_at: ApiTime(record.life.created_at),
+        started_at: optional_time(record.life.started_at),
+        ended_at: optional_time(record.life.ended_at),
+        auto_pause: AutoPauseRules::of(&record.rules.auto_pause),
+        sending_hours: record.rules.hours.as_deref().map(SendingHours::from),
+        end_at: optional_time(record.rules.end_at),
+        rate: record.rules.rate.map(Rate::from),
+        retry_of: record.retry_of.map(|retry| retry.batch.get()),
+        not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
+    }
+}
+
+pub(super) async fn show_batch_detail(
+    api: &ApiState,
+    view: &BatchView,
+    missing: Vec<String>,
+) -> BatchDetail {
+    let cost = estimate_cost(api, view.record.account, view.results.charges().collect()).await;
+    let name_of = |id| {
+        let sender = view
+            .record
+            .senders
+            .iter()
+            .find(|sender| sender.instance == id);
+        let name = sender.map(|sender| sender.name.clone()).unwrap_or_default();
+        InstanceName { id: id.get(), name }
+    };
+    let advice = |failure| view.record.advice(api.engine.channels(), failure);
+    let wait = |part: &PartWait| show_batch_wait(name_of(part.instance), part, advice);
+    let failed = |rows| show_failed_rows(rows, advice);
+    let is_draft = view.record.life.state == BatchState::Draft;
+    let of_instance = |(id, counts): &(InstanceId, StatusCounts)| {
+        let pending = counts[Status::Pending as usize];
+        let draft = if is_draft { pending } else { 0 };
+        show_instance_stats(name_of(*id), counts, draft)
+    };
+    BatchDetail {
+        batch: show_batch_summary(&view.record),
+        rows_received: view.progress.rows_received,
+        taken: view.progress.accepted,
+        duplicate_rows: view.progress.duplicates,
+        suppressed: view.progress.suppressed,
+        refused: view.progress.refused,
+        by_status: counts(&view.counts),
+        per_instance: view.by_instance.iter().map(of_instance).collect(),
+        rate_now: view.rate,
+        eta: optional_time(view.eta),
+        expires_at: optional_time(
+            view.record
+                .rows_expire_at(api.now())
+                .filter(|_| !view.record.life.state.is_ended()),
+        ),
+        pause: show_batch_pause(&view.record, advice),
+        waiting: view.waiting.iter().map(wait).collect(),
+        failures: view.failures.iter().map(failed).collect(),
+        held_back: view.held_back,
+        time_zones: view.zones.iter().map(show_time_zone_rows).collect(),
+        replies: view.results.of(MessageResult::Replied),
+        button_taps: ButtonLabels::of(&view.record.text).taps(&view.results),
+        opt_outs: view.results.of(MessageResult::OptedOut),
+        cost: Some(cost),
+        retries: view.retries.iter().map(|id| id.get()).collect(),
+        missing,
+    }
+}
+
+pub(super) fn show_time_zone_rows(rows: &ZoneRows) -> TimeZoneRows {
+    TimeZoneRows {
+        time_zone: rows.zone.to_string(),
+        rows: rows.rows,
+        opens_at: optional_time(rows.opens_at),
+    }
+}

@@ -1,0 +1,115 @@
+//! Warnings about a batch that is going to be late, or to fail.
+
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
+use zajil_actors::inbound::last_written;
+use zajil_contract::time::ApiTime;
+use zajil_model::address::Address;
+use zajil_model::id::InstanceId;
+use zajil_model::instance::TransportSettings;
+use zajil_model::results::{Charge, PriceCategory};
+use zajil_model::time::Timestamp;
+
+use crate::state::ApiState;
+
+/// Warns if the batch is expected to finish after its deadline, or after its rows have expired.
+pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<String> {
+    let Some(eta) = view.eta else {
+        return Vec::new();
+    };
+    let mut warnings = Vec::new();
+    if view.record.deadline.is_some_and(|deadline| eta > deadline) {
+        let eta = ApiTime(eta);
+        warnings.push(format!("late: the estimated completion time is {eta}"));
+    }
+    let expiry = view.record.rows_expire_at(now);
+    if let Some(expiry) = expiry.filter(|expiry| eta > *expiry) {
+        let rules = &view.record.rules;
+        let (cause, remedy) =
+            if rules.hours.is_some() || rules.rate.is_some() || rules.end_at.is_some() {
+                (
+                    "The time is too short",
+                    "Allow longer hours, a higher rate or a later end, or use several batches",
+                )
+            } else {
+                (
+                    "The instances are too slow",
+                    "Add instances, raise their limits, or use several batches",
+                )
+            };
+        warnings.push(format!(
+            "{cause}: rows that are not sent by {} expire, and the estimated \
+             completion time is {}. {remedy}.",
+            ApiTime(expiry),
+            ApiTime(eta)
+        ));
+    }
+    warnings
+}
+
+pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<String> {
+    let is_lost =
+        |it: &Charge| it.category == PriceCategory::Marketing && it.country() == Some("US");
+    let (_, rows) = charges.iter().find(|(charge, _)| is_lost(charge))?;
+    Some(format!(
+        "Meta delivers no marketing templates to the United States. Rows that go there: {rows}."
+    ))
+}
+
+/// Like [`closed_windows`], for the last rows of a batch.
+pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Option<String> {
+    let record = &view.record;
+    let mut senders = record.senders.iter();
+    senders.find(|sender| window(api, record, sender.instance).is_some())?;
+    let batches = api.engine.batches();
+    let page = batches.messages(record.account, record.id, None, None, SAMPLED_PEOPLE);
+    let messages = page.await.ok()?.messages.into_iter();
+    let people = messages.map(|it| (it.chunk.instance, it.message().recipient.clone()));
+    let people: Vec<_> = people.collect();
+    closed_windows(api, record, &people, view.progress.accepted).await
+}
+
+/// Warns if a batch of `rows` rows sends free text to people who have not written lately. `people`
+/// are some of them. A failed read gives no warning: it must not fail the request.
+pub(super) async fn closed_windows(
+    api: &ApiState,
+    record: &BatchRecord,
+    people: &[(InstanceId, Address)],
+    rows: u64,
+) -> Option<String> {
+    let (store, now) = (api.engine.rows(), api.now());
+    let reads = people.iter().filter_map(|(instance, person)| {
+        let length = window(api, record, *instance)?;
+        Some(last_written(store, *instance, person, (now, length)))
+    });
+    let reads: Vec<_> = reads.collect();
+    let written = try_join_all(reads).await.ok()?;
+    let (closed, checked) = (
+        written.iter().filter(|at| at.is_none()).count(),
+        people.len(),
+    );
+    let sample = if rows > checked as u64 {
+        " checked"
+    } else {
+        ""
+    };
+    (closed > 0).then(|| {
+        format!(
+            "{closed} of {checked}{sample} recipients have not written within 24 hours, as far as \
+             Zajil knows. WhatsApp delivers no free text to them: send an approved template with \
+             `channel_template` (`--channel-template`)."
+        )
+    })
+}
+
+/// Returns the length of the window, if the rows of this instance need an open one.
+fn window(api: &ApiState, record: &BatchRecord, instance: InstanceId) -> Option<Duration> {
+    let sender = record.senders.iter().find(|it| it.instance == instance)?;
+    let channel = api.engine.channels().get(sender.transport)?;
+    let window = channel
+        .capabilities(&TransportSettings::default())
+        .reply_window;
+    window.filter(|_| record.text.channel_template.is_none())
+}

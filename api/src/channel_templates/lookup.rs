@@ -1,0 +1,71 @@
+//! Finds the channel template that a message names.
+
+use std::sync::Arc;
+
+use zajil_contract::validate::ValidationReport;
+use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
+use zajil_model::instance::Instance;
+
+use crate::error::ApiError;
+use crate::outgoing::channel_rules::channel_of;
+use crate::state::ApiState;
+
+pub(super) const UNKNOWN_TEMPLATE: &str =
+    "is not a template of this instance. GET /channel-templates lists them.";
+
+/// Finds a template that can be sent, with its variables, or reports an error. In errors, field
+/// names begin with `path_prefix`, such as `channel_template.`.
+pub(crate) async fn find(
+    api: &ApiState,
+    instance: &Arc<Instance>,
+    (name, language): (&str, Option<&str>),
+    path_prefix: &str,
+    report: &mut ValidationReport,
+) -> Result<Option<(ChannelTemplate, TemplateSlots)>, ApiError> {
+    let mut templates = api
+        .engine
+        .channel_templates()
+        .find(instance, name, language)
+        .await?;
+    match templates.len() {
+        0 => {
+            let others = api.engine.channel_templates().find(instance, name, None);
+            let others = Box::pin(others).await?;
+            if others.is_empty() {
+                report.add_error(format_args!("{path_prefix}name"), UNKNOWN_TEMPLATE);
+            } else {
+                let error = unknown_language(&others);
+                report.add_error(format_args!("{path_prefix}language"), error);
+            }
+        }
+        1 if !templates[0].status.takes_messages() => {
+            let status = templates[0].status.label();
+            let error = format!("names a template that is {status}.");
+            report.add_error(format_args!("{path_prefix}name"), error);
+        }
+        1 => {
+            let slots = TemplateSlots::of(&templates[0]);
+            if !slots.has_gif() || channel_of(api, instance)?.sends_gifs(&instance.settings) {
+                return Ok(templates.pop().zip(Some(slots)));
+            }
+            let error = "names a template with a GIF, which Meta sends only through its Marketing \
+                         Messages API. Set the option marketing_messages of the instance.";
+            report.add_error(format_args!("{path_prefix}name"), error);
+        }
+        _ => {
+            let all = languages(&templates);
+            let error = format!("is required: the template has {all}.");
+            report.add_error(format_args!("{path_prefix}language"), error);
+        }
+    }
+    Ok(None)
+}
+
+pub(super) fn unknown_language(all: &[ChannelTemplate]) -> String {
+    format!("must be one that the template has: {}.", languages(all))
+}
+
+fn languages(templates: &[ChannelTemplate]) -> String {
+    let all: Vec<&str> = templates.iter().map(|it| &*it.language).collect();
+    all.join(", ")
+}

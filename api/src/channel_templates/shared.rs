@@ -1,0 +1,136 @@
+//! Channel template (a message template that WhatsApp approved) of a batch or bulk request.
+
+use std::sync::Arc;
+
+use zajil_actors::batch::{BatchText, ChosenTemplate};
+use zajil_contract::channel_templates::{BatchTemplate, Components};
+use zajil_contract::media::MediaChoice;
+use zajil_contract::validate::ValidationReport;
+use zajil_model::channel_template::{
+    ComponentsPattern, HEADER, NOT_A_FILE, TemplateSlots, check_value,
+};
+use zajil_model::instance::Instance;
+use zajil_model::message::link;
+use zajil_model::template::Template;
+
+use super::lookup::find as find_one;
+use crate::error::ApiError;
+use crate::media::choice::FileChoice;
+use crate::media::header::HeaderFields;
+use crate::state::ApiState;
+
+/// Start of the template's field names in errors.
+const PATH_PREFIX: &str = "channel_template.";
+
+/// Finds the template, and checks the parameters. The template must be the same in all instances,
+/// because any instance may send any row. Also returns the stored file of its header, which `media`
+/// or a parameter names.
+pub(crate) async fn find(
+    api: &ApiState,
+    instances: &[Arc<Instance>],
+    chosen: BatchTemplate,
+    media: Option<MediaChoice>,
+    report: &mut ValidationReport,
+) -> Result<(Option<BatchText>, Option<FileChoice>), ApiError> {
+    let mut common = None;
+    for instance in instances {
+        let name = (chosen.name.as_str(), chosen.language.as_deref());
+        let Some((template, slots)) = find_one(api, instance, name, PATH_PREFIX, report).await?
+        else {
+            return Ok((None, None));
+        };
+        let (first, first_slots) = common.get_or_insert_with(|| (template.clone(), slots.clone()));
+        if !slots.has_same_variables(first_slots)
+            || (&template.language, template.category) != (&first.language, first.category)
+        {
+            let message = format!(
+                "differs between the instances: {} has another one.",
+                instance.name
+            );
+            report.add_error(format_args!("{PATH_PREFIX}name"), message);
+            return Ok((None, None));
+        }
+    }
+    let Some((template, slots)) = common else {
+        return Ok((None, None));
+    };
+    if let (Some(part), None) = (slots.unsupported_part(), &chosen.components) {
+        let error =
+            format!("names a template with {part}, which needs components (`--components`).");
+        report.add_error(format_args!("{PATH_PREFIX}name"), error);
+        return Ok((None, None));
+    }
+    let mut parameters = chosen.parameters.unwrap_or_default().0;
+    if chosen.components.is_some() && !parameters.is_empty() {
+        let error = "must not be present beside components.";
+        report.add_error(format_args!("{PATH_PREFIX}parameters"), error);
+    }
+    let header = HeaderFields {
+        media,
+        parameters: &mut parameters,
+        path_prefix: PATH_PREFIX,
+    };
+    let file = header.choose(&slots, report);
+    match &chosen.components {
+        Some(components) => check_components(slots, components, file.is_some(), report),
+        None => check_parameters(&slots, &parameters, report),
+    }
+    let text = BatchText {
+        channel_template: Some(Box::new(ChosenTemplate {
+            template,
+            parameters,
+            components: chosen.components.map(|it| it.0),
+            replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
+        })),
+        ..BatchText::default()
+    };
+    Ok((Some(text), file))
+}
+
+/// `has_file` says whether a stored file fills the header.
+fn check_components(
+    mut slots: TemplateSlots,
+    components: &Components,
+    has_file: bool,
+    report: &mut ValidationReport,
+) {
+    let path = format!("{PATH_PREFIX}components");
+    if has_file {
+        if !slots
+            .missing_parts(&components.0)
+            .iter()
+            .any(|it| it == HEADER)
+        {
+            report.add_error(&path, "must have no header beside media.");
+        }
+        slots.remove_header_file();
+    }
+    components.require_parts(&slots, &path, report);
+    if let Some(fault) = ComponentsPattern::parse(&components.0).error() {
+        report.add_error(
+            format_args!("{PATH_PREFIX}{}", fault.path),
+            fault.error.clone(),
+        );
+    }
+}
+
+/// Refuses values now with which every row would be refused.
+fn check_parameters(
+    slots: &TemplateSlots,
+    parameters: &[(String, String)],
+    report: &mut ValidationReport,
+) {
+    for (name, text) in parameters {
+        let path = format!("{PATH_PREFIX}parameters.{name}");
+        let is_file = name == HEADER && slots.header_file().is_some();
+        if !slots.takes(name) {
+            report.add_ignored(path);
+        } else if let Err(error) = Template::strict(text) {
+            report.add_error(path, format!("is not valid: {error}."));
+        } else if let Err(error) = check_value(text) {
+            report.add_error(path, error);
+        } else if is_file && !text.contains("{{") && !link::is_url(text.trim()) {
+            report.add_error(path, NOT_A_FILE);
+        }
+    }
+}

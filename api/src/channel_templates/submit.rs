@@ -1,0 +1,131 @@
+//! Routes that submit a new or edited template to the review of its channel.
+
+use std::slice::from_ref;
+use std::sync::Arc;
+
+use axum::extract::{Request, State};
+use http::StatusCode;
+use zajil_actors::channel_management::ExampleFile;
+use zajil_contract::channel_templates::{
+    ChannelTemplateEdit, CreateChannelTemplate, EditChannelTemplate, ListedChannelTemplate,
+    NewChannelTemplate,
+};
+use zajil_contract::media::MediaChoice;
+use zajil_contract::sends::Parameters;
+use zajil_contract::validate::ValidationReport;
+use zajil_model::channel_template::{TemplateCommand, TemplateDraft};
+use zajil_model::instance::Instance;
+
+use super::change::{apply, current};
+use crate::auth::{Authorized, Caller};
+use crate::body::MAX_BODY;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::lookup::find_in_field;
+use crate::media::choice::file_choice;
+use crate::request::WriteRequest;
+use crate::state::ApiState;
+
+pub(super) async fn create_channel_template(
+    State(api): State<ApiState>,
+    caller: Authorized<CreateChannelTemplate>,
+    request: Request,
+) -> HandlerResult<ListedChannelTemplate> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, mut report) = request.parse::<NewChannelTemplate>()?;
+    let category = report.check("category", body.category.ok_or("is required.".into()));
+    let (warnings, category) = (report.into_warnings()?, category.ok_or(ApiError::Internal)?);
+    let work = Box::pin(async {
+        let instance = find_in_field(&api, &caller, &body.instance.0).await?;
+        let mut draft =
+            TemplateDraft::new(&body.name, &body.language, category, &body.components.0);
+        let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
+        let others = api
+            .engine
+            .channel_templates()
+            .current(&instance, &draft.name)
+            .await?;
+        if others.iter().any(|it| it.language == draft.language) {
+            let error = "is taken in this language: edit that template, or choose another name.";
+            return Err(ApiError::field("name", error));
+        }
+        let created = apply(
+            &api,
+            &caller,
+            &instance,
+            TemplateCommand::Create(draft),
+            files,
+        )
+        .await?;
+        envelope::data(created.ok_or(ApiError::NotFound)?)
+            .status(StatusCode::CREATED)
+            .warnings(warnings)
+            .answer()
+    });
+    request.run_once(&api, &caller, work).await
+}
+
+pub(super) async fn edit_channel_template(
+    State(api): State<ApiState>,
+    caller: Authorized<EditChannelTemplate>,
+    request: Request,
+) -> HandlerResult<ListedChannelTemplate> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = request.parse::<ChannelTemplateEdit>()?;
+    let warnings = report.into_warnings()?;
+    let work = Box::pin(async {
+        let instance = find_in_field(&api, &caller, &body.instance.0).await?;
+        let old = current(&api, &instance, &body.name.0, body.language.as_deref()).await?;
+        let category = body.category.unwrap_or(old.category);
+        let mut draft = TemplateDraft::new(&old.name, &old.language, category, &body.components.0);
+        let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
+        let edited = apply(
+            &api,
+            &caller,
+            &instance,
+            TemplateCommand::Edit(old, draft),
+            files,
+        )
+        .await?;
+        envelope::data(edited.ok_or(ApiError::NotFound)?)
+            .warnings(warnings)
+            .answer()
+    });
+    request.run_once(&api, &caller, work).await
+}
+
+/// Completes and checks a draft. Returns the stored files of its headers.
+async fn prepare(
+    api: &ApiState,
+    caller: &Caller,
+    instance: &Arc<Instance>,
+    draft: &mut TemplateDraft,
+    examples: Option<Parameters>,
+) -> Result<Vec<ExampleFile>, ApiError> {
+    draft.add_examples(&examples.unwrap_or_default().0);
+    let (mut report, mut files) = (ValidationReport::default(), Vec::new());
+    report.add_model_errors(draft.check());
+    std::mem::take(&mut report).into_warnings()?;
+    for header in draft.header_files() {
+        let choice = MediaChoice {
+            r#type: Some(header.kind),
+            media_id: Some(header.id),
+            ..MediaChoice::default()
+        };
+        let choice = file_choice(choice, &format!("{}.", header.path));
+        if let Some(chosen) = choice.find(api, caller, &mut report).await? {
+            let file = Box::pin(chosen.take(api, caller, from_ref(instance), None))
+                .await?
+                .file;
+            let bytes = api.engine.media().read(caller.account, &file).await?;
+            let bytes = bytes.ok_or(ApiError::NotFound)?;
+            files.push(ExampleFile {
+                header,
+                file,
+                bytes,
+            });
+        }
+    }
+    report.into_warnings()?;
+    Ok(files)
+}

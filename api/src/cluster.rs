@@ -1,0 +1,41 @@
+//! Route that shows operators the nodes: `/cluster` of the operations API, without addresses.
+
+use axum::extract::State;
+use zajil_contract::cluster::{ClusterNode, ClusterState, GetCluster};
+
+use crate::auth::Authorized;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::router::Router;
+use crate::state::ApiState;
+
+pub(crate) mod status;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(get_cluster);
+}
+
+async fn get_cluster(
+    State(api): State<ApiState>,
+    caller: Authorized<GetCluster>,
+) -> HandlerResult<ClusterState> {
+    if !caller.is_operator() {
+        return Err(ApiError::NoOperator);
+    }
+    let report = status::report(&api.engine, api.engine.is_draining());
+    let nodes = report.nodes.into_iter().map(|node| ClusterNode {
+        name: node.node.to_string(),
+        here: node.here,
+        state: node.state,
+        shards_owned: node.shards_owned,
+        version: node.version,
+    });
+    envelope::data(ClusterState {
+        shards: report.shards,
+        moving: report.moving.unwrap_or(0),
+        unowned: report.nobody.unwrap_or(0),
+        nodes: nodes.collect(),
+        troubles: report.troubles.unwrap_or_default(),
+    })
+    .answer()
+}

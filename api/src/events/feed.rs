@@ -1,0 +1,174 @@
+//! Route for the change feed of an account: message statuses and other events, read with a cursor.
+
+use axum::extract::State;
+use zajil_actors::feed::events::{AccountEvent, BatchReport, InstanceEvent};
+use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
+use zajil_actors::opt_outs::SuppressionSet;
+use zajil_contract::events::{Change, Changes, ListChanges};
+use zajil_contract::json::JsonValue;
+use zajil_contract::time::ApiTime;
+use zajil_contract::validate::{FieldError, field};
+use zajil_contract::words::ChangeType;
+
+use crate::auth::Authorized;
+use crate::envelope::{self, HandlerResult};
+use crate::request::RequestUrl;
+use crate::state::ApiState;
+use crate::validate;
+
+const MAX_CHANGES: i64 = 1_000;
+
+const DEFAULT_CHANGES: i64 = 100;
+
+/// Values of the parameter `types`.
+pub(crate) const TYPES: [(&str, FeedType); 6] = [
+    ("message.status", FeedType::Status),
+    ("message.received", FeedType::Received),
+    ("instance.status", FeedType::Instance),
+    ("instance.warned", FeedType::Warning),
+    ("batch.status", FeedType::Batch),
+    ("recipient.opted_out", FeedType::OptedOut),
+];
+
+fn show_change(event: &FeedEvent, opt_outs: &SuppressionSet) -> Change {
+    let at = ApiTime(event.at());
+    match event {
+        FeedEvent::Status(_, change) => Change {
+            message_id: Some(change.id.get()),
+            status: Some(change.status.label().to_owned()),
+            ..blank(ChangeType::MessageStatus, at)
+        },
+        FeedEvent::Account(_, event @ AccountEvent::OptedOut { recipient, .. })
+            if opt_outs.is_erased(recipient, at.0) =>
+        {
+            Change {
+                recipient: None,
+                ..account_change(at, event)
+            }
+        }
+        FeedEvent::Account(_, event) => account_change(at, event),
+    }
+}
+
+fn account_change(at: ApiTime, event: &AccountEvent) -> Change {
+    match event {
+        AccountEvent::Received { message } => Change {
+            message_id: Some(message.get()),
+            ..blank(ChangeType::MessageReceived, at)
+        },
+        AccountEvent::OptedOut { recipient, scope } => Change {
+            recipient: Some(recipient.to_string()),
+            scope: Some(scope.label().to_owned()),
+            ..blank(ChangeType::RecipientOptedOut, at)
+        },
+        AccountEvent::Instance { instance, event } => Change {
+            instance_id: Some(instance.get()),
+            ..instance_change(at, event)
+        },
+        AccountEvent::Batch(report) => {
+            let BatchReport { batch, state, .. } = &**report;
+            Change {
+                batch_id: Some(batch.get()),
+                status: Some(state.label().to_owned()),
+                ..blank(ChangeType::BatchStatus, at)
+            }
+        }
+        // Not reached: no value of the parameter `types` selects these events.
+        AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => {
+            blank(event.kind().label().into(), at)
+        }
+    }
+}
+
+fn instance_change(at: ApiTime, event: &InstanceEvent) -> Change {
+    let (status, reason, scope) = match event {
+        InstanceEvent::Warned(warning) => {
+            return Change {
+                warning: Some(warning.into()),
+                ..blank(ChangeType::InstanceWarned, at)
+            };
+        }
+        InstanceEvent::Connected => ("connected", None, None),
+        InstanceEvent::Disconnected(reason) => ("disconnected", Some(reason.label()), None),
+        InstanceEvent::Restricted(hold) => {
+            let reason = hold.failure.reason.label();
+            ("restricted", Some(reason), Some(hold.scope.label()))
+        }
+    };
+    Change {
+        status: Some(status.to_owned()),
+        reason: reason.map(str::to_owned),
+        scope: scope.map(str::to_owned),
+        ..blank(ChangeType::InstanceStatus, at)
+    }
+}
+
+const fn blank(r#type: ChangeType, at: ApiTime) -> Change {
+    Change {
+        r#type,
+        message_id: None,
+        instance_id: None,
+        batch_id: None,
+        status: None,
+        reason: None,
+        recipient: None,
+        scope: None,
+        warning: None,
+        at,
+    }
+}
+
+fn cursor(value: JsonValue<'_>) -> Result<FeedCursor, FieldError> {
+    let text = field::any_text(value)?;
+    FeedCursor::parse(&text).ok_or_else(|| "must be a next_cursor of an earlier response.".into())
+}
+
+fn types(value: JsonValue<'_>) -> Result<Vec<FeedType>, FieldError> {
+    let text = field::any_text(value)?;
+    let one = |name: &str| {
+        let one = TYPES.iter().find(|(label, _)| *label == name.trim());
+        one.map(|(_, one)| *one).ok_or_else(|| {
+            let names = TYPES.map(|(label, _)| label).join(", ");
+            format!("must be a comma-separated list of these types: {names}.").into()
+        })
+    };
+    text.split(',').map(one).collect()
+}
+
+pub(super) async fn list_changes(
+    State(api): State<ApiState>,
+    caller: Authorized<ListChanges>,
+    url: RequestUrl,
+) -> HandlerResult<Changes> {
+    let (after, limit, types) = validate::query(url.uri(), |form| {
+        let limit = form.optional("limit", field::whole(1, MAX_CHANGES));
+        (
+            form.optional("after", cursor),
+            limit.unwrap_or(DEFAULT_CHANGES),
+            form.optional("types", types),
+        )
+    })?;
+    let types = types.unwrap_or_else(|| vec![FeedType::Status]);
+    let request = FeedRequest {
+        account: caller.account,
+        after: after.unwrap_or_default(),
+        limit: usize::try_from(limit).unwrap_or(1),
+        types: &types,
+    };
+    let page = api.engine.feed().read(request).await?;
+    let opt_outs = api
+        .engine
+        .opt_outs()
+        .list()
+        .suppressions(caller.account)
+        .await?;
+    envelope::data(Changes {
+        changes: page
+            .events
+            .iter()
+            .map(|event| show_change(event, &opt_outs))
+            .collect(),
+        next_cursor: page.next.text(),
+    })
+    .answer()
+}

@@ -1,0 +1,218 @@
+//! Routes for inbound messages: list them, show one, and mark one as read.
+
+use std::collections::BTreeSet;
+use std::slice::from_ref;
+
+use axum::extract::{Request, State};
+use serde_json::Value;
+use zajil_actors::inbound::{self, InboundQuery, InboundRecord};
+use zajil_contract::inbound::{
+    GetInbound, Inbound, InboundChoice, InboundFile, ListInbound, ReadInbound,
+};
+use zajil_contract::messages::MessageKey;
+use zajil_contract::page::Paged;
+use zajil_contract::route::Nothing;
+use zajil_contract::time::ApiTime;
+use zajil_contract::validate::field;
+use zajil_model::address::Address;
+use zajil_model::id::MessageId;
+use zajil_model::inbound::{InboundMessage, Selected};
+use zajil_model::time::Day;
+use zajil_transport::device::DeviceCall;
+
+use crate::auth::{Authorized, Caller};
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::lookup::{InstanceNames, find as find_instance, selected_instances};
+use crate::messages::days;
+use crate::messages::view::jid;
+use crate::page::{self, PageCursor, PageItems, PageQuery};
+use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::router::Router;
+use crate::state::ApiState;
+use crate::validate;
+use file::files_of;
+
+pub(crate) mod file;
+mod votes;
+
+/// Default number of days that a list covers.
+const DEFAULT_DAYS: i32 = 7;
+
+/// Maximum number of days that a list covers, because each day is read separately.
+const MAX_DAYS: i32 = 93;
+
+/// Maximum of `total`. If more messages match, `total_capped` is `true`.
+const MAX_COUNTED: usize = 10_000;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(list_inbound);
+    router.serve(get_inbound);
+    router.serve(read_inbound);
+    router.serve(votes::get_message_votes);
+}
+
+pub(crate) fn show_inbound(
+    record: InboundRecord,
+    names: &InstanceNames,
+    file: Option<InboundFile>,
+) -> Inbound {
+    let message = record.message;
+    let choice = |choice: Selected| InboundChoice {
+        id: choice.id,
+        title: choice.title,
+    };
+    let json = message.channel_object.as_deref();
+    let object: Option<Value> = json.and_then(|json| serde_json::from_str(json).ok());
+    let part = |path| {
+        object
+            .as_ref()?
+            .pointer(path)
+            .filter(|it| it.is_object())
+            .cloned()
+    };
+    let chat = message
+        .group
+        .clone()
+        .map(Address::User)
+        .or_else(|| message.sender.addresses().next());
+    let is_change = [InboundMessage::EDIT, InboundMessage::DELETE].contains(&&*message.kind);
+    let (earlier, is_vote) = (
+        record.reply_to.map(MessageId::get),
+        *message.kind == *InboundMessage::POLL_VOTE,
+    );
+    Inbound {
+        id: record.id.get(),
+        reply_to: earlier.filter(|_| !is_change),
+        batch_id: record.batch.map(|batch| batch.get()),
+        target: earlier.filter(|_| is_change),
+        options: is_vote.then_some(message.options),
+        group_id: message.group.map(|id| id.to_string()),
+        instance: names.name(record.instance),
+        message_key: MessageKey::new(
+            chat.as_ref().map(jid).unwrap_or_default(),
+            false,
+            message.channel_id.into(),
+        ),
+        sender: message.sender.into(),
+        message_type: message.kind,
+        content: message.text,
+        selected: message.selected.map(choice),
+        media: file,
+        order: part("/order"),
+        referral: part("/referral"),
+        referred_product: part("/context/referred_product"),
+        channel_object: object,
+        written_at: ApiTime(message.at),
+        received_at: ApiTime(record.received_at),
+    }
+}
+
+async fn list_inbound(
+    State(api): State<ApiState>,
+    caller: Authorized<ListInbound>,
+    url: RequestUrl,
+) -> HandlerResult<Paged<Inbound>> {
+    let (query, instance, (from, to)) = validate::query(url.uri(), |form| {
+        let instance = form.optional("instance", field::instance);
+        (PageQuery::read(form), instance, days(form))
+    })?;
+    let end = to.unwrap_or(Day(api.now().day().0 + 1));
+    let begin = from.unwrap_or(Day(end.0.saturating_sub(DEFAULT_DAYS)));
+    if end.0.saturating_sub(begin.0) > MAX_DAYS {
+        let error = format!("must not be more than {MAX_DAYS} days before to.");
+        return Err(ApiError::field("from", error));
+    }
+    let instances = selected_instances(&api, &caller, instance.as_deref()).await?;
+    let ids: BTreeSet<_> = instances.iter().map(|instance| instance.id).collect();
+    let wanted = InboundQuery {
+        account: caller.account,
+        instances: &ids,
+        first: begin,
+        last: to.map(|to| Day(to.0 - 1)),
+        today: api.now().day(),
+    };
+    let store = api.engine.rows();
+    let counted = inbound::count(store, wanted, MAX_COUNTED + 1).await?;
+    let skip = usize::try_from(query.skip()).unwrap_or(usize::MAX);
+    let needed = skip.saturating_add(query.per_page);
+    let limit = needed.min(MAX_COUNTED) + 1;
+    let listed = inbound::list(store, wanted, query.below(), limit);
+    let mut rest = listed.await?.into_iter().skip(skip).peekable();
+    let page: Vec<InboundRecord> = rest.by_ref().take(query.per_page).collect();
+    let next = rest
+        .peek()
+        .and(page.last())
+        .map(|last| PageCursor::Below(last.id));
+    let names = InstanceNames::of(&instances);
+    let files = files_of(&api, caller.account, &url, &page).await?;
+    let items = page
+        .into_iter()
+        .zip(files)
+        .map(|(record, file)| show_inbound(record, &names, file))
+        .collect();
+    let page_items = PageItems {
+        items,
+        total: counted.min(MAX_COUNTED) as u64,
+        capped: counted > MAX_COUNTED,
+        next,
+    };
+    page::answer(&url, query, page_items)
+}
+
+async fn get_inbound(
+    State(api): State<ApiState>,
+    caller: Authorized<GetInbound>,
+    PathParam(id): PathParam,
+    url: RequestUrl,
+) -> HandlerResult<Inbound> {
+    let record = find(&api, &caller, &id).await?;
+    let files = files_of(&api, caller.account, &url, from_ref(&record)).await?;
+    let instance = api
+        .engine
+        .directory()
+        .instance_by_id(record.instance)
+        .await?;
+    envelope::data(show_inbound(
+        record,
+        &InstanceNames::of(instance.as_slice()),
+        files.into_iter().next().flatten(),
+    ))
+    .answer()
+}
+
+async fn read_inbound(
+    State(api): State<ApiState>,
+    caller: Authorized<ReadInbound>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<Nothing> {
+    let request = WriteRequest::empty(&api, request).await?;
+    request
+        .run_once(&api, &caller, async {
+            let record = find(&api, &caller, &id).await?;
+            let instance = find_instance(&api, &caller, &record.instance.to_string()).await?;
+            let id = record.message.channel_id;
+            if api.engine.channels().is_device(&instance) {
+                api.engine
+                    .instances()
+                    .call_device(&instance, DeviceCall::MarkRead(id))
+                    .await?;
+            } else {
+                api.engine
+                    .channel_management()
+                    .mark_read(&instance, &id)
+                    .await?;
+            }
+            envelope::message_only("Message marked as read").answer()
+        })
+        .await
+}
+
+async fn find(api: &ApiState, caller: &Caller, id: &str) -> Result<InboundRecord, ApiError> {
+    let id: MessageId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let record = inbound::find(api.engine.rows(), caller.account, id).await?;
+    record
+        .filter(|record| caller.may_use(record.instance))
+        .ok_or(ApiError::NotFound)
+}

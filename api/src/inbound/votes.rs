@@ -1,0 +1,43 @@
+//! Route that counts the votes of a poll.
+
+use axum::extract::State;
+use zajil_actors::inbound;
+use zajil_contract::inbound::{GetMessageVotes, OptionVotes, Voter, Votes};
+use zajil_contract::time::ApiTime;
+use zajil_model::inbound::InboundMessage;
+use zajil_model::message::Payload;
+
+use crate::auth::Authorized;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::messages::view::find;
+use crate::request::PathParam;
+use crate::state::ApiState;
+
+pub(super) async fn get_message_votes(
+    State(api): State<ApiState>,
+    caller: Authorized<GetMessageVotes>,
+    PathParam(id): PathParam,
+) -> HandlerResult<Votes> {
+    let record = find(&api, &caller, &id).await?;
+    let Payload::Poll(poll) = &record.message().payload else {
+        return Err(ApiError::WrongState("The message is no poll.".into()));
+    };
+    let votes = inbound::votes(api.engine.rows(), caller.account, record.id()).await?;
+    let counted = |name: &String| {
+        let chosen = votes.iter().flat_map(|vote| &vote.options);
+        let count = chosen.filter(|one| one.as_ref() == name.as_str()).count();
+        OptionVotes {
+            name: name.clone(),
+            count,
+        }
+    };
+    let options = poll.options.iter().map(counted).collect();
+    let voter = |vote: InboundMessage| Voter {
+        sender: vote.sender.into(),
+        options: vote.options,
+        voted_at: ApiTime(vote.at),
+    };
+    let voters = votes.into_iter().map(voter).collect();
+    envelope::data(Votes { options, voters }).answer()
+}

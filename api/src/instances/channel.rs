@@ -1,0 +1,87 @@
+//! Routes that ask the channel of an instance: to check it, and to register its number.
+
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use tokio::time::timeout;
+use zajil_contract::instances::{
+    CheckInstance, InstanceCheck, InstanceChecks, InstanceDetail, RegisterInstance, Registration,
+};
+use zajil_model::instance::Instance;
+
+use super::instance_response;
+use super::lookup::find;
+use crate::auth::Authorized;
+use crate::body::MAX_BODY;
+use crate::envelope::{self, HandlerResult};
+use crate::request::{PathParam, WriteRequest};
+use crate::state::ApiState;
+
+/// Time limit for checking new secrets. They are stored already, so the request must not time out.
+const SECRETS_CHECK_TIMEOUT: Duration = Duration::from_secs(10);
+
+pub(super) async fn check_instance(
+    State(api): State<ApiState>,
+    caller: Authorized<CheckInstance>,
+    PathParam(named): PathParam,
+) -> HandlerResult<InstanceChecks> {
+    let instance = find(&api, &caller, &named).await?;
+    let checks = api
+        .engine
+        .channel_management()
+        .check_instance(&instance)
+        .await?;
+    let results = checks.into_iter().map(|check| InstanceCheck {
+        name: check.name,
+        ok: check.ok,
+        message: check.message,
+        remedy: check.remedy,
+    });
+    envelope::data(InstanceChecks {
+        checks: results.collect(),
+    })
+    .answer()
+}
+
+pub(super) async fn register_instance(
+    State(api): State<ApiState>,
+    caller: Authorized<RegisterInstance>,
+    PathParam(named): PathParam,
+    request: Request,
+) -> HandlerResult<InstanceDetail> {
+    let instance = find(&api, &caller, &named).await?;
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = request.parse::<Registration>()?;
+    let warnings = report.into_warnings()?;
+    let registered = api.engine.instances().register(&instance, &body.pin.0);
+    let barrier = registered.await?;
+    caller.audit(&api, instance.id, None).await;
+    let response = instance_response(&api, &instance, barrier).await;
+    response
+        .message("Number registered")
+        .warnings(warnings)
+        .answer()
+}
+
+/// Checks an instance whose secrets were just replaced. Returns a warning for each problem.
+pub(super) async fn secret_warnings(api: &ApiState, instance: &Instance) -> Vec<String> {
+    let management = api.engine.channel_management();
+    let checks = async {
+        // The first secrets may have been refused. If these are too, the check says why.
+        management.subscribe(instance).await.ok();
+        management.check_instance(instance).await
+    };
+    let Ok(checks) = timeout(SECRETS_CHECK_TIMEOUT, checks).await else {
+        let warning = "The secrets are stored, but the channel did not respond to their check. \
+                       Run `zajil instance check`.";
+        return vec![warning.to_owned()];
+    };
+    // A channel without checks has nothing to warn about.
+    let failed = checks.into_iter().flatten().filter(|check| !check.ok);
+    let warning = |check: zajil_transport::Check| {
+        let (message, remedy) = (check.message.trim_end_matches('.'), check.remedy);
+        let warning = format!("{message}. {}", remedy.unwrap_or_default());
+        warning.trim_end().to_owned()
+    };
+    failed.map(warning).collect()
+}

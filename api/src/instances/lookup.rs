@@ -1,0 +1,144 @@
+//! Finds the instances that a caller may use, by id or name.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use rustc_hash::FxHashMap;
+use zajil_contract::instances::InstanceName;
+use zajil_contract::validate::ValidationReport;
+use zajil_contract::validate::short_list::MAX_ITEMS;
+use zajil_contract::validate::values::IdOrName;
+use zajil_model::id::InstanceId;
+use zajil_model::instance::Instance;
+
+use crate::auth::Caller;
+use crate::error::ApiError;
+use crate::state::ApiState;
+
+/// Error for the field `instance`.
+pub(crate) const UNKNOWN_INSTANCE: &str = "is not the id or name of one of your instances.";
+
+/// Number of instances in one read.
+const INSTANCE_BATCH_SIZE: usize = 1_000;
+
+/// Finds an instance by id or name. Returns `None` if it does not exist or the caller may not use
+/// it.
+pub(crate) async fn find_optional(
+    api: &ApiState,
+    caller: &Caller,
+    named: &str,
+) -> Result<Option<Arc<Instance>>, ApiError> {
+    let directory = api.engine.directory();
+    let instance = directory.instance(caller.account, named).await?;
+    Ok(instance.filter(|instance| caller.may_use(instance.id)))
+}
+
+/// Finds an instance by id or name. Returns `NotFound` if there is none.
+pub(crate) async fn find(
+    api: &ApiState,
+    caller: &Caller,
+    named: &str,
+) -> Result<Arc<Instance>, ApiError> {
+    let instance = find_optional(api, caller, named).await?;
+    instance.ok_or(ApiError::NotFound)
+}
+
+/// Finds the instance that the field `instance` names. If there is none, returns a validation
+/// error.
+pub(crate) async fn find_in_field(
+    api: &ApiState,
+    caller: &Caller,
+    named: &str,
+) -> Result<Arc<Instance>, ApiError> {
+    let instance = find_optional(api, caller, named).await?;
+    instance.ok_or_else(|| ApiError::field("instance", UNKNOWN_INSTANCE))
+}
+
+/// Returns the error for an unknown instance in a list. The text contains the name of the instance,
+/// because the path of the error has only the index in the list.
+pub(crate) fn unknown_instance(name: &str) -> String {
+    format!("is not the id or name of one of your instances: {name}.")
+}
+
+/// Finds the instances in a list of ids and names. Reports an error for each unknown one. `field`
+/// is the name of the list in the request.
+pub(crate) async fn find_listed(
+    api: &ApiState,
+    caller: &Caller,
+    field: &str,
+    named: &[IdOrName],
+    report: &mut ValidationReport,
+) -> Result<BTreeSet<InstanceId>, ApiError> {
+    let mut ids = BTreeSet::new();
+    for (index, IdOrName(name)) in named.iter().take(MAX_ITEMS).enumerate() {
+        if let Some(instance) = find_optional(api, caller, name).await? {
+            ids.insert(instance.id);
+        } else {
+            report.add_error(format_args!("{field}.{index}"), unknown_instance(name));
+        }
+    }
+    Ok(ids)
+}
+
+/// Returns all instances that the caller may use.
+pub(crate) async fn instances_of(
+    api: &ApiState,
+    caller: &Caller,
+) -> Result<Vec<Arc<Instance>>, ApiError> {
+    let mut all = Vec::new();
+    let mut after = None;
+    loop {
+        let page = api
+            .engine
+            .directory()
+            .instances(caller.account, after, INSTANCE_BATCH_SIZE)
+            .await?;
+        after = page.last().map(|instance| instance.id);
+        let is_full = page.len() == INSTANCE_BATCH_SIZE;
+        all.extend(
+            page.into_iter()
+                .filter(|instance| caller.may_use(instance.id)),
+        );
+        if !is_full {
+            return Ok(all);
+        }
+    }
+}
+
+/// Returns the instance that the field `instance` names. Reads all only if it names none.
+pub(crate) async fn selected_instances(
+    api: &ApiState,
+    caller: &Caller,
+    named: Option<&str>,
+) -> Result<Vec<Arc<Instance>>, ApiError> {
+    match named {
+        Some(named) => Ok(vec![find_in_field(api, caller, named).await?]),
+        None => instances_of(api, caller).await,
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct InstanceNames(FxHashMap<InstanceId, String>);
+
+impl InstanceNames {
+    pub(crate) fn of(instances: &[Arc<Instance>]) -> Self {
+        Self(
+            instances
+                .iter()
+                .map(|one| (one.id, one.name.clone()))
+                .collect(),
+        )
+    }
+
+    pub(crate) fn from_pairs(named: impl Iterator<Item = (InstanceId, String)>) -> Self {
+        Self(named.collect())
+    }
+
+    /// A deleted instance has an empty name.
+    pub(crate) fn name(&self, id: InstanceId) -> InstanceName {
+        InstanceName {
+            id: id.get(),
+            name: self.0.get(&id).cloned().unwrap_or_default(),
+        }
+    }
+}

@@ -1,0 +1,151 @@
+//! Shows an instance with its settings, connection and restrictions.
+
+use std::collections::BTreeMap;
+
+use zajil_actors::instance::{InstanceView, SessionStatus};
+use zajil_contract::instances::Wait;
+use zajil_contract::instances::{
+    HoldShown, InstanceDetail, InstanceStatus, InstanceSummary, Pacing, QueueDepth, WarningShown,
+};
+use zajil_contract::time::{ApiTime, optional_time};
+use zajil_contract::words::CloseReason;
+use zajil_model::channel_warning::WarningKind;
+use zajil_model::hold::Hold;
+use zajil_model::instance::{Instance, SessionState};
+use zajil_model::phone::Phone;
+
+use super::linked_phone::{remedy, show_ban, show_first_contacts};
+use super::waits::show_wait;
+use crate::state::ApiState;
+
+fn reason(session: &SessionState) -> Option<CloseReason> {
+    match session {
+        SessionState::Closed { reason } => Some((*reason).into()),
+        SessionState::Open | SessionState::Connecting => None,
+    }
+}
+
+fn phone(instance: &Instance, current: Option<Phone>) -> Option<String> {
+    current.or(instance.phone).map(|phone| phone.to_string())
+}
+
+pub(crate) fn show_instance_summary(
+    instance: &Instance,
+    status: &SessionStatus,
+    warned: &[WarningKind],
+) -> InstanceSummary {
+    let closed = match status.session {
+        SessionState::Closed { reason } => Some(reason.label()),
+        SessionState::Open | SessionState::Connecting => None,
+    };
+    let states = [
+        instance.paused.then_some("paused"),
+        instance.held.then_some("suspended"),
+        closed,
+    ];
+    let holds = status.holds.iter().map(|hold| hold.failure.reason.label());
+    InstanceSummary {
+        problems: states
+            .into_iter()
+            .flatten()
+            .chain(holds)
+            .map(str::to_owned)
+            .collect(),
+        id: instance.id.get(),
+        instance_name: instance.name.clone(),
+        connection_status: status.session.label().into(),
+        phone_number: phone(instance, status.phone),
+        warning_kinds: warned.iter().map(|kind| (*kind).into()).collect(),
+        created_at: ApiTime(instance.created_at),
+    }
+}
+
+pub(super) fn show_instance_status(instance: &Instance, status: &SessionStatus) -> InstanceStatus {
+    InstanceStatus {
+        id: instance.id.get(),
+        instance_name: instance.name.clone(),
+        connection_status: status.session.label().into(),
+        phone_number: phone(instance, status.phone),
+        since: ApiTime(status.since),
+        reason: reason(&status.session),
+    }
+}
+
+pub(super) fn show_instance_detail(
+    api: &ApiState,
+    instance: &Instance,
+    view: &InstanceView,
+    channel_warnings: Option<Vec<WarningShown>>,
+    missing: Vec<String>,
+) -> InstanceDetail {
+    let [high, normal, bulk] = view.depth;
+    let error = |hold: &Hold| view.errors.iter().find(|it| it.code == hold.failure.code);
+    let advice = |failure| api.engine.channels().advice(instance.transport, failure);
+    let shown = |hold| HoldShown::from(hold).explained(error(hold));
+    let waiting = view.waiting.as_ref();
+    InstanceDetail {
+        id: instance.id.get(),
+        instance_name: instance.name.clone(),
+        connection_status: view.session.label().into(),
+        reason: reason(&view.session),
+        phone_number: phone(instance, view.phone),
+        transport: instance.transport.to_string(),
+        transport_settings: settings(api, instance),
+        pacing: Pacing::from(&instance.pace),
+        queue_while_disconnected: instance.queue_while_disconnected,
+        paused: instance.paused,
+        held: instance.held,
+        depth: QueueDepth { high, normal, bulk },
+        in_flight: view.in_flight,
+        rate_now: view.rate,
+        restricted_until: optional_time(view.restricted_until),
+        holds: view.holds.iter().map(shown).collect(),
+        channel_warnings,
+        waiting: waiting.map(|wait| {
+            let shown = show_wait(wait, wait.hold().and_then(error), advice);
+            // The remedy for a linked phone is more exact than the general one.
+            let remedy = remedy(view).map(str::to_owned).or(shown.remedy);
+            Wait { remedy, ..shown }
+        }),
+        quality: view.quality.rating.clone(),
+        messaging_limit: view.quality.messaging_limit.clone(),
+        first_contacts: show_first_contacts(view, advice),
+        session_detail: view
+            .device
+            .as_ref()
+            .and_then(|device| device.detail.clone()),
+        ban: show_ban(view),
+        webhook_url: webhook_url(api, instance),
+        created_at: ApiTime(instance.created_at),
+        missing,
+    }
+}
+
+fn settings(api: &ApiState, instance: &Instance) -> BTreeMap<String, Option<String>> {
+    let factory = api.engine.channels().get(instance.transport);
+    let fields = factory.map_or(&[][..], |factory| factory.fields());
+    let public_fields = fields.iter().filter(|field| !field.secret);
+    let value = |name| instance.settings.get(name).map(str::to_owned);
+    public_fields
+        .map(|field| (field.name.to_owned(), value(field.name)))
+        .collect()
+}
+
+/// Returns the URL to which the channel of an instance must send its events. Without the setting
+/// `api.public_url`, this is only a path.
+fn webhook_url(api: &ApiState, instance: &Instance) -> Option<String> {
+    let factory = api.engine.channels().get(instance.transport)?;
+    let route = factory.callback_route(&instance.settings)?;
+    let origin = api.config.public_url.as_deref().unwrap_or_default();
+    Some(format!(
+        "{origin}/webhooks/{}/{}",
+        instance.transport, route.app
+    ))
+}
+
+/// Returns `None` if the warnings cannot be read. The response may report a change that was made, and
+/// must not fail then.
+pub(super) async fn of(api: &ApiState, instance: &Instance) -> Option<Vec<WarningShown>> {
+    let warnings = api.engine.directory().channel_warnings(instance).await;
+    Some(warnings.ok()?.iter().map(WarningShown::from).collect())
+}

@@ -1,0 +1,90 @@
+//! Words for what a message, a batch or an instance waits for, and for what to do about it.
+
+use zajil_contract::instances::{HoldShown, Wait};
+use zajil_contract::time::optional_time;
+use zajil_model::advice::Advice;
+use zajil_model::hold::Hold;
+use zajil_model::refusal::{ChannelError, Failure};
+use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
+
+pub(crate) fn show_wait(
+    wait: &WaitStatus,
+    error: Option<&ChannelError>,
+    advice: impl Fn(Failure) -> Advice,
+) -> Wait {
+    Wait {
+        reason: wait.reason.into(),
+        message: sentence(wait).to_owned(),
+        remedy: remedy(wait, advice).map(str::to_owned),
+        until: optional_time(wait.next_attempt_at),
+        hold: wait
+            .hold()
+            .map(|hold| HoldShown::from(hold).explained(error)),
+        stalled: wait.detail == Some(WaitDetail::Stalled),
+    }
+}
+
+pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
+    match (&wait.detail, wait.reason) {
+        (Some(WaitDetail::Slowed), _) => {
+            "Sending is slowed down, because statuses arrive faster than they are stored."
+        }
+        (Some(WaitDetail::BatchRate), _) => {
+            "Rows go out in turn, at most at the rate of their batch."
+        }
+        (None, WaitReason::SendingHours) => "The local time is outside the sending hours.",
+        (Some(WaitDetail::Outage), _) => {
+            "WhatsApp's responses have no outcome. Sending continues when a probe and one message \
+             have succeeded."
+        }
+        (Some(WaitDetail::Unanswered), _) => "WhatsApp has not responded for several seconds.",
+        (Some(WaitDetail::AnswerLost), _) => {
+            "The response was lost. WhatsApp may still report whether it has sent the message."
+        }
+        (Some(WaitDetail::Hold(hold)), _) if hold.is_own_limit() => {
+            "The daily limit of people is reached, or a linked phone's limit for a minute. Only first \
+             messages to further people wait."
+        }
+        (Some(WaitDetail::Hold(hold)), _) => hold.failure.reason.message(),
+        (Some(WaitDetail::Stalled), _) => {
+            "Messages are due, but none was sent for a minute, and no reason is known."
+        }
+        (None, WaitReason::Pace) => "Messages go out in turn, at the rate of the instance.",
+        (None, WaitReason::Order) => "An earlier message to the same person comes first.",
+        (None, WaitReason::Offline) => {
+            "The instance is not connected, or its node does not respond."
+        }
+        (None, WaitReason::Cap) => "The daily cap of the instance is reached.",
+        (None, WaitReason::Schedule) => "The time for sending has not come yet.",
+        (None, WaitReason::Paused) => {
+            "The instance or the batch is paused, or was not started. Or an operator holds it."
+        }
+        (None, WaitReason::Restricted) => "WhatsApp does not accept such messages now.",
+    }
+}
+
+pub(crate) fn remedy(
+    wait: &WaitStatus,
+    advice: impl Fn(Failure) -> Advice,
+) -> Option<&'static str> {
+    match (&wait.detail, wait.reason) {
+        (Some(WaitDetail::Hold(hold)), _) => remedy_of_hold(hold, advice),
+        (Some(WaitDetail::Stalled), _) => {
+            Some("Read the log of the node, and restart it if the log names no cause.")
+        }
+        (None, WaitReason::Offline) => Some("`zajil instance show NAME` names the reason."),
+        (None, WaitReason::Paused) => {
+            Some("Start or resume the batch. If it runs already: `zajil instance resume NAME`.")
+        }
+        _ => None,
+    }
+}
+
+/// A limit that Zajil keeps has a remedy only if its channel knows a way to raise it.
+pub(super) fn remedy_of_hold(
+    hold: &Hold,
+    advice: impl Fn(Failure) -> Advice,
+) -> Option<&'static str> {
+    let usual = Advice::of(hold.failure.reason).remedy;
+    Some(advice(hold.failure).remedy).filter(|remedy| !hold.is_own_limit() || *remedy != usual)
+}

@@ -1,0 +1,69 @@
+//! Routes that test an API key and show its owner and quota.
+
+use axum::extract::State;
+use zajil_actors::directory::ApiKey;
+use zajil_actors::key_quota::Quota;
+use zajil_contract::keys::{CurrentKey, CurrentQuota, GetMe, Me, Ping, PingResponse};
+use zajil_contract::route::File;
+use zajil_contract::time::ApiTime;
+
+use crate::auth::{Authorized, Identity};
+use crate::envelope::Reply;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::response;
+use crate::state::ApiState;
+use crate::users::sessions::show_user_summary;
+
+pub(super) async fn ping(
+    State(api): State<ApiState>,
+    _caller: Authorized<Ping>,
+) -> HandlerResult<File> {
+    let pong = PingResponse {
+        success: true,
+        message: "pong".to_owned(),
+        timestamp: ApiTime(api.now()),
+    };
+    Ok(Reply::unchecked(response::json(
+        http::StatusCode::OK,
+        &pong,
+    )))
+}
+
+fn show_current_key(key: &ApiKey, quota: &Quota) -> CurrentKey {
+    CurrentKey {
+        id: key.id.get(),
+        name: key.name.clone(),
+        permissions: key.permissions.iter().copied().map(Into::into).collect(),
+        rate_limit: CurrentQuota {
+            limit: quota.limit,
+            remaining: quota.remaining,
+            reset: quota.reset.as_seconds(),
+        },
+    }
+}
+
+pub(super) async fn me(
+    State(api): State<ApiState>,
+    caller: Authorized<GetMe>,
+) -> HandlerResult<Me> {
+    let Identity::Key(key, quota) = &caller.identity else {
+        return Err(ApiError::InvalidKey);
+    };
+    let directory = api.engine.directory();
+    let user = match key.user {
+        Some(id) => directory.user(key.account, id).await?,
+        None => None,
+    };
+    let user = match user {
+        // A key without a user, or whose user was removed, belongs to the first user of the account.
+        None => directory.users(key.account).await?.into_iter().next(),
+        user => user,
+    };
+    let user = user.as_ref().map(show_user_summary);
+    envelope::data(Me {
+        user,
+        api_key: show_current_key(key, quota),
+    })
+    .answer()
+}

@@ -1,0 +1,54 @@
+//! Reads the recipient of a row, with the calling code that another column may have.
+
+use zajil_contract::validate::field;
+use zajil_model::address::Address;
+use zajil_model::phone::{Country, Phone};
+
+/// A cell that has a calling code, or may have one.
+#[derive(Debug)]
+pub(crate) struct CodeCell<'r> {
+    pub(super) column: &'r str,
+    pub(super) is_certain: bool,
+    pub(super) text: &'r str,
+}
+
+/// `country` is for numbers that have no calling code in any column. The error completes the
+/// sentence "The recipient field …".
+pub(super) fn read(
+    text: &str,
+    codes: &[CodeCell<'_>],
+    country: Option<Country>,
+) -> Result<Address, String> {
+    if text.is_empty() {
+        return Err("is required.".to_owned());
+    }
+    let alone = || field::read_address(text, country).map_err(|error| error.to_string());
+    if codes.is_empty() || !Phone::is_national(text) {
+        return alone();
+    }
+    let is_certain = |code: &&CodeCell<'_>| code.is_certain;
+    let joined = |code: &CodeCell<'_>| Phone::read_with_code(text, code.text).map(Address::Phone);
+    if let Some(first) = codes.iter().find(is_certain) {
+        let mut readings = codes.iter().filter(is_certain).filter_map(joined);
+        let agreed = readings
+            .next()
+            .filter(|one| readings.all(|other| other == *one));
+        return agreed.ok_or_else(|| {
+            format!(
+                "does not fit the calling code in the column `{}`: write the code like 971, or the \
+                 whole number with a plus.",
+                first.column
+            )
+        });
+    }
+    let alone = alone();
+    let contradicts =
+        |code: &&CodeCell<'_>| joined(code).is_some_and(|it| Ok(&it) != alone.as_ref());
+    codes.iter().find(contradicts).map_or(alone, |code| {
+        Err(format!(
+            "may have its calling code in the column `{}`: if so, call that column `Country Code`, \
+             and otherwise remove it or write the number with a plus.",
+            code.column
+        ))
+    })
+}

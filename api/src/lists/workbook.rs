@@ -1,0 +1,68 @@
+//! Reads the rows of uploaded workbooks on a separate thread, because unpacking takes seconds.
+
+use std::ops::ControlFlow;
+
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
+use zajil_lists::{ListError, ListOptions, Row, Summary, read_list};
+
+use super::block::RowBlock;
+use super::rows::refused_list;
+use crate::body::BufferedBody;
+use crate::error::ApiError;
+use crate::state::ApiState;
+
+/// Maximum number of blocks that wait to be stored while the next one is read.
+const WAITING_BLOCKS: usize = 2;
+
+pub(crate) struct WorkbookRows {
+    blocks: mpsc::Receiver<Vec<Row>>,
+    reading: JoinHandle<Result<Summary, ListError>>,
+}
+
+impl WorkbookRows {
+    /// Reads the workbook in the background. Only a few workbooks are read at the same time, so
+    /// this function first waits for a permit.
+    pub(super) async fn read(
+        api: &ApiState,
+        file: BufferedBody,
+        options: ListOptions,
+    ) -> Result<Self, ApiError> {
+        let permit = api.acquire_read_permit().await?;
+        let (sender, blocks) = mpsc::channel(WAITING_BLOCKS);
+        let reading = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
+            let mut block = RowBlock::default();
+            let summary = read_list(&*file, &options, |row| {
+                let Some(rows) = block.push(row) else {
+                    return ControlFlow::Continue(());
+                };
+                // Stop if nobody receives the blocks any more: the upload failed, or the client
+                // disconnected.
+                match sender.blocking_send(rows) {
+                    Ok(()) => ControlFlow::Continue(()),
+                    Err(_) => ControlFlow::Break(()),
+                }
+            })?;
+            if let Some(rows) = block.finish() {
+                sender.blocking_send(rows).ok();
+            }
+            Ok(summary)
+        });
+        Ok(Self { blocks, reading })
+    }
+
+    /// Returns the next block, or `None` at the end.
+    pub(super) async fn next(&mut self) -> Option<Vec<Row>> {
+        self.blocks.recv().await
+    }
+
+    /// Fails if the workbook could not be read to its end.
+    pub(super) async fn finish(self) -> Result<Summary, ApiError> {
+        let read = self.reading.await.map_err(|error| {
+            tracing::error!(%error, "a workbook could not be read");
+            ApiError::Internal
+        })?;
+        read.map_err(|error| refused_list(&error))
+    }
+}

@@ -1,0 +1,111 @@
+//! Routes that show and delete stored files: pictures, videos, audio and documents of messages.
+
+use axum::extract::State;
+use zajil_actors::media::{MAX_FILE_BYTES, MediaError, StoredMedia};
+use zajil_contract::media::{DeleteMedia, GetMedia, Media};
+use zajil_contract::route::Nothing;
+use zajil_contract::time::ApiTime;
+use zajil_model::id::MediaId;
+
+use crate::auth::{Authorized, Caller};
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::request::PathParam;
+use crate::router::Router;
+use crate::state::ApiState;
+
+pub(crate) mod choice;
+pub(crate) mod chosen_file;
+mod content;
+mod file_name;
+mod file_rules;
+pub(crate) mod header;
+mod upload;
+
+const MAX_FILE: usize = MAX_FILE_BYTES as usize;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(get_media);
+    router.serve(delete_media);
+    router.serve(content::get_media_content);
+    router.serve(upload::upload_media);
+}
+
+fn show_media(stored: StoredMedia) -> Media {
+    Media {
+        id: stored.id.get(),
+        sha256: stored.file.sha256_hex(),
+        mime_type: stored.file.mime_type,
+        size: stored.file.size,
+        filename: stored.name,
+        created_at: ApiTime(stored.created_at),
+        expires_at: ApiTime(stored.expires_at),
+    }
+}
+
+async fn get_media(
+    State(api): State<ApiState>,
+    caller: Authorized<GetMedia>,
+    PathParam(id): PathParam,
+) -> HandlerResult<Media> {
+    let stored = find(&api, &caller, &id).await?;
+    envelope::data(show_media(stored)).answer()
+}
+
+async fn delete_media(
+    State(api): State<ApiState>,
+    caller: Authorized<DeleteMedia>,
+    PathParam(id): PathParam,
+) -> HandlerResult<Nothing> {
+    let stored = find(&api, &caller, &id).await?;
+    api.engine.media().delete(caller.account, stored.id).await?;
+    envelope::message_only("File deleted successfully").answer()
+}
+
+async fn find(api: &ApiState, caller: &Caller, id: &str) -> Result<StoredMedia, ApiError> {
+    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    find_by_id(api, caller, id).await
+}
+
+/// Finds a file. Also returns `NotFound` if an instance received the file and the caller may not
+/// use this instance.
+async fn find_by_id(api: &ApiState, caller: &Caller, id: MediaId) -> Result<StoredMedia, ApiError> {
+    let stored = api.engine.media().find(caller.account, id).await?;
+    if stored.instance.is_none_or(|to| caller.may_use(to)) {
+        Ok(stored)
+    } else {
+        Err(ApiError::NotFound)
+    }
+}
+
+impl From<MediaError> for ApiError {
+    fn from(error: MediaError) -> Self {
+        match error {
+            MediaError::NotFound => Self::NotFound,
+            MediaError::Empty => Self::field("file", "must not be empty."),
+            MediaError::WrongContent(why) => {
+                let remedy = "Send the bytes of the file, not base64 or JSON, or correct its name.";
+                Self::field("file", format!("is refused: {why}. {remedy}"))
+            }
+            MediaError::TooLarge => Self::TooLarge(MAX_FILE),
+            MediaError::Unfit(_) => Self::field("file", "is not accepted by the channel."),
+            MediaError::AccountFull(most) => Self::WrongState(
+                format!(
+                    "The files of the account must not be larger than {} MB together. Delete some \
+                     first.",
+                    most >> 20
+                )
+                .into(),
+            ),
+            MediaError::Busy => Self::unavailable("too many files are being transferred"),
+            // The route for uploads has already returned errors in reading the body, so
+            // `Interrupted` means that the upload took too long. `WrongHash` cannot occur: only
+            // files from channels are compared with a given SHA-256.
+            MediaError::Interrupted(_) | MediaError::WrongHash(_) => Self::TooSlow,
+            MediaError::Link(reason) => {
+                Self::field("link", format!("cannot be downloaded: {reason}."))
+            }
+            MediaError::Store(error) => error.into(),
+        }
+    }
+}

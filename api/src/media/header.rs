@@ -1,0 +1,98 @@
+//! The stored file that fills the header of a template. The channel gets it once for each number,
+//! and does not have to fetch a URL for each message.
+
+use zajil_contract::media::MediaChoice;
+use zajil_contract::validate::ValidationReport;
+use zajil_model::channel_template::{FILE_NAME, HEADER, TemplateSlots};
+use zajil_model::message::MediaKind;
+
+use super::choice::FileChoice;
+use super::choice::file_choice;
+
+/// The fields of a request that can name the file.
+#[derive(Debug)]
+pub(crate) struct HeaderFields<'r> {
+    /// Batches and bulks have this field.
+    pub(crate) media: Option<MediaChoice>,
+    pub(crate) parameters: &'r mut Vec<(String, String)>,
+    /// Start of the path of `parameters`, such as `channel_template.`.
+    pub(crate) path_prefix: &'r str,
+}
+
+impl HeaderFields<'_> {
+    /// Returns the file that `media` names, or else the id in the parameter `header`. Removes the
+    /// parameters that it has used. A URL in `header` stays a parameter.
+    pub(crate) fn choose(
+        mut self,
+
+        slots: &TemplateSlots,
+        report: &mut ValidationReport,
+    ) -> Option<FileChoice> {
+        let Some(kind) = slots.header_file() else {
+            if self.media.is_some() {
+                let error = "must not be present: the header of the template has no picture, video \
+                             or document.";
+                report.add_error("media", error);
+            }
+            return None;
+        };
+        let mut file = match self.media.take() {
+            Some(media) => self.by_media(media, kind, report),
+            None => self.by_id()?,
+        };
+        file.choice.r#type = Some(kind);
+        if kind == MediaKind::Document
+            && let Some(name) = self.take(FILE_NAME)
+        {
+            file.paths[2] = self.path(FILE_NAME);
+            if name.contains("{{") {
+                let error =
+                    "must have no placeholder: a stored file has one name for all messages.";
+                report.add_error(&file.paths[2], error);
+            }
+            file.choice.filename = Some(name);
+        }
+        Some(file)
+    }
+
+    fn by_media(
+        &mut self,
+        media: MediaChoice,
+        kind: MediaKind,
+        report: &mut ValidationReport,
+    ) -> FileChoice {
+        if self.take(HEADER).is_some() {
+            report.add_error(self.path(HEADER), "must not be present beside media.");
+        }
+        if media.r#type.is_some_and(|given| given != kind) {
+            let error = format!("must be {}, as the header of the template.", kind.label());
+            report.add_error("media.type", error);
+        }
+        file_choice(media, "media.")
+    }
+
+    fn by_id(&mut self) -> Option<FileChoice> {
+        let (_, value) = self.parameters.iter().find(|(name, _)| name == HEADER)?;
+        let choice = MediaChoice {
+            r#type: None,
+            media_id: Some(value.parse().ok()?),
+            link: None,
+            filename: None,
+        };
+        self.take(HEADER);
+        let paths = [HEADER, HEADER, FILE_NAME].map(|name| self.path(name));
+        Some(FileChoice { choice, paths })
+    }
+
+    fn take(&mut self, wanted: &str) -> Option<String> {
+        let at = self
+            .parameters
+            .iter()
+            .position(|(name, _)| name == wanted)?;
+        Some(self.parameters.remove(at).1)
+    }
+
+    fn path(&self, name: &str) -> String {
+        format!("{}parameters.{name}", self.path_prefix)
+    }
+}

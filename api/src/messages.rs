@@ -1,0 +1,328 @@
+//! Routes that list, show and cancel messages.
+
+use axum::extract::{Request, State};
+use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord, TotalsFilter};
+use zajil_actors::instance::Particulars;
+use zajil_contract::json::JsonValue;
+use zajil_contract::messages::{
+    CancelMessage, GetMessage, GetMessageStatus, ListMessages, MessageDetail, MessageStatus,
+    MessageSummary,
+};
+use zajil_contract::page::Paged;
+use zajil_contract::validate::{FieldError, ObjectReader, field};
+use zajil_model::address::Address;
+use zajil_model::id::{BatchId, InstanceId};
+use zajil_model::lifecycle::Status;
+use zajil_model::phone::Country;
+use zajil_model::time::Day;
+
+use crate::accounts::country::{self, default_country};
+use crate::auth::{Authorized, Caller};
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::lookup::{InstanceNames, selected_instances};
+use crate::page::{self, PageCursor, PageItems, PageQuery};
+use crate::request::{PathParam, RequestUrl, WriteRequest};
+use crate::router::Router;
+use crate::state::ApiState;
+use crate::validate;
+use view::{show_message_detail, show_message_status, show_message_summary};
+
+mod payload;
+mod statuses;
+pub(crate) mod view;
+
+/// Default number of days that a search by `recipient` or `client_ref` covers.
+const SEARCH_DAYS: i32 = 7;
+
+/// Maximum number of days that a search by `recipient` or `client_ref` covers. After an upgrade, it
+/// reads all messages of these days until they are in the index.
+const MAX_SEARCH_DAYS: i32 = 31;
+
+/// Maximum number of matches that are counted.
+const MAX_COUNTED: usize = 10_000;
+
+type MessagePage = PageItems<MessageRecord>;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(statuses::get_message_statuses);
+    router.serve(list_messages);
+    router.serve(get_message);
+    router.serve(get_message_status);
+    router.serve(cancel_message);
+}
+
+#[derive(Debug)]
+struct MessageFilter {
+    instance: Option<String>,
+    status: Option<Status>,
+    batch: Option<BatchId>,
+    from: Option<Day>,
+    to: Option<Day>,
+    recipient: Option<Address>,
+    client_ref: Option<String>,
+}
+
+async fn list_messages(
+    State(api): State<ApiState>,
+    caller: Authorized<ListMessages>,
+    url: RequestUrl,
+) -> HandlerResult<Paged<MessageSummary>> {
+    let country = default_country(&api, &caller).await?;
+    let (query, filter) = validate::query(url.uri(), |form| {
+        (PageQuery::read(form), read_filter(form, country))
+    })?;
+    let instances = selected_instances(&api, &caller, filter.instance.as_deref()).await?;
+    let names = InstanceNames::of(&instances);
+    let ids: Vec<InstanceId> = instances.iter().map(|instance| instance.id).collect();
+    let page = if filter.recipient.is_some() || filter.client_ref.is_some() {
+        search(&api, filter, ids, query).await?
+    } else {
+        list(&api, &caller, filter, ids, query).await?
+    };
+    let items = page
+        .items
+        .iter()
+        .map(|record| show_message_summary(record, &names))
+        .collect();
+    let PageItems {
+        total,
+        capped,
+        next,
+        ..
+    } = page;
+    page::answer(
+        &url,
+        query,
+        PageItems {
+            items,
+            total,
+            capped,
+            next,
+        },
+    )
+}
+
+fn read_filter(form: &mut ObjectReader<'_, '_>, country: Option<Country>) -> MessageFilter {
+    let country = country::country(form, country);
+    let recipient = |value| field::address_filter(&field::any_text(value)?, country);
+    let (from, to) = days(form);
+    MessageFilter {
+        instance: form.optional("instance", field::instance),
+        status: form.optional("status", status),
+        batch: form.optional("batch_id", field::id),
+        from,
+        to,
+        recipient: form.optional("recipient", recipient),
+        client_ref: form.optional("client_ref", field::text(1, 128)),
+    }
+}
+
+/// Reads `from` and `to`. `to` is exclusive.
+pub(crate) fn days(form: &mut ObjectReader<'_, '_>) -> (Option<Day>, Option<Day>) {
+    let from = form.optional("from", field::day);
+    let to = form.optional("to", field::day);
+    if let (Some(from), Some(to)) = (from, to)
+        && to <= from
+    {
+        let error = "must be after from: it is exclusive. For one day, set it to the next day.";
+        form.error("to", error);
+    }
+    (from, to)
+}
+
+pub(crate) fn status(value: JsonValue<'_>) -> Result<Status, FieldError> {
+    let word = field::any_text(value)?;
+    Status::parse(&word).ok_or_else(|| {
+        let words: Vec<&str> = Status::ALL.iter().map(|status| status.label()).collect();
+        format!("must be one of: {}.", words.join(", ")).into()
+    })
+}
+
+/// Lists messages by instance, status, batch and day. The store keeps totals for these filters, so
+/// the messages need not be counted.
+async fn list(
+    api: &ApiState,
+    caller: &Caller,
+    filter: MessageFilter,
+    instances: Vec<InstanceId>,
+    query: PageQuery,
+) -> Result<MessagePage, ApiError> {
+    let list_filter = ListFilter {
+        instances: instances.clone(),
+        status: filter.status,
+        batch: filter.batch,
+        from: filter.from.map(Day::start),
+        to: filter.to.map(Day::start),
+        recipient: None,
+        client_ref: None,
+    };
+    let total = match filter.batch {
+        Some(batch) if !is_batch(api, caller, batch).await? => {
+            count(api, list_filter.clone()).await?
+        }
+        batch => {
+            let (from, to) = (filter.from, filter.to);
+            let totals = api.engine.queries().totals(TotalsFilter {
+                instances,
+                batch,
+                from,
+                to,
+            });
+            let totals = totals.await?;
+            filter
+                .status
+                .map_or_else(|| totals.sum(), |status| totals.of(status))
+        }
+    };
+    let request = ListRequest {
+        filter: list_filter,
+        before: query.below(),
+        skip: query.skip(),
+        limit: query.per_page,
+    };
+    let page = api.engine.queries().list(request).await?;
+    let next = page.next.map(PageCursor::Below);
+    Ok(PageItems {
+        items: page.messages,
+        total,
+        capped: false,
+        next,
+    })
+}
+
+/// Whether the id belongs to a batch. If not, it belongs to a bulk request. The store keeps totals
+/// for batches only.
+async fn is_batch(api: &ApiState, caller: &Caller, id: BatchId) -> Result<bool, ApiError> {
+    match api.engine.batches().get(caller.account, id).await {
+        Ok(_) => Ok(true),
+        Err(zajil_actors::batch::BatchError::NotFound) => Ok(false),
+        Err(error) => Err(error.into()),
+    }
+}
+
+async fn count(api: &ApiState, filter: ListFilter) -> Result<u64, ApiError> {
+    let request = ListRequest {
+        filter,
+        before: None,
+        skip: 0,
+        limit: MAX_COUNTED,
+    };
+    Ok(api.engine.queries().list(request).await?.messages.len() as u64)
+}
+
+/// Searches by recipient or `client_ref`. The store keeps no totals for them, so this counts the
+/// matches.
+async fn search(
+    api: &ApiState,
+    filter: MessageFilter,
+    instances: Vec<InstanceId>,
+    query: PageQuery,
+) -> Result<MessagePage, ApiError> {
+    let end = filter.to.unwrap_or(Day(api.now().day().0 + 1));
+    let begin = filter
+        .from
+        .unwrap_or(Day(end.0.saturating_sub(SEARCH_DAYS)));
+    if end.0.saturating_sub(begin.0) > MAX_SEARCH_DAYS {
+        let error = format!("must not be more than {MAX_SEARCH_DAYS} days before to.");
+        return Err(ApiError::field("from", error));
+    }
+    let list_filter = ListFilter {
+        instances,
+        status: filter.status,
+        batch: filter.batch,
+        from: Some(begin.start()),
+        to: Some(end.start()),
+        recipient: filter.recipient,
+        client_ref: filter.client_ref,
+    };
+    let all = ListRequest {
+        filter: list_filter,
+        before: None,
+        skip: 0,
+        limit: MAX_COUNTED + 1,
+    };
+    let mut matches = api.engine.queries().list(all).await?.messages;
+    let capped = matches.len() > MAX_COUNTED;
+    matches.truncate(MAX_COUNTED);
+    let total = matches.len() as u64;
+    let before = query.below();
+    let mut rest = matches
+        .into_iter()
+        .filter(|record| before.is_none_or(|before| record.id() < before))
+        .skip(usize::try_from(query.skip()).unwrap_or(usize::MAX))
+        .peekable();
+    let items: Vec<_> = rest.by_ref().take(query.per_page).collect();
+    let next = rest
+        .peek()
+        .and(items.last())
+        .map(|record| PageCursor::Below(record.id()));
+    Ok(PageItems {
+        items,
+        total,
+        capped,
+        next,
+    })
+}
+
+async fn get_message(
+    State(api): State<ApiState>,
+    caller: Authorized<GetMessage>,
+    PathParam(id): PathParam,
+) -> HandlerResult<MessageDetail> {
+    let record = view::find(&api, &caller, &id).await?;
+    message_detail(&api, &record).await
+}
+
+async fn message_detail(api: &ApiState, record: &MessageRecord) -> HandlerResult<MessageDetail> {
+    let waiting = if record.state.status.is_settled() {
+        None
+    } else {
+        api.engine.instances().waiting_for(record).await
+    };
+    let instance = api
+        .engine
+        .directory()
+        .instance_by_id(record.chunk.instance)
+        .await?;
+    let particulars = match &instance {
+        Some(instance) => api.engine.instances().particulars(instance, record).await?,
+        None => Particulars::default(),
+    };
+    let (instance, waiting) = (instance.as_ref(), waiting.as_ref());
+    envelope::data(show_message_detail(
+        api,
+        record,
+        instance,
+        waiting,
+        particulars,
+    ))
+    .answer()
+}
+
+async fn get_message_status(
+    State(api): State<ApiState>,
+    caller: Authorized<GetMessageStatus>,
+    PathParam(id): PathParam,
+) -> HandlerResult<MessageStatus> {
+    let record = view::find(&api, &caller, &id).await?;
+    envelope::data(show_message_status(&record, api.engine.wa_id(record.id()))).answer()
+}
+
+async fn cancel_message(
+    State(api): State<ApiState>,
+    caller: Authorized<CancelMessage>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<MessageStatus> {
+    let request = WriteRequest::empty(&api, request).await?;
+    request
+        .run_once(&api, &caller, async {
+            let id = view::find(&api, &caller, &id).await?.id();
+            let record = api.engine.instances().cancel(caller.account, id).await?;
+            envelope::data(show_message_status(&record, api.engine.wa_id(record.id())))
+                .message("Message cancelled")
+                .answer()
+        })
+        .await
+}

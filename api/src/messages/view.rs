@@ -1,0 +1,226 @@
+//! Finds a message, and shows it with its status and history.
+
+use std::sync::Arc;
+
+use zajil_actors::engine::MessageRecord;
+use zajil_actors::instance::Particulars;
+use zajil_contract::messages::{
+    MessageDetail, MessageFailure, MessageKey, MessageStatus, MessageSummary, StatusStep,
+};
+use zajil_contract::time::{ApiTime, optional_time};
+use zajil_model::address::Address;
+use zajil_model::advice::Advice;
+use zajil_model::id::MessageId;
+use zajil_model::instance::Instance;
+use zajil_model::lifecycle::{MessageState, Status};
+use zajil_model::refusal::Failure;
+use zajil_model::time::Timestamp;
+use zajil_model::wa_id::WaId;
+use zajil_model::wait::WaitStatus;
+
+use super::payload::payload_json;
+use crate::auth::Caller;
+use crate::error::ApiError;
+use crate::instances::lookup::InstanceNames;
+use crate::instances::waits;
+use crate::outgoing::first_status;
+use crate::state::ApiState;
+
+pub(crate) fn show_message_summary(
+    record: &MessageRecord,
+    names: &InstanceNames,
+) -> MessageSummary {
+    let message = record.message();
+    MessageSummary {
+        id: record.id().get(),
+        recipient_number: message.recipient.to_string(),
+        content: message.payload.headline().to_owned(),
+        error: message_failure(&record.state).filter(|_| record.state.status == Status::Failed),
+        message_type: message.payload.kind().into(),
+        status: record.state.status.into(),
+        instance: names.name(record.chunk.instance),
+        batch_id: record.chunk.batch().map(|batch| batch.get()),
+        client_ref: message.client_ref.clone(),
+        created_at: ApiTime(record.chunk.created_at),
+    }
+}
+
+fn message_failure(state: &MessageState) -> Option<MessageFailure> {
+    state.failure.map(|failure| MessageFailure {
+        code: failure.reason.into(),
+        message: failure.reason.message().to_owned(),
+        channel_code: (failure.code != 0).then_some(failure.code),
+        detail: None,
+        trace_id: None,
+        remedy: None,
+    })
+}
+
+pub(crate) fn show_message_status(record: &MessageRecord, wa_id: WaId) -> MessageStatus {
+    let (message, state) = (record.message(), &record.state);
+    MessageStatus {
+        message_id: record.id().get(),
+        status: state.status.into(),
+        recipient: message.recipient.to_string(),
+        sent_at: optional_time(state.sent_at),
+        delivered_at: optional_time(state.delivered_at),
+        read_at: optional_time(state.read_at),
+        failed_at: optional_time(state.ended_at.filter(|_| state.status == Status::Failed)),
+        error: message_failure(state),
+        message_key: message_key(record, wa_id),
+        held_back: state.held_back,
+        client_ref: message.client_ref.clone(),
+    }
+}
+
+fn message_key(record: &MessageRecord, wa_id: WaId) -> MessageKey {
+    MessageKey::new(jid(&record.message().recipient), true, wa_id.to_string())
+}
+
+/// Returns WhatsApp's id of the chat with a person (JID), as in `remoteJid` of a `message_key`.
+pub(crate) fn jid(person: &Address) -> String {
+    match person {
+        Address::Phone(phone) => format!("{}@s.whatsapp.net", phone.digits()),
+        Address::User(id) => id.to_string(),
+    }
+}
+
+pub(crate) fn show_message_detail(
+    api: &ApiState,
+    record: &MessageRecord,
+    instance: Option<&Arc<Instance>>,
+    waiting: Option<&WaitStatus>,
+    particulars: Particulars,
+) -> MessageDetail {
+    let (message, state) = (record.message(), &record.state);
+    let next = waiting
+        .and_then(|waiting| waiting.next_attempt_at)
+        .or(state.next_at);
+    let names = InstanceNames::of(instance.map(std::slice::from_ref).unwrap_or_default());
+    let advice = |failure: Failure| match instance {
+        Some(instance) => api.engine.channels().advice(instance.transport, failure),
+        None => Advice::of(failure.reason),
+    };
+    let (detail, trace_id) = particulars.error.map(|it| (it.text, it.trace_id)).unzip();
+    let error = message_failure(state).map(|error| MessageFailure {
+        detail,
+        trace_id: trace_id.flatten(),
+        remedy: state
+            .final_failure()
+            .map(|failure| advice(failure).remedy)
+            .map(str::to_owned),
+        ..error
+    });
+    MessageDetail {
+        id: record.id().get(),
+        recipient_number: message.recipient.to_string(),
+        message_type: message.payload.kind().into(),
+        status: state.status.into(),
+        instance: names.name(record.chunk.instance),
+        batch_id: record.chunk.batch().map(|batch| batch.get()),
+        client_ref: message.client_ref.clone(),
+        priority: record.chunk.queue.lane().into(),
+        payload: payload_json(&message.payload),
+        ttl: message.ttl_seconds,
+        send_at: optional_time(message.send_at),
+        on_ambiguous: message.on_ambiguous.into(),
+        attempts: state.attempts,
+        history: history(record.chunk.created_at, message.send_at, state),
+        error,
+        message_key: message_key(record, api.engine.wa_id(record.id())),
+        channel_message_id: particulars.channel_id,
+        held_back: state.held_back,
+        created_at: ApiTime(record.chunk.created_at),
+        waiting_for: waiting.map(|waiting| waiting.reason.into()),
+        waiting_detail: waiting
+            .filter(|it| it.detail.is_some())
+            .map(waits::sentence)
+            .map(str::to_owned),
+        waiting_remedy: waiting
+            .and_then(|waiting| waits::remedy(waiting, advice))
+            .map(str::to_owned),
+        next_attempt_at: optional_time(next.filter(|_| !state.status.is_settled())),
+    }
+}
+
+/// Returns the known statuses of a message, in the order of its life cycle.
+///
+/// Some channels round times down to whole seconds, so a status may seem to be earlier than the
+/// previous status. It then gets the time of the previous status.
+fn history(
+    created: Timestamp,
+    send_at: Option<Timestamp>,
+    state: &MessageState,
+) -> Vec<StatusStep> {
+    let initial_status = first_status(send_at, created);
+    let step = |status: Status, at: Option<Timestamp>| at.map(|at| (status.into(), at));
+    let steps = [
+        Some((initial_status, created)),
+        step(Status::Processing, state.first_attempt_at),
+        step(Status::Sent, state.sent_at),
+        step(Status::Delivered, state.delivered_at),
+        step(Status::Read, state.read_at),
+        step(state.status, state.ended_at),
+    ];
+    let mut latest = created;
+    let in_order = steps.into_iter().flatten().map(|(status, at)| {
+        latest = latest.max(at);
+        StatusStep {
+            status,
+            at: ApiTime(latest),
+        }
+    });
+    in_order.collect()
+}
+
+/// Finds a message. Also returns `NotFound` if it belongs to another account, or to an instance
+/// that the caller may not use.
+pub(crate) async fn find(
+    api: &ApiState,
+    caller: &Caller,
+    id: &str,
+) -> Result<MessageRecord, ApiError> {
+    let id = id.parse().map_err(|_| ApiError::NotFound)?;
+    let record = find_by_id(api, caller, id).await?;
+    record.ok_or(ApiError::NotFound)
+}
+
+pub(super) async fn find_by_id(
+    api: &ApiState,
+    caller: &Caller,
+    id: MessageId,
+) -> Result<Option<MessageRecord>, ApiError> {
+    let is_visible = |record: &MessageRecord| {
+        record.chunk.account == caller.account && caller.may_use(record.chunk.instance)
+    };
+    Ok(api.engine.queries().message(id).await?.filter(is_visible))
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_model::lifecycle::MessageEvent;
+
+    use super::*;
+
+    #[test]
+    fn history_has_the_order_of_the_life_cycle() {
+        let created = Timestamp::from_micros(1_800_000_000_700_000);
+        let whole_second = Timestamp::from_seconds(1_800_000_000);
+        let mut state = MessageState::default();
+        state.apply(MessageEvent::Attempt(1), created);
+        for event in [
+            MessageEvent::Acked,
+            MessageEvent::Delivered,
+            MessageEvent::Read,
+        ] {
+            state.apply(event, whole_second);
+        }
+
+        let steps = history(created, None, &state);
+
+        let statuses: Vec<_> = steps.iter().map(|step| step.status).collect();
+        let expected = ["pending", "processing", "sent", "delivered", "read"];
+        assert_eq!(statuses, expected);
+        assert!(steps.iter().all(|step| step.at == ApiTime(created)));
+    }
+}

@@ -1,0 +1,30 @@
+//! The access log: one line for each request. It names the route and not the URL, which may contain a
+//! phone number, and it leaves out the address of the client.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::response::Response;
+use http::Method;
+use zajil_contract::words::ErrorCode;
+
+use super::{REQUEST_ID, error_code};
+use crate::auth::Caller;
+use crate::config::ACCESS_LOG;
+use crate::metrics::method_label;
+
+pub(super) fn write(method: &Method, route: &str, response: &Response, took: Duration) {
+    let caller = || response.extensions().get::<Arc<Caller>>();
+    tracing::info!(
+        target: ACCESS_LOG,
+        request_id = response.headers().get(REQUEST_ID).and_then(|id| id.to_str().ok()),
+        method = method_label(method),
+        route,
+        status = response.status().as_u16(),
+        error_code = error_code(response).map(ErrorCode::as_str),
+        duration_ms = took.as_micros() as f64 / 1e3,
+        account = caller().map(|caller| caller.account.get()),
+        actor = caller().map(|caller| caller.actor()),
+        "request"
+    );
+}

@@ -1,0 +1,268 @@
+//! Steps that all ways of sending a message share: look up data, and store messages.
+
+use std::sync::Arc;
+
+use http::StatusCode;
+use zajil_actors::accept::AcceptRequest;
+use zajil_actors::idempotency::Ticket;
+use zajil_actors::runtime::ids::ReservedIds;
+use zajil_contract::validate::ValidationReport;
+use zajil_contract::words::Status;
+use zajil_model::address::Address;
+use zajil_model::id::{ContactId, RequestId, TemplateId};
+use zajil_model::instance::Instance;
+use zajil_model::message::{
+    DEFAULT_TTL_SECONDS, Lane, Message, OnAmbiguous, Payload, Purpose, limits,
+};
+use zajil_model::phone::Country;
+use zajil_model::template::{BindError, RenderError, Template};
+use zajil_model::time::Timestamp;
+
+use crate::auth::Caller;
+use crate::envelope::HandlerResult;
+use crate::envelope::{Json, Reply};
+use crate::error::ApiError;
+use crate::instances::lookup::{UNKNOWN_INSTANCE, find_optional};
+use crate::response;
+use crate::state::ApiState;
+
+pub(crate) mod channel_rules;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RecipientRef {
+    Address(Address),
+    Contact(ContactId),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum TextSource {
+    /// Placeholders are filled only if there are values. Otherwise they are part of the text.
+    Content(String, Vec<(String, String)>),
+    Template(TemplateId, Vec<(String, String)>),
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct DeliveryOptions {
+    pub(crate) send_at: Option<Timestamp>,
+    /// Seconds, counted from `send_at` or acceptance.
+    pub(crate) ttl: Option<u32>,
+    pub(crate) on_ambiguous: OnAmbiguous,
+    pub(crate) purpose: Option<Purpose>,
+    /// Id of the message to quote.
+    pub(crate) reply_to: Option<Box<str>>,
+    pub(crate) link_preview: bool,
+}
+
+impl DeliveryOptions {
+    /// Reports a `send_at` that is too far ahead, or so far back that the message has expired.
+    pub(crate) fn check_due(&self, context: SendContext, report: &mut ValidationReport) {
+        let ttl = self.ttl.unwrap_or(context.ttl);
+        if let Some(due) = self.send_at
+            && let Err(sentence) = limits::check_due("send_at", due, ttl, context.now)
+        {
+            report.add_sentence("send_at".to_owned(), sentence);
+        }
+    }
+}
+
+/// Defaults for fields that a message omits.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SendContext {
+    pub(crate) now: Timestamp,
+    /// For phone numbers without a country code.
+    pub(crate) country: Option<Country>,
+    /// In seconds.
+    pub(crate) ttl: u32,
+    pub(crate) on_ambiguous: OnAmbiguous,
+}
+
+impl SendContext {
+    pub(crate) async fn of(api: &ApiState, caller: &Caller) -> Result<Self, ApiError> {
+        let defaults = api.engine.directory().defaults(caller.account).await?;
+        Ok(Self {
+            now: api.now(),
+            country: defaults.country,
+            ttl: DEFAULT_TTL_SECONDS,
+            on_ambiguous: defaults.on_ambiguous,
+        })
+    }
+}
+
+/// Finds an instance. Reports an error if the caller has no such instance, unless the field already
+/// has an error.
+pub(crate) async fn find_instance(
+    api: &ApiState,
+    caller: &Caller,
+    named: Option<&str>,
+    report: &mut ValidationReport,
+) -> Result<Option<Arc<Instance>>, ApiError> {
+    let Some(named) = named else { return Ok(None) };
+    let instance = find_optional(api, caller, named).await?;
+    if instance.is_none() && !report.has("instance") {
+        report.add_error("instance", UNKNOWN_INSTANCE);
+    }
+    Ok(instance)
+}
+
+/// Finds the address of a recipient. Reports an error if the contact is unknown.
+pub(crate) async fn find_address(
+    api: &ApiState,
+    caller: &Caller,
+    target: Option<RecipientRef>,
+    report: &mut ValidationReport,
+) -> Result<Option<Address>, ApiError> {
+    match target {
+        None => Ok(None),
+        Some(RecipientRef::Address(address)) => Ok(Some(address)),
+        Some(RecipientRef::Contact(id)) => {
+            let contact = api.engine.directory().contact(caller.account, id).await?;
+            if contact.is_none() {
+                report.add_error("contact_id", "is not the id of one of your contacts.");
+            }
+            Ok(contact.map(|contact| contact.phone.into()))
+        }
+    }
+}
+
+/// Returns the text of a message. Reports an error if its template is unknown or a value is
+/// missing.
+pub(crate) async fn find_content(
+    api: &ApiState,
+    caller: &Caller,
+    text: Option<TextSource>,
+    report: &mut ValidationReport,
+) -> Result<Option<Box<str>>, ApiError> {
+    let (id, variables) = match text {
+        None => return Ok(None),
+        Some(TextSource::Content(content, variables)) => {
+            return Ok(fill_content(content, &variables, report));
+        }
+        Some(TextSource::Template(id, variables)) => (id, variables),
+    };
+    let Some(template) = api.engine.directory().template(caller.account, id).await? else {
+        report.add_error("template_id", "is not the id of one of your templates.");
+        return Ok(None);
+    };
+    Ok(render_template(
+        &Template::parse(&template.content),
+        &variables,
+        report,
+    ))
+}
+
+/// Fills the placeholders of a text, if there are values. Otherwise returns it unchanged.
+pub(crate) fn fill_content(
+    content: String,
+    variables: &[(String, String)],
+    report: &mut ValidationReport,
+) -> Option<Box<str>> {
+    if variables.is_empty() {
+        return Some(content.into_boxed_str());
+    }
+    render_template(&Template::parse(&content), variables, report)
+}
+
+/// Fills a template. Reports an error if a value is missing or the result cannot be sent.
+pub(crate) fn render_template(
+    template: &Template,
+    variables: &[(String, String)],
+    report: &mut ValidationReport,
+) -> Option<Box<str>> {
+    let names: Vec<&str> = variables.iter().map(|(name, _)| name.as_str()).collect();
+    let value = |at: usize| variables.get(at).map(|(_, value)| value.as_str());
+    let content = match template.bind(&names) {
+        Ok(bound) => bound.render(value).map_err(|error| error.to_string()),
+        Err(BindError::Unfilled(names)) => Err(RenderError::Missing(names).to_string()),
+        Err(error @ BindError::Ambiguous { .. }) => Err(error.to_string()),
+    };
+    match content {
+        Ok(content) => Some(content.into_boxed_str()),
+        Err(error) => {
+            report.add_error(
+                "template_variables",
+                format!("cannot fill the template in: {error}."),
+            );
+            None
+        }
+    }
+}
+
+pub(crate) fn message(
+    recipient: Address,
+    payload: Payload,
+    delivery: DeliveryOptions,
+    client_ref: Option<Box<str>>,
+) -> Message {
+    let payload = match payload {
+        Payload::Text(text) if delivery.link_preview => Payload::TextWithPreview(text),
+        other => other,
+    };
+    Message {
+        recipient,
+        payload,
+        send_at: delivery.send_at,
+        ttl_seconds: delivery.ttl.unwrap_or(DEFAULT_TTL_SECONDS),
+        client_ref,
+        on_ambiguous: delivery.on_ambiguous,
+        purpose: delivery.purpose,
+        reply_to: delivery.reply_to,
+        list_position: None,
+    }
+}
+
+/// Returns the status of a newly accepted message: `scheduled` or `pending`.
+pub(crate) fn first_status(send_at: Option<Timestamp>, created_at: Timestamp) -> Status {
+    let scheduled = limits::is_scheduled(send_at, created_at);
+    if scheduled {
+        Status::Scheduled
+    } else {
+        Status::Pending
+    }
+}
+
+#[derive(Debug)]
+pub(crate) struct SendPlan {
+    pub(crate) instance: Arc<Instance>,
+    pub(crate) lane: Lane,
+    pub(crate) messages: Vec<Message>,
+    /// Whether the messages get a `batch_id`.
+    pub(crate) bulk: bool,
+    /// Size of the request in bytes.
+    pub(crate) bytes: usize,
+}
+
+/// Accepts messages. The response has the given status and means that they are stored durably.
+pub(crate) async fn accept<T>(
+    api: &ApiState,
+    ticket: Option<Ticket>,
+    plan: SendPlan,
+    status: StatusCode,
+    answer: impl Fn(&ReservedIds) -> Json<T>,
+) -> HandlerResult<T> {
+    let SendPlan {
+        instance,
+        lane,
+        messages,
+        bulk,
+        bytes,
+    } = plan;
+    let request = RequestId(rand::random());
+    let accept_request = AcceptRequest {
+        instance,
+        lane,
+        messages,
+        request,
+        bytes,
+    };
+    let acceptor = api.engine.acceptor();
+    let answer = |reserved: &ReservedIds| answer(reserved).0;
+    let body = match ticket {
+        None => answer(&acceptor.send(accept_request, bulk).await?),
+        Some(ticket) => {
+            let sent =
+                acceptor.send_with_key(ticket, accept_request, bulk, status.as_u16(), answer);
+            sent.await?
+        }
+    };
+    Ok(Reply::unchecked(response::raw_json(status, body)))
+}

@@ -1,0 +1,138 @@
+//! Checks whether the channel of an instance can send a message.
+
+use std::fmt;
+
+use zajil_actors::inbound;
+use zajil_contract::validate::ValidationReport;
+use zajil_model::instance::Instance;
+use zajil_model::message::{Message, Payload};
+use zajil_transport::{Capabilities, TransportFactory, Unfit};
+
+use crate::error::ApiError;
+use crate::state::ApiState;
+
+/// Properties of the channel, read once for all messages of a request.
+#[derive(Debug)]
+pub(crate) struct ChannelRules<'a> {
+    api: &'a ApiState,
+    instance: &'a Instance,
+    channel: &'a dyn TransportFactory,
+    capabilities: Capabilities,
+}
+
+impl<'a> ChannelRules<'a> {
+    /// Fails if this node lacks the channel.
+    pub(crate) fn of(api: &'a ApiState, instance: &'a Instance) -> Result<Self, ApiError> {
+        let channel = channel_of(api, instance)?;
+        Ok(Self {
+            api,
+            instance,
+            channel,
+            capabilities: channel.capabilities(&instance.settings),
+        })
+    }
+
+    /// Checks whether the channel can send a message. A reply or reaction contains the id of an
+    /// earlier message. If the channel assigns its own message ids, replaces the id of the earlier
+    /// message by the one that the channel assigned.
+    pub(crate) async fn check(&self, message: &mut Message) -> Result<(), ApiError> {
+        let is_reaction = matches!(message.payload, Payload::Reaction(_));
+        if is_reaction && message.recipient.needs_linked_phone() && !self.capabilities.is_device {
+            let error = "must be like 966501234567@s.whatsapp.net: only the channel web reaches \
+                         groups and hidden ids.";
+            return Err(ApiError::field("message_key.remoteJid", error));
+        }
+        if matches!(message.payload, Payload::TextWithPreview(_)) {
+            self.check_link_preview()?;
+        }
+        if self.capabilities.names_messages {
+            if let Payload::Reaction(reaction) = &mut message.payload {
+                let id = self.channel_id("message_key", &reaction.key.id).await?;
+                reaction.key.id = id.into();
+            }
+            if let Some(quoted) = &mut message.reply_to {
+                *quoted = self.channel_id("reply_to", quoted).await?;
+            }
+        }
+        let accepted = self.channel.accepts(message);
+        accepted.map_err(|unfit| refusal(self.instance.transport, message.payload.kind(), unfit))
+    }
+
+    pub(crate) fn warning(&self, message: &Message) -> Option<String> {
+        self.channel.warning(message).map(str::to_owned)
+    }
+
+    fn check_link_preview(&self) -> Result<(), ApiError> {
+        if !self.capabilities.is_device {
+            return Ok(());
+        }
+        let error = "is not supported by linked phones: leave it out.";
+        Err(ApiError::field("link_preview", error))
+    }
+
+    async fn channel_id(&self, field: &str, named: &str) -> Result<Box<str>, ApiError> {
+        let channel_id = self
+            .api
+            .engine
+            .channel_management()
+            .channel_id(self.instance, named)
+            .await?;
+        channel_id.ok_or_else(|| {
+            let error =
+                "names a message that the channel did not report as sent within the last 7 days.";
+            ApiError::field(field, error)
+        })
+    }
+
+    /// Whether the channel accepts the message now. Some channels accept free-form messages only
+    /// for a limited time after the recipient last wrote. Returns `true` for scheduled messages,
+    /// because the channel checks them when they are due.
+    pub(crate) async fn has_open_window(&self, message: &Message) -> Result<bool, ApiError> {
+        let Some(window) = self.capabilities.reply_window else {
+            return Ok(true);
+        };
+        let now = self.api.now();
+        let is_free_form = !matches!(message.payload, Payload::Template(_));
+        let is_due = message.send_at.is_none_or(|due| due <= now);
+        // Zajil has no messages from before the instance was created. If that was less than
+        // `window` ago, only the channel knows whether the recipient has written lately.
+        if !is_free_form || !is_due || now.since(self.instance.created_at) < window {
+            return Ok(true);
+        }
+        let store = self.api.engine.rows();
+        let (instance, person) = (self.instance.id, &message.recipient);
+        let last = inbound::last_written(store, instance, person, (now, window));
+        Ok(last.await?.is_some())
+    }
+}
+
+/// Returns the channel of an instance. Fails if this node lacks it.
+pub(crate) fn channel_of<'a>(
+    api: &'a ApiState,
+    instance: &Instance,
+) -> Result<&'a dyn TransportFactory, ApiError> {
+    let kind = instance.transport;
+    match api.engine.channels().get(kind) {
+        Some(channel) => Ok(channel.as_ref()),
+        None => Err(ApiError::unavailable(format!(
+            "this node has no channel {kind}"
+        ))),
+    }
+}
+
+/// Returns the response to a message of type `kind` that a channel cannot send.
+pub(crate) fn refusal(channel: impl fmt::Display, kind: &str, unfit: Unfit) -> ApiError {
+    match unfit {
+        Unfit::Kind(kinds) => ApiError::UnsupportedByChannel(format!(
+            "The channel {channel} cannot send messages of type {kind}. It sends: {}.",
+            kinds.join(", ")
+        )),
+        Unfit::Fields(errors) => {
+            let mut report = ValidationReport::default();
+            for (path, sentence) in errors {
+                report.add_sentence(path, sentence);
+            }
+            ApiError::Invalid(report.field_errors())
+        }
+    }
+}

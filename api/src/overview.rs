@@ -1,0 +1,138 @@
+//! Route that shows an account at a glance: its figures, its last hour and its problems.
+
+use axum::extract::State;
+use rustc_hash::FxHashMap;
+use zajil_actors::engine::{StatusCounts, Totals, TotalsFilter};
+use zajil_contract::instances::InstanceName;
+use zajil_contract::overview::{GetOverview, MinuteFigures, Overview, TroubledInstance};
+use zajil_contract::time::ApiTime;
+use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::instance::TransportKind;
+use zajil_model::lifecycle::Status;
+
+use crate::auth::{Authorized, Caller};
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::lookup::instances_of;
+use crate::router::Router;
+use crate::state::ApiState;
+use crate::stats::counts;
+use instances::InstanceState;
+
+mod batches;
+mod instances;
+
+/// Instances and batches that one screen has room for.
+const LISTED: usize = 10;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(get_overview);
+    router.serve(batches::list_batch_progress);
+    router.serve(instances::list_instance_states);
+}
+
+struct AccountTotals {
+    ever: Totals,
+    today: Totals,
+    drafts: FxHashMap<InstanceId, u64>,
+}
+
+async fn get_overview(
+    State(api): State<ApiState>,
+    caller: Authorized<GetOverview>,
+) -> HandlerResult<Overview> {
+    let read = Box::pin(read_overview(&api, &caller));
+    let overview = api
+        .overviews
+        .get(caller.account, api.engine.clock().as_ref(), read);
+    envelope::data(Overview::clone(&*overview.await?)).answer()
+}
+
+pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Overview, ApiError> {
+    let (engine, account) = (&api.engine, caller.account);
+    let states = instances::states(api, account, &instances_of(api, caller).await?).await?;
+    let totals = AccountTotals::read(api, account, &states).await?;
+    let timeline = engine.instances().timeline(account).await;
+    let (newest, _) = engine.batches().page(account, None, None, LISTED).await?;
+    let batches =
+        batches::counted(api, &engine.batches().under_way(account, LISTED).await?).await?;
+    let name = |it: &InstanceState| InstanceName::from(&*it.instance);
+    let is_simulated = |it: &InstanceState| it.instance.transport == TransportKind::SIMULATOR;
+    let troubled = states.iter().filter_map(|it| {
+        it.summary.trouble().map(|problem| TroubledInstance {
+            instance: name(it),
+            problem: problem.to_owned(),
+        })
+    });
+    Ok(Overview {
+        today: counts(&totals.today.all),
+        total: totals.ever.sum(),
+        waiting: unsettled(&totals.ever.all).saturating_sub(totals.drafts.values().sum()),
+        minutes: timeline
+            .minutes
+            .iter()
+            .map(|(at, it)| MinuteFigures {
+                at: ApiTime(*at),
+                sent: it.sent,
+                failed: it.failed,
+            })
+            .collect(),
+        is_partial: timeline.is_partial,
+        instances: states.len(),
+        troubled_count: troubled.clone().count(),
+        troubled: troubled.take(LISTED).collect(),
+        batches,
+        has_started_batch: newest.iter().any(|it| it.life.started_at.is_some()),
+        has_real_instance: !states.iter().all(is_simulated),
+        simulator: states
+            .iter()
+            .find(|it| is_simulated(it) && it.summary.trouble().is_none())
+            .map(name),
+    })
+}
+
+impl AccountTotals {
+    async fn read(
+        api: &ApiState,
+        account: AccountId,
+        states: &[InstanceState],
+    ) -> Result<Self, ApiError> {
+        let ever = TotalsFilter {
+            instances: states.iter().map(|it| it.instance.id).collect(),
+            ..TotalsFilter::default()
+        };
+        let today = TotalsFilter {
+            from: Some(api.now().day()),
+            ..ever.clone()
+        };
+        Ok(Self {
+            drafts: api.engine.batches().draft_messages(account, &ever).await?,
+            ever: api.engine.queries().totals(ever).await?,
+            today: api.engine.queries().totals(today).await?,
+        })
+    }
+
+    /// Today's counts of an instance, and how many of its messages wait.
+    fn of(&self, id: InstanceId) -> (StatusCounts, u64) {
+        let own = |totals: &Totals| {
+            totals
+                .by_instance
+                .iter()
+                .find(|it| it.0 == id)
+                .map(|it| it.1)
+                .unwrap_or_default()
+        };
+        (
+            own(&self.today),
+            unsettled(&own(&self.ever)).saturating_sub(self.drafts.get(&id).copied().unwrap_or(0)),
+        )
+    }
+}
+
+fn unsettled(counts: &StatusCounts) -> u64 {
+    Status::ALL
+        .into_iter()
+        .filter(|it| !it.is_settled())
+        .map(|it| counts[it as usize])
+        .sum()
+}

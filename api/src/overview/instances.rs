@@ -1,0 +1,125 @@
+//! Route that lists instances in pages, with their state and their figures.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use futures_util::future::join_all;
+use zajil_contract::instances::InstanceSummary;
+use zajil_contract::overview::{CountedInstance, CountedInstances, ListInstanceStates};
+use zajil_contract::validate::field;
+use zajil_model::id::AccountId;
+use zajil_model::instance::Instance;
+
+use super::AccountTotals;
+use crate::auth::Authorized;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::view::show_instance_summary;
+use crate::page::per_page;
+use crate::request::RequestUrl;
+use crate::state::ApiState;
+use crate::stats::counts;
+use crate::validate;
+
+/// Instances that are read, or whose owners are asked, at a time.
+const STEP: usize = 250;
+
+/// No name is longer.
+const MAX_SEARCH: usize = 255;
+
+pub(crate) struct InstanceState {
+    pub(super) instance: Arc<Instance>,
+    pub(super) summary: InstanceSummary,
+    quality: Option<Box<str>>,
+}
+
+pub(super) async fn list_instance_states(
+    State(api): State<ApiState>,
+    caller: Authorized<ListInstanceStates>,
+    url: RequestUrl,
+) -> HandlerResult<CountedInstances> {
+    let (search, attention, mut after, limit) = validate::query(url.uri(), |form| {
+        let search = form
+            .optional("search", field::text(1, MAX_SEARCH))
+            .unwrap_or_default();
+        (
+            search.to_lowercase(),
+            form.optional("attention", field::boolean) == Some(true),
+            form.optional("cursor", field::id),
+            per_page(form),
+        )
+    })?;
+    let step = if attention || !search.is_empty() {
+        STEP
+    } else {
+        limit + 1
+    };
+    let mut found = Vec::new();
+    loop {
+        let mut read = api
+            .engine
+            .directory()
+            .instances(caller.account, after, step)
+            .await?;
+        after = read.get(step - 1).map(|last| last.id);
+        read.retain(|instance| matches(instance, &search));
+        let read = states(&api, caller.account, &read).await?;
+        found.extend(
+            read.into_iter()
+                .filter(|it| !attention || it.summary.trouble().is_some()),
+        );
+        if after.is_none() || found.len() > limit {
+            break;
+        }
+    }
+    let next_cursor = (found.len() > limit).then(|| found[limit - 1].instance.id.to_string());
+    found.truncate(limit);
+    let totals = AccountTotals::read(&api, caller.account, &found).await?;
+    let counted = |it: InstanceState| {
+        let (today, waiting) = totals.of(it.instance.id);
+        CountedInstance {
+            instance: it.summary,
+            transport: it.instance.transport.to_string(),
+            quality: it.quality,
+            today: counts(&today),
+            waiting,
+        }
+    };
+    envelope::data(CountedInstances {
+        data: found.into_iter().map(counted).collect(),
+        next_cursor,
+    })
+    .answer()
+}
+
+pub(super) async fn states(
+    api: &ApiState,
+    account: AccountId,
+    instances: &[Arc<Instance>],
+) -> Result<Vec<InstanceState>, ApiError> {
+    let warned = api.engine.directory().warned_instances(account).await?;
+    let mut states = Vec::with_capacity(instances.len());
+    for step in instances.chunks(STEP) {
+        let statuses = join_all(
+            step.iter()
+                .map(|it| api.engine.instances().session_status(it)),
+        )
+        .await;
+        for (instance, status) in step.iter().zip(statuses) {
+            let warnings = warned.get(&instance.id).map_or(&[][..], Vec::as_slice);
+            states.push(InstanceState {
+                instance: Arc::clone(instance),
+                summary: show_instance_summary(instance, &status, warnings),
+                quality: status.quality.rating,
+            });
+        }
+    }
+    Ok(states)
+}
+
+fn matches(instance: &Instance, search: &str) -> bool {
+    instance.name.to_lowercase().contains(search)
+        || instance
+            .phone
+            .is_some_and(|phone| phone.to_string().contains(&search.replace(' ', "")))
+}

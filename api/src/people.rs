@@ -1,0 +1,210 @@
+//! Route that shows everything about one person: messages, reply windows and opt-outs.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::extract::State;
+use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord};
+use zajil_actors::inbound::{self, InboundRecord};
+use zajil_contract::people::{GetPerson, PersonDetail, PersonMessage, ReplyWindow};
+use zajil_contract::time::ApiTime;
+use zajil_contract::validate::field;
+use zajil_contract::words::Direction;
+use zajil_model::address::Address;
+use zajil_model::id::{AccountId, InstanceId, MessageId};
+use zajil_model::instance::Instance;
+
+use crate::accounts::country::{self, default_country};
+use crate::auth::{Authorized, Caller};
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::lookup::{InstanceNames, instances_of};
+use crate::opt_outs::show_opt_out;
+use crate::outgoing::channel_rules::channel_of;
+use crate::page::{self, PageCursor};
+use crate::request::{PathParam, RequestUrl};
+use crate::router::Router;
+use crate::state::ApiState;
+use crate::validate;
+
+mod erase;
+mod export;
+
+/// Number of a person's latest messages whose instances are checked for an open window.
+const LATEST_MESSAGES: usize = 50;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(get_person);
+    router.serve(erase::erase_person);
+    router.serve(export::export_person);
+}
+
+async fn get_person(
+    State(api): State<ApiState>,
+    caller: Authorized<GetPerson>,
+    PathParam(address): PathParam,
+    url: RequestUrl,
+) -> HandlerResult<PersonDetail> {
+    let country = default_country(&api, &caller).await?;
+    let (country, limit, before) = validate::query(url.uri(), |form| {
+        let before = form.optional("cursor", page::message_cursor);
+        (
+            country::country(form, country),
+            page::per_page(form),
+            before,
+        )
+    })?;
+    let address = field::stored_address(&address, country);
+    let address = address.map_err(|error| ApiError::field("address", error))?;
+    let (account, instances) = (caller.account, instances_of(&api, &caller).await?);
+    let search = Search {
+        api: &api,
+        account,
+        addresses: api
+            .engine
+            .opt_outs()
+            .addresses_of(account, &address)
+            .await?,
+        ids: instances.iter().map(|instance| instance.id).collect(),
+        names: InstanceNames::of(&instances),
+    };
+    let mut messages = search.messages(before, limit + 1).await?;
+    let has_more = messages.len() > limit;
+    messages.truncate(limit);
+    let last = messages.last().and_then(|last| MessageId::new(last.id));
+    let opt_outs = api.engine.opt_outs().list().entries(account, &address);
+    envelope::data(PersonDetail {
+        addresses: search.addresses.iter().map(Address::to_string).collect(),
+        opt_outs: opt_outs.await?.into_iter().map(show_opt_out).collect(),
+        windows: search.windows(&instances).await?,
+        messages,
+        next_cursor: last
+            .filter(|_| has_more)
+            .map(|id| PageCursor::Below(id).text()),
+    })
+    .answer()
+}
+
+/// Reads the address of an export or erasure.
+async fn named_person(
+    api: &ApiState,
+    caller: &Caller,
+    address: &str,
+    url: &RequestUrl,
+) -> Result<Address, ApiError> {
+    let country = default_country(api, caller).await?;
+    let country = validate::query(url.uri(), |form| country::country(form, country))?;
+    match field::stored_address(address, country) {
+        Ok(address) if address.is_group() => {
+            Err(ApiError::field("address", "must be a person, not a group."))
+        }
+        read => read.map_err(|error| ApiError::field("address", error)),
+    }
+}
+
+struct Search<'a> {
+    api: &'a ApiState,
+    account: AccountId,
+    addresses: Vec<Address>,
+    /// Instances that the caller may use.
+    ids: BTreeSet<InstanceId>,
+    names: InstanceNames,
+}
+
+impl Search<'_> {
+    /// Returns at most `limit` messages with ids below `before`, newest first.
+    async fn messages(
+        &self,
+        before: Option<MessageId>,
+        limit: usize,
+    ) -> Result<Vec<PersonMessage>, ApiError> {
+        let received = self.received(before, limit).await?.into_iter();
+        let mut messages: Vec<_> = received.map(|one| self.inbound(one)).collect();
+        for address in &self.addresses {
+            let filter = ListFilter {
+                instances: self.ids.iter().copied().collect(),
+                recipient: Some(address.clone()),
+                ..ListFilter::default()
+            };
+            let request = ListRequest {
+                filter,
+                before,
+                skip: 0,
+                limit,
+            };
+            let sent = self.api.engine.queries().list(request).await?.messages;
+            messages.extend(sent.iter().map(|record| self.outbound(record)));
+        }
+        messages.sort_unstable_by_key(|message| Reverse(message.id));
+        messages.truncate(limit);
+        Ok(messages)
+    }
+
+    async fn received(
+        &self,
+        before: Option<MessageId>,
+        limit: usize,
+    ) -> Result<Vec<InboundRecord>, ApiError> {
+        let (store, of) = (self.api.engine.rows(), (self.account, Some(&self.ids)));
+        Ok(inbound::of_person(store, of, &self.addresses, before, limit).await?)
+    }
+
+    async fn windows(&self, instances: &[Arc<Instance>]) -> Result<Vec<ReplyWindow>, ApiError> {
+        let latest = self.received(None, LATEST_MESSAGES).await?;
+        let (store, now, mut windows) = (self.api.engine.rows(), self.api.now(), Vec::new());
+        for instance in instances {
+            if latest.iter().all(|record| record.instance != instance.id) {
+                continue;
+            }
+            let Some(length) = channel_of(self.api, instance)?
+                .capabilities(&instance.settings)
+                .reply_window
+            else {
+                continue;
+            };
+            let mut last = None;
+            for address in &self.addresses {
+                let written = inbound::last_written(store, instance.id, address, (now, length));
+                last = last.max(written.await?);
+            }
+            windows.extend(last.map(|last| ReplyWindow {
+                instance: self.names.name(instance.id),
+                last_message_at: ApiTime(last),
+                open_until: ApiTime(last + length),
+            }));
+        }
+        Ok(windows)
+    }
+
+    fn outbound(&self, record: &MessageRecord) -> PersonMessage {
+        let payload = &record.message().payload;
+        PersonMessage {
+            id: record.id().get(),
+            direction: Direction::Outbound,
+            instance: self.names.name(record.chunk.instance),
+            message_type: payload.kind().into(),
+            content: Some(payload.headline().into()),
+            status: Some(record.state.status.into()),
+            batch_id: record.chunk.batch().map(|batch| batch.get()),
+            reply_to: None,
+            created_at: ApiTime(record.chunk.created_at),
+            written_at: None,
+        }
+    }
+
+    fn inbound(&self, record: InboundRecord) -> PersonMessage {
+        PersonMessage {
+            id: record.id.get(),
+            direction: Direction::Inbound,
+            instance: self.names.name(record.instance),
+            message_type: record.message.kind,
+            content: record.message.text,
+            status: None,
+            batch_id: None,
+            reply_to: record.reply_to.map(MessageId::get),
+            created_at: ApiTime(record.received_at),
+            written_at: Some(ApiTime(record.message.at)),
+        }
+    }
+}

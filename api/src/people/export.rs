@@ -1,0 +1,220 @@
+//! Route that gives all that an account holds about a person. The messages are read and sent in steps.
+
+use std::sync::Arc;
+
+use axum::extract::State;
+use bytes::Bytes;
+use futures_util::{Stream, StreamExt, TryStreamExt, stream};
+use serde_json::{Value, json};
+use zajil_actors::engine::{ListFilter, ListRequest};
+use zajil_actors::inbound;
+use zajil_contract::people::{ExportPerson, PersonExport, PersonRequest, PersonRow};
+use zajil_contract::time::ApiTime;
+use zajil_contract::words::RequestKind;
+use zajil_model::address::Address;
+use zajil_model::id::{AccountId, MessageId};
+use zajil_model::instance::Instance;
+use zajil_model::suppression::{OptOutRequest, Wish};
+
+use super::named_person;
+use crate::auth::Authorized;
+use crate::contacts::show_contact;
+use crate::envelope::HandlerResult;
+use crate::envelope::Reply;
+use crate::error::ApiError;
+use crate::inbound::file::files_of;
+use crate::inbound::show_inbound;
+use crate::instances::lookup::{InstanceNames, instances_of};
+use crate::messages::view::show_message_detail;
+use crate::request::{PathParam, RequestUrl};
+use crate::response::{StreamError, streamed};
+use crate::state::ApiState;
+
+/// Number of messages that are read at a time.
+const STEP: usize = 200;
+
+pub(super) async fn export_person(
+    State(api): State<ApiState>,
+    caller: Authorized<ExportPerson>,
+    PathParam(address): PathParam,
+    url: RequestUrl,
+) -> HandlerResult<PersonExport> {
+    let (account, address) = (
+        caller.account,
+        named_person(&api, &caller, &address, &url).await?,
+    );
+    api.engine.people().ensure_indexed(account).await?;
+    let export = Arc::new(Export {
+        addresses: api
+            .engine
+            .opt_outs()
+            .addresses_of(account, &address)
+            .await?,
+        instances: instances_of(&api, &caller).await?,
+        api,
+        account,
+        url,
+    });
+    let fields = json!(export.without_messages().await?).to_string();
+    caller.audit(&export.api, address.masked(), None).await;
+    let text = |text: &str| stream::iter([Ok(Bytes::from(text.to_owned()))]);
+    let begin = format!(
+        r#"{{"success":true,"data":{},"inbound":["#,
+        &fields[..fields.len() - 1]
+    );
+    let recipients = export.addresses.iter().cloned().map(Some).collect();
+    let body = text(&begin)
+        .chain(Arc::clone(&export).messages(vec![None]))
+        .chain(text(r#"],"outbound":["#))
+        .chain(export.messages(recipients))
+        .chain(text("]}}\n"));
+    Ok(Reply::unchecked(streamed("application/json", None, body)))
+}
+
+struct Export {
+    api: ApiState,
+    account: AccountId,
+    addresses: Vec<Address>,
+    instances: Vec<Arc<Instance>>,
+    url: RequestUrl,
+}
+
+/// Messages, and the id below which more may follow.
+type Step = (Vec<Value>, Option<MessageId>);
+
+impl Export {
+    async fn without_messages(&self) -> Result<PersonExport, ApiError> {
+        let (engine, mut requests) = (&self.api.engine, Vec::new());
+        for address in &self.addresses {
+            requests.extend(
+                engine
+                    .opt_outs()
+                    .list()
+                    .history(self.account, address)
+                    .await?,
+            );
+        }
+        let contacts = engine
+            .directory()
+            .contacts_of(self.account, &self.addresses)
+            .await?;
+        let rows = engine
+            .batches()
+            .refused_of(self.account, &self.addresses)
+            .await?
+            .into_iter();
+        Ok(PersonExport {
+            addresses: self.addresses.iter().map(Address::to_string).collect(),
+            contacts: contacts.into_iter().map(show_contact).collect(),
+            requests: requests.into_iter().map(show_person_request).collect(),
+            refused_rows: rows
+                .map(|(batch, row)| PersonRow {
+                    batch_id: batch.get(),
+                    cells: row
+                        .source
+                        .cells
+                        .into_iter()
+                        .chain(row.source.fields)
+                        .collect(),
+                })
+                .collect(),
+            inbound: Vec::new(),
+            outbound: Vec::new(),
+        })
+    }
+
+    /// Returns the members of a JSON array. The recipient `None` stands for the inbound messages.
+    fn messages(
+        self: Arc<Self>,
+        recipients: Vec<Option<Address>>,
+    ) -> impl Stream<Item = Result<Bytes, StreamError>> {
+        let steps = stream::try_unfold(
+            (self, recipients, None),
+            |(export, mut left, before)| async move {
+                let step = match left.last() {
+                    None => return Ok(None),
+                    Some(None) => export.inbound(before).await,
+                    Some(Some(address)) => export.outbound(address, before).await,
+                };
+                let (messages, next) =
+                    step.map_err(|error| StreamError(error.code().to_string()))?;
+                left.pop_if(|_| next.is_none());
+                Ok(Some((stream::iter(messages).map(Ok), (export, left, next))))
+            },
+        );
+        let mut comma = "";
+        steps.try_flatten().map_ok(move |message| {
+            format!("{}\n{message}", std::mem::replace(&mut comma, ",")).into()
+        })
+    }
+
+    async fn inbound(&self, before: Option<MessageId>) -> Result<Step, ApiError> {
+        let records = inbound::of_person(
+            self.api.engine.rows(),
+            (self.account, None),
+            &self.addresses,
+            before,
+            STEP,
+        )
+        .await?;
+        let files = files_of(&self.api, self.account, &self.url, &records).await?;
+        let (names, next) = (
+            InstanceNames::of(&self.instances),
+            records.last().map(|it| it.id),
+        );
+        let shown = |(record, file)| json!(show_inbound(record, &names, file));
+        Ok((records.into_iter().zip(files).map(shown).collect(), next))
+    }
+
+    async fn outbound(&self, to: &Address, before: Option<MessageId>) -> Result<Step, ApiError> {
+        let filter = ListFilter {
+            instances: self.instances.iter().map(|it| it.id).collect(),
+            recipient: Some(to.clone()),
+            ..ListFilter::default()
+        };
+        let page = self
+            .api
+            .engine
+            .queries()
+            .list(ListRequest {
+                filter,
+                before,
+                skip: 0,
+                limit: STEP,
+            })
+            .await?;
+        let mut messages = Vec::new();
+        for record in &page.messages {
+            let instance = self
+                .instances
+                .iter()
+                .find(|it| it.id == record.chunk.instance)
+                .ok_or(ApiError::Internal)?;
+            let particulars = self
+                .api
+                .engine
+                .instances()
+                .particulars(instance, record)
+                .await?;
+            let detail = show_message_detail(&self.api, record, Some(instance), None, particulars);
+            messages.push(json!(detail));
+        }
+        Ok((messages, page.next))
+    }
+}
+
+fn show_person_request(request: OptOutRequest) -> PersonRequest {
+    let (kind, scope) = match request.wish {
+        Wish::Stop(scope) => (RequestKind::OptOut, Some(scope.into())),
+        Wish::Start(scope) => (RequestKind::OptIn, Some(scope.into())),
+        Wish::Erase => (RequestKind::Erasure, None),
+    };
+    PersonRequest {
+        address: request.recipient.to_string(),
+        kind,
+        scope,
+        source: request.source.as_str().into(),
+        reason: request.reason,
+        at: ApiTime(request.at),
+    }
+}

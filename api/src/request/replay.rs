@@ -1,0 +1,66 @@
+//! Removes erased people from the stored response that an `Idempotency-Key` repeats.
+
+use serde_json::Value;
+use zajil_model::address::Address;
+use zajil_model::time::Timestamp;
+
+use crate::auth::Caller;
+use crate::error::ApiError;
+use crate::state::ApiState;
+
+/// Fields whose texts Zajil has chosen, besides times. Typed clients need them to read a response.
+const IMPERSONAL: [&str; 7] = [
+    "code",
+    "instance",
+    "message_type",
+    "scope",
+    "source",
+    "status",
+    "type",
+];
+
+/// Empties the texts about erased people in the response that an `Idempotency-Key` repeats.
+pub(super) async fn without_erased(
+    api: &ApiState,
+    caller: &Caller,
+    body: Vec<u8>,
+    stored_at: Timestamp,
+) -> Result<Vec<u8>, ApiError> {
+    let set = api
+        .engine
+        .opt_outs()
+        .list()
+        .suppressions(caller.account)
+        .await?;
+    if !set.has_erasure_since(stored_at) {
+        return Ok(body);
+    }
+    let mut response: Value = serde_json::from_slice(&body).map_err(|_| ApiError::Internal)?;
+    let is_erased = |text: &str| Address::parse(text).is_ok_and(|it| set.is_erased(&it, stored_at));
+    let before = response.clone();
+    empty_texts(&mut response, false, &is_erased);
+    Ok(if response == before {
+        body
+    } else {
+        response.to_string().into_bytes()
+    })
+}
+
+fn empty_texts(value: &mut Value, is_personal: bool, is_erased: &impl Fn(&str) -> bool) {
+    match value {
+        Value::String(text) if is_personal => text.clear(),
+        Value::Array(items) => items
+            .iter_mut()
+            .for_each(|item| empty_texts(item, is_personal, is_erased)),
+        Value::Object(fields) => {
+            let is_personal =
+                is_personal || fields.values().filter_map(Value::as_str).any(is_erased);
+            for (name, field) in fields {
+                if !name.ends_with("_at") && !IMPERSONAL.contains(&name.as_str()) {
+                    empty_texts(field, is_personal, is_erased);
+                }
+            }
+        }
+        _ => {}
+    }
+}

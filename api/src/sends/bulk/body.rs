@@ -1,0 +1,143 @@
+//! Request body of a bulk. Its messages are read after its other fields, which give their defaults.
+
+use std::cell::RefCell;
+
+use zajil_contract::json::JsonValue;
+use zajil_contract::sends::SendBody;
+use zajil_contract::sends::{BulkMessage, BulkRequest, OnInvalid};
+use zajil_contract::validate::unread::Unread;
+use zajil_contract::validate::{FieldPath, ValidationReport};
+use zajil_contract::validate::{ObjectReader, field};
+use zajil_model::address::Address;
+use zajil_model::message::Lane;
+use zajil_model::message::limits::MAX_BULK;
+use zajil_model::phone::Country;
+
+use super::answer::ItemResult;
+use super::{BulkDraft, BulkItem, ItemText};
+use crate::error::ApiError;
+use crate::outgoing::{RecipientRef, SendContext};
+use crate::request::WriteRequest;
+use crate::sends::request::take_delivery;
+use crate::sends::request::{self, allow_one_text, require_one_recipient, text_source};
+
+/// Returns a bulk and the report of its own fields. Each message has a report of its own.
+pub(super) fn read(
+    request: &WriteRequest,
+    context: SendContext,
+) -> Result<(BulkDraft, ValidationReport), ApiError> {
+    let (mut body, mut report) = request.read(|form| {
+        allow_one_content(form);
+        request::read(form, BulkRequest::read)
+    })?;
+    let mut options = body.take_options();
+    let mut delivery = take_delivery(&mut options, context, &mut report);
+    delivery.link_preview = body.link_preview.unwrap_or(false);
+    let of_items = SendContext {
+        country: body.country.or(context.country),
+        ttl: delivery.ttl.unwrap_or(context.ttl),
+        on_ambiguous: delivery.on_ambiguous,
+        ..context
+    };
+    let bulk = BulkDraft {
+        instance: options.instance.0,
+        lane: options.priority.unwrap_or(Lane::Normal),
+        on_invalid: body.on_invalid.unwrap_or(OnInvalid::Skip),
+        delivery,
+        media: body.media,
+        template: body.channel_template,
+        text: text_source(body.content, body.template_id, body.template_variables),
+        items: items(body.messages, of_items, &mut report),
+    };
+    Ok((bulk, report))
+}
+
+fn allow_one_content(form: &ObjectReader<'_, '_>) {
+    let (has_text, has_template) = (allow_one_text(form), form.has("channel_template"));
+    if has_template && has_text {
+        let error = "must not be present beside content or template id.";
+        form.error("channel_template", error);
+    }
+}
+
+fn items(list: Unread<'_>, context: SendContext, report: &mut ValidationReport) -> Vec<BulkItem> {
+    let list = list.0.ok_or_else(|| "is required.".into());
+    let Some(values) = report.check("messages", list.and_then(field::list)) else {
+        return Vec::new();
+    };
+    if values.is_empty() {
+        report.add_error("messages", "must have at least 1 item.");
+    }
+    if values.len() > MAX_BULK {
+        report.add_error(
+            "messages",
+            format!("must not have more than {MAX_BULK} items."),
+        );
+    }
+    let values = values.into_iter().take(MAX_BULK);
+    values.map(|value| item(value, context)).collect()
+}
+
+fn item(value: JsonValue<'_>, context: SendContext) -> BulkItem {
+    let report = RefCell::new(ValidationReport::default());
+    let is_object = matches!(value, JsonValue::Object(_));
+    let mut form = ObjectReader::new(value, FieldPath::Root, &report);
+    if is_object {
+        require_one_recipient(&form);
+    }
+    // A value that is not an object has one error, and gets no second one for a missing text.
+    let has_own_text = !is_object || allow_one_text(&form);
+    let mut body = request::read(&mut form, BulkMessage::read);
+    let mut options = body.take_options();
+    form.finish();
+    let mut report = report.into_inner();
+    let country = body.country.or(context.country);
+    let (address, invalid_recipient) = read_recipient(body.recipient, country, &mut report);
+    let contact = body.contact_id.map(RecipientRef::Contact);
+    let text = if has_own_text {
+        ItemText::Own(text_source(
+            body.content,
+            body.template_id,
+            body.template_variables,
+        ))
+    } else {
+        ItemText::Default(body.template_variables.unwrap_or_default().0)
+    };
+    let delivery = take_delivery(&mut options, context, &mut report);
+    BulkItem {
+        result: ItemResult::Refused {
+            recipient: invalid_recipient,
+        },
+        target: address.map(RecipientRef::Address).or(contact),
+        text,
+        delivery,
+        client_ref: options.client_ref.map(|text| text.0),
+        report,
+    }
+}
+
+/// Returns the address of a valid recipient, or the text of an invalid one for the response.
+fn read_recipient(
+    recipient: Unread<'_>,
+    country: Option<Country>,
+    report: &mut ValidationReport,
+) -> (Option<Address>, Option<String>) {
+    let (read, written) = match recipient.0 {
+        None => return (None, None),
+        Some(JsonValue::Text(text)) => (field::read_address(&text, country), Some(text)),
+        Some(other) => {
+            let digits = field::number_text(other);
+            (
+                digits.and_then(|it| field::read_address(&it, country)),
+                None,
+            )
+        }
+    };
+    match read {
+        Ok(address) => (Some(address), None),
+        Err(error) => {
+            report.add_error("recipient", error);
+            (None, written.map(String::from))
+        }
+    }
+}

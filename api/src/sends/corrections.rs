@@ -1,0 +1,116 @@
+//! Routes that edit or delete a sent message. Each sends a new message, with its own status.
+
+use std::time::Duration;
+
+use axum::extract::{Request, State};
+use zajil_actors::engine::MessageRecord;
+use zajil_contract::sends::{DeleteMessage, EditMessage, MessageEdit, SentShort};
+use zajil_contract::validate::ValidationReport;
+use zajil_model::lifecycle::Status;
+use zajil_model::message::{Edit, Lane, Payload, Purpose};
+
+use super::{DraftBody, SendDraft, send, show_sent};
+use crate::auth::{Authorized, Caller};
+use crate::body::MAX_BODY;
+use crate::envelope::HandlerResult;
+use crate::error::ApiError;
+use crate::messages::view::find;
+use crate::outgoing::{DeliveryOptions, RecipientRef};
+use crate::request::{PathParam, WriteRequest};
+use crate::state::ApiState;
+
+/// WhatsApp's own clients offer an edit for this long.
+const EDITABLE_FOR: Duration = Duration::from_secs(15 * 60);
+
+/// Phones ignore an edit that comes five minutes later still, so it expires instead.
+const EDIT_TTL_SECONDS: u32 = 300;
+
+pub(super) async fn edit_message(
+    State(api): State<ApiState>,
+    caller: Authorized<EditMessage>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<SentShort> {
+    let record = find(&api, &caller, &id).await?;
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = request.parse::<MessageEdit>()?;
+    let is_text = matches!(
+        record.message().payload,
+        Payload::Text(_) | Payload::TextWithPreview(_)
+    );
+    let sent_at = record.state.sent_at.or(record.state.first_attempt_at);
+    let is_recent = sent_at.is_some_and(|at| api.now().since(at) <= EDITABLE_FOR);
+    let body = if is_text && is_recent && is_sent(&record) {
+        let (target, text) = (api.engine.wa_id(record.id()), body.content.0);
+        DraftBody::Other(Payload::Edit(Box::new(Edit { target, text })))
+    } else {
+        refused("Only a text that was sent in the last 15 minutes can be edited.")
+    };
+    let purpose = record
+        .message()
+        .purpose
+        .unwrap_or(Purpose::default_for(record.chunk.queue));
+    let mut draft = draft(&record, body, purpose);
+    draft.delivery.ttl = Some(EDIT_TTL_SECONDS);
+    queue(&api, &caller, &request, draft, report).await
+}
+
+pub(super) async fn delete_message(
+    State(api): State<ApiState>,
+    caller: Authorized<DeleteMessage>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<SentShort> {
+    let record = find(&api, &caller, &id).await?;
+    let request = WriteRequest::empty(&api, request).await?;
+    let body = match record.message().payload {
+        Payload::Edit(_) | Payload::Delete(_) | Payload::Reaction(_) => {
+            refused("Delete the original message instead. An empty reaction removes a reaction.")
+        }
+        _ if is_sent(&record) || record.state.status == Status::Unknown => {
+            DraftBody::Other(Payload::Delete(Box::new(api.engine.wa_id(record.id()))))
+        }
+        _ => refused("The message was not sent. If it still waits, cancel it."),
+    };
+    let draft = draft(&record, body, Purpose::Deletion);
+    queue(&api, &caller, &request, draft, ValidationReport::default()).await
+}
+
+fn is_sent(record: &MessageRecord) -> bool {
+    matches!(
+        record.state.status,
+        Status::Sent | Status::Delivered | Status::Read
+    )
+}
+
+fn refused(why: &'static str) -> DraftBody {
+    DraftBody::Refused(ApiError::WrongState(why.into()))
+}
+
+fn draft(record: &MessageRecord, body: DraftBody, purpose: Purpose) -> SendDraft {
+    SendDraft {
+        instance: record.chunk.instance.to_string(),
+        target: Some(RecipientRef::Address(record.message().recipient.clone())),
+        body,
+        file: None,
+        lane: Lane::High,
+        delivery: DeliveryOptions {
+            purpose: Some(purpose),
+            ..DeliveryOptions::default()
+        },
+        client_ref: None,
+    }
+}
+
+async fn queue(
+    api: &ApiState,
+    caller: &Caller,
+    request: &WriteRequest,
+    draft: SendDraft,
+    report: ValidationReport,
+) -> HandlerResult<SentShort> {
+    send(api, caller, request, draft, report, |sent| {
+        sent.to_json("Message queued successfully", show_sent(&sent))
+    })
+    .await
+}

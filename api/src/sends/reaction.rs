@@ -1,0 +1,45 @@
+//! Route that reacts to an earlier message.
+
+use axum::extract::{Request, State};
+use zajil_contract::sends::{ReactionRequest, SendReaction, SentReaction};
+use zajil_model::message::MessageKey;
+use zajil_model::message::{Payload, Reaction, limits};
+
+use super::DraftBody;
+use super::typed::TypedSend;
+use crate::auth::Authorized;
+use crate::envelope::HandlerResult;
+use crate::outgoing::RecipientRef;
+use crate::state::ApiState;
+
+pub(super) async fn send_reaction(
+    State(api): State<ApiState>,
+    caller: Authorized<SendReaction>,
+    request: Request,
+) -> HandlerResult<SentReaction> {
+    let (body, mut message) = TypedSend::read::<ReactionRequest>(&api, &caller, request).await?;
+    let key = body.message_key.ok_or_else(|| "is required.".into());
+    let key = message.report.check("message_key", key).unwrap_or_default();
+    let reaction = Reaction {
+        key: MessageKey {
+            remote_jid: key.remote_jid.0,
+            from_me: key.from_me,
+            id: key.id.0,
+        },
+        emoji: body.reaction.clone(),
+    };
+    message
+        .report
+        .add_model_errors(limits::check_reaction(&reaction));
+    let recipient = limits::recipient_of_jid(&reaction.key.remote_jid).ok();
+    let payload = DraftBody::Other(Payload::Reaction(Box::new(reaction)));
+    let sending = message.send_to(recipient.map(RecipientRef::Address), payload, |sent| {
+        let data = SentReaction {
+            message_id: sent.id,
+            status: sent.status.clone(),
+            reaction: body.reaction.clone(),
+        };
+        sent.to_json("Reaction queued successfully", data)
+    });
+    sending.await
+}

@@ -1,0 +1,118 @@
+//! Routes that send a text with buttons, a location, or contacts.
+
+use axum::extract::{Request, State};
+use zajil_contract::sends::{
+    ButtonsRequest, ContactBody, ContactRequest, LocationRequest, SendButtons, SendContact,
+    SendLocation, SentShort,
+};
+use zajil_contract::validate::ValidationReport;
+use zajil_model::message::{Button, Buttons, ContactCard, LinkButton, Location, Payload};
+
+use super::typed::TypedSend;
+use crate::auth::Authorized;
+use crate::envelope::HandlerResult;
+use crate::state::ApiState;
+
+/// Maximum number of reply buttons.
+const MAX_REPLIES: usize = 3;
+
+pub(super) async fn send_buttons(
+    State(api): State<ApiState>,
+    caller: Authorized<SendButtons>,
+    request: Request,
+) -> HandlerResult<SentShort> {
+    let (body, mut message) = TypedSend::read::<ButtonsRequest>(&api, &caller, request).await?;
+    let payload = buttons(body, &mut message.report);
+    message.send(payload).await
+}
+
+pub(super) async fn send_location(
+    State(api): State<ApiState>,
+    caller: Authorized<SendLocation>,
+    request: Request,
+) -> HandlerResult<SentShort> {
+    let (body, mut message) = TypedSend::read::<LocationRequest>(&api, &caller, request).await?;
+    let report = &mut message.report;
+    let location = Location {
+        latitude_e7: degrees("latitude", body.latitude, 90.0, report),
+        longitude_e7: degrees("longitude", body.longitude, 180.0, report),
+        name: body.name,
+        address: body.address,
+    };
+    message.send(Payload::Location(Box::new(location))).await
+}
+
+pub(super) async fn send_contact(
+    State(api): State<ApiState>,
+    caller: Authorized<SendContact>,
+    request: Request,
+) -> HandlerResult<SentShort> {
+    let (body, mut message) = TypedSend::read::<ContactRequest>(&api, &caller, request).await?;
+    if body.contacts.is_empty() && message.report.is_clean() {
+        let error = "must have at least 1 item.";
+        message.report.add_error("contacts", error);
+    }
+    let card = |contact: ContactBody| ContactCard {
+        name: contact.name,
+        phone_numbers: vec![contact.phone_number],
+        email: contact.email,
+        organization: contact.organization,
+    };
+    let cards = body.contacts.into_iter().map(card).collect();
+    message.send(Payload::Contacts(cards)).await
+}
+
+fn buttons(body: ButtonsRequest, report: &mut ValidationReport) -> Payload {
+    let ButtonsRequest {
+        header,
+        body,
+        footer,
+        mut buttons,
+        ..
+    } = body;
+    let links = buttons.iter().filter(|button| button.url.is_some()).count();
+    if links == 1 && buttons.len() == 1 {
+        let button = buttons.remove(0);
+        return Payload::Link(Box::new(LinkButton {
+            header,
+            body,
+            footer,
+            label: button.title,
+            url: button.url.unwrap_or_default(),
+        }));
+    }
+    if links > 0 {
+        report.add_error(
+            "buttons",
+            "must have a single button if it opens a web page.",
+        );
+    }
+    if !(1..=MAX_REPLIES).contains(&buttons.len()) && !report.has("buttons") {
+        report.add_error("buttons", format!("must have 1 to {MAX_REPLIES} items."));
+    }
+    let mut read = Vec::with_capacity(buttons.len());
+    for (index, button) in buttons.into_iter().enumerate() {
+        let id = button.id.unwrap_or_else(|| button.title.clone());
+        if read.iter().any(|other: &Button| other.id == id) {
+            report.add_error(format_args!("buttons.{index}.id"), "has a duplicate value.");
+        }
+        read.push(Button {
+            id,
+            title: button.title,
+        });
+    }
+    Payload::Buttons(Box::new(Buttons {
+        header,
+        body,
+        footer,
+        buttons: read,
+    }))
+}
+
+/// Converts degrees to units of 1e-7.
+fn degrees(name: &str, value: f64, most: f64, report: &mut ValidationReport) -> i32 {
+    if !(-most..=most).contains(&value) {
+        report.add_error(name, format!("must be between -{most} and {most}."));
+    }
+    (value * 1e7).round() as i32
+}

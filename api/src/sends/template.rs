@@ -1,0 +1,103 @@
+//! Route that sends a message from a template that WhatsApp approved.
+
+use axum::extract::{Request, State};
+use zajil_contract::sends::{SendTemplate, SentShort, TemplateRequest};
+use zajil_contract::validate::ValidationReport;
+use zajil_model::channel_template::{ParameterFault, TemplateSlots};
+use zajil_model::message::{Payload, TemplateMessage};
+
+use super::request::template_purpose;
+use super::typed::TypedSend;
+use crate::auth::Authorized;
+use crate::channel_templates::lookup::find;
+use crate::envelope::HandlerResult;
+use crate::media::choice::FileChoice;
+use crate::media::header::HeaderFields;
+use crate::outgoing::find_instance;
+use crate::state::ApiState;
+
+pub(super) async fn send_template(
+    State(api): State<ApiState>,
+    caller: Authorized<SendTemplate>,
+    request: Request,
+) -> HandlerResult<SentShort> {
+    let (body, mut message) = TypedSend::read::<TemplateRequest>(&api, &caller, request).await?;
+    let report = &mut message.report;
+    let named = Some(message.options.instance.0.as_str()).filter(|name| !name.is_empty());
+    let instance = find_instance(&api, &caller, named, report).await?;
+    let found = match &instance {
+        Some(instance) if !body.name.is_empty() => {
+            let named = (body.name.as_str(), body.language.as_deref());
+            find(&api, instance, named, "", report).await?
+        }
+        _ => None,
+    };
+    let (template, slots) = found.unzip();
+    let (components, file) = match slots {
+        Some(slots) => fill(slots, &body, report),
+        None => (None, None),
+    };
+    message.file = file;
+    let language = template.as_ref().map(|template| template.language.clone());
+    let asked = message.options.purpose;
+    let purpose = template.map(|template| template_purpose(asked, template.category.purpose()));
+    if asked.is_some() && asked != purpose {
+        message.report.add_ignored("purpose");
+    }
+    message.options.purpose = purpose;
+    let template = TemplateMessage {
+        name: body.name.into(),
+        language: language.unwrap_or_default(),
+        components,
+        header: None,
+    };
+    message.send(Payload::Template(Box::new(template))).await
+}
+
+/// Returns the template parameters of a message as JSON, and the stored file of its header. Reports
+/// an error for each missing or invalid parameter.
+fn fill(
+    mut slots: TemplateSlots,
+    body: &TemplateRequest,
+    report: &mut ValidationReport,
+) -> (Option<Box<str>>, Option<FileChoice>) {
+    let mut parameters = body.parameters.clone().unwrap_or_default().0;
+    if let Some(components) = &body.components {
+        if !parameters.is_empty() {
+            report.add_error("parameters", "must not be present beside components.");
+        }
+        components.require_parts(&slots, "components", report);
+        return (Some(components.0.clone()), None);
+    }
+    if let Some(part) = slots.unsupported_part() {
+        let error = format!("is required: the template has {part}, which parameters cannot fill.");
+        report.add_error("components", error);
+        return (None, None);
+    }
+    let header = HeaderFields {
+        media: None,
+        parameters: &mut parameters,
+        path_prefix: "",
+    };
+    let file = header.choose(&slots, report);
+    if file.is_some() {
+        slots.remove_header_file();
+    }
+    for (name, _) in parameters.iter().filter(|(name, _)| !slots.takes(name)) {
+        report.add_ignored(format_args!("parameters.{name}"));
+    }
+    let value = |name: &str| {
+        let mut pairs = parameters.iter();
+        pairs.find_map(|(key, value)| (key == name).then(|| value.clone()))
+    };
+    let components = slots.fill(value).map_err(|faults| {
+        for fault in faults {
+            let (name, error) = match fault {
+                ParameterFault::Missing(name) => (name, "is required.".to_owned()),
+                ParameterFault::Invalid(name, error) => (name, error),
+            };
+            report.add_error(format_args!("parameters.{name}"), error);
+        }
+    });
+    (components.ok(), file)
+}

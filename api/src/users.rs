@@ -1,0 +1,214 @@
+//! Routes that list, create, change and remove the users of an account.
+
+use axum::extract::{Request, State};
+use http::StatusCode;
+use zajil_actors::directory::{self, User, check_user};
+use zajil_contract::route::AuditedRoute;
+use zajil_contract::route::Nothing;
+use zajil_contract::time::ApiTime;
+use zajil_contract::users::{
+    AccountUser, CreateUser, DeleteUser, ListUsers, NewUser, UpdateUser, UserChange,
+};
+use zajil_contract::validate::typed::read_strictly;
+use zajil_contract::words::AuditAction;
+use zajil_model::access::Role;
+use zajil_model::id::UserId;
+
+use crate::auth::{Authorized, Caller, Identity};
+use crate::body::MAX_BODY;
+use crate::envelope::Success;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::request::{PathParam, WriteRequest};
+use crate::router::Router;
+use crate::state::ApiState;
+use crate::validate::field_errors;
+
+pub(crate) mod sessions;
+
+pub(crate) fn serve(router: &mut Router<ApiState>) {
+    router.serve(sessions::login);
+    router.serve(sessions::change_password);
+    router.serve(sessions::logout);
+    router.serve(sessions::signed_in);
+    router.serve(list_users);
+    router.serve(create_user);
+    router.serve(update_user);
+    router.serve(delete_user);
+}
+
+async fn list_users(
+    State(api): State<ApiState>,
+    caller: Authorized<ListUsers>,
+) -> HandlerResult<Vec<AccountUser>> {
+    let users = api.engine.directory().users(caller.account).await?;
+    envelope::data(Vec::from_iter(users.into_iter().map(show_user))).answer()
+}
+
+async fn create_user(
+    State(api): State<ApiState>,
+    caller: Authorized<CreateUser>,
+    request: Request,
+) -> HandlerResult<AccountUser> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, mut report) = request.read(read_strictly::<NewUser>)?;
+    report.add_model_errors(field_errors(check_user(
+        &body.email.0,
+        None,
+        &body.password.0,
+    )));
+    report.into_warnings()?;
+    let name = &body.name.as_ref().unwrap_or(&body.email).0;
+    let role = body.role.unwrap_or(Role::Viewer);
+    create(&api, &caller, (&body.email.0, name), &body.password.0, role)
+        .await?
+        .answer()
+}
+
+pub(crate) async fn create(
+    api: &ApiState,
+    caller: &Caller,
+    (email, name): (&str, &str),
+    password: &str,
+    role: Role,
+) -> Result<Success<AccountUser>, ApiError> {
+    let user = api
+        .engine
+        .directory()
+        .create_user(caller.account, email, name, password, role)
+        .await?;
+    caller
+        .audit_as(
+            api,
+            CreateUser::ACTION,
+            &user.email,
+            Some(format!("role {}", role.label())),
+        )
+        .await;
+    Ok(envelope::data(show_user(user))
+        .status(StatusCode::CREATED)
+        .message("User created successfully"))
+}
+
+async fn update_user(
+    State(api): State<ApiState>,
+    caller: Authorized<UpdateUser>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<AccountUser> {
+    let id: UserId = id.parse().map_err(|_| ApiError::NotFound)?;
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = request.read(read_strictly::<UserChange>)?;
+    report.into_warnings()?;
+    let loses_rights = body.disabled == Some(true) || body.role.is_some_and(|it| it != Role::Admin);
+    if loses_rights || body.password.is_some() {
+        refuse_self(&caller, id)?;
+    }
+    let operator = match (&caller.identity, body.operator) {
+        (Identity::Operator, mark) => mark,
+        (_, Some(_)) => return Err(ApiError::NoOperator),
+        // Otherwise, an admin could sign in as an operator.
+        (_, None) => body.password.as_ref().map(|_| false),
+    };
+    let change = directory::UserChange {
+        operator,
+        name: body.name.as_ref().map(|it| it.0.as_str()),
+        role: body.role,
+        disabled: body.disabled,
+        password: body.password.as_ref().map(|it| it.0.as_str()),
+    };
+    let user = api
+        .engine
+        .directory()
+        .change_user(caller.account, id, change)
+        .await?;
+    let lines = [
+        body.operator
+            .map(|is| (UpdateUser::ACTION, Some(format!("operator {is}")))),
+        change
+            .name
+            .map(|name| (UpdateUser::ACTION, Some(format!("name {name}")))),
+        change
+            .role
+            .map(|role| (UpdateUser::ACTION, Some(format!("role {}", role.label())))),
+        change.disabled.map(|is| {
+            (
+                if is {
+                    AuditAction::UserDisabled
+                } else {
+                    AuditAction::UserEnabled
+                },
+                None,
+            )
+        }),
+        change
+            .password
+            .map(|_| (AuditAction::UserPasswordReset, None)),
+    ];
+    for (action, detail) in lines.into_iter().flatten() {
+        caller.audit_as(&api, action, &user.email, detail).await;
+    }
+    let warnings = if loses_rights {
+        valid_keys(&api, &user).await?
+    } else {
+        Vec::new()
+    };
+    envelope::data(show_user(user))
+        .message("User updated successfully")
+        .warnings(warnings)
+        .answer()
+}
+
+async fn delete_user(
+    State(api): State<ApiState>,
+    caller: Authorized<DeleteUser>,
+    PathParam(id): PathParam,
+) -> HandlerResult<Nothing> {
+    let id: UserId = id.parse().map_err(|_| ApiError::NotFound)?;
+    refuse_self(&caller, id)?;
+    let user = api
+        .engine
+        .directory()
+        .remove_user(caller.account, id)
+        .await?;
+    caller.audit(&api, &user.email, None).await;
+    envelope::message_only("User removed")
+        .warnings(valid_keys(&api, &user).await?)
+        .answer()
+}
+
+/// So an account keeps an admin, and a session is not enough to replace its own password.
+fn refuse_self(caller: &Caller, id: UserId) -> Result<(), ApiError> {
+    let remedy =
+        "Ask another admin to change your access. For your password, use POST /auth/password.";
+    match &caller.identity {
+        Identity::User(own, _) if own.user.id == id => Err(ApiError::WrongState(remedy.into())),
+        _ => Ok(()),
+    }
+}
+
+async fn valid_keys(api: &ApiState, user: &User) -> Result<Vec<String>, ApiError> {
+    let keys = api.engine.directory().keys(user.account).await?.into_iter();
+    let own = keys.filter(|key| key.user == Some(user.id) && key.revoked_at.is_none());
+    Ok(own
+        .map(|key| {
+            format!(
+                "This user created the API key {} ({}). Rotate or revoke it.",
+                key.id, key.name
+            )
+        })
+        .collect())
+}
+
+pub(crate) fn show_user(user: User) -> AccountUser {
+    AccountUser {
+        id: user.id.get(),
+        account_id: user.account.get(),
+        email: user.email,
+        name: user.name,
+        role: user.role.into(),
+        disabled: user.disabled,
+        operator: user.operator,
+        created_at: ApiTime(user.created_at),
+    }
+}

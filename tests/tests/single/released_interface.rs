@@ -183,6 +183,8 @@ fn breaking_changes(version: &str, file: &str, today: &Interface) -> Result<Vec<
     };
     changes.retain(|change| !INTENDED_CHANGES.contains(&change.as_str()));
     changes.retain(|change| !adds_only_new_words(change));
+    // The quick build has no linked phones, so only `./test parts` checks their metrics.
+    changes.retain(|change| cfg!(feature = "full") || !change.starts_with("zajil_web_"));
     let named = |change: &String| format!("{version}/{file}: {change}");
     Ok(changes.iter().map(named).collect())
 }
@@ -193,10 +195,6 @@ fn assert_none(changes: &[String]) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-#[cfg_attr(
-    not(feature = "full"),
-    ignore = "needs the metrics of linked phones: ./test parts"
-)]
 async fn clients_and_dashboards_of_released_versions_work() -> Result<()> {
     let mut changes = Vec::new();
     for (file, today) in interfaces(Program::UnderTest).await? {

@@ -102,7 +102,12 @@ def with_linked_files(items: list[dict[str, Any]]) -> list[dict[str, Any]]:
     files = sorted(file for file in linked if not is_document(file) and not is_picture(file))
     about = "# Source files\n\nThe book has a copy of each file to which a page links.\n"
     sources = chapter("Source files", Path("source/index.md"), about)
-    sources["sub_items"] = [{"Chapter": source_chapter(file)} for file in files]
+    # The sidebar nests and folds chapters by the length of their numbers, which it does not show.
+    sources["number"] = [1]
+    sources["sub_items"] = [
+        {"Chapter": source_chapter(file) | {"number": [1, index]}}
+        for index, file in enumerate(files, 1)
+    ]
 
     first_page = documents.pop(FIRST_PAGE)
     others = [{"Chapter": documents[file]} for file in sorted(documents)]

@@ -111,8 +111,8 @@ def with_linked_files(items: list[dict[str, Any]]) -> list[dict[str, Any]]:
 
     first_page = documents.pop(FIRST_PAGE)
     others = [{"Chapter": documents[file]} for file in sorted(documents)]
-    repository = [{"PartTitle": "Repository"}, *others, {"Chapter": sources}]
-    return [{"Chapter": first_page}, *items, *repository]
+    title = {"PartTitle": "Repository"}
+    return [{"Chapter": first_page}, *items, title, *others, {"Chapter": sources}]
 
 
 def main() -> None:

@@ -80,15 +80,15 @@ impl FirstRunReport {
              \x20 password  {}\n\
              \x20 API key   {}\n\
              \x20 instance  {} (a simulated WhatsApp)\n\n\
-             {console}Send a first message:\n\n{}\n\n\
-             See its status, in this folder:\n\n{} message list\n",
+             {console}Run commands in this folder, such as: {} message list\n\n\
+             Send a first message:\n\n{}\n",
             self.bootstrap.account.name,
             self.bootstrap.user.email,
             self.bootstrap.password,
             self.key(),
             self.bootstrap.instance.name,
-            self.curl(),
             program(),
+            self.curl(),
         )
     }
 

@@ -100,5 +100,5 @@ fn first_start_names_the_command_that_compiles_nothing() {
     Running::start(folder.path()).stop();
 
     let report = fs::read_to_string(folder.path().join("zajil-data/first-run.txt")).unwrap();
-    assert!(report.ends_with("\ncargo zajil message list\n"), "{report}");
+    assert!(report.contains(": cargo zajil message list\n"), "{report}");
 }

@@ -54,7 +54,7 @@ async fn update_account(
     let prices = body
         .prices
         .0
-        .map(|prices| prices.map(|it| it.check(&mut report)));
+        .map(|prices| prices.map(|prices| prices.check(&mut report)));
     report.into_warnings()?;
     let change = |settings: &mut CampaignSettings| {
         if rules != before {

@@ -72,7 +72,7 @@ async fn list_channel_templates(
         listed.extend(
             templates
                 .iter()
-                .map(|it| show_channel_template(instance, it)),
+                .map(|template| show_channel_template(instance, template)),
         );
     }
     envelope::data(listed).answer()

@@ -68,7 +68,7 @@ pub(crate) fn show_inbound(
         object
             .as_ref()?
             .pointer(path)
-            .filter(|it| it.is_object())
+            .filter(|part| part.is_object())
             .cloned()
     };
     let chat = message

@@ -167,6 +167,6 @@ async fn rotate_api_key(
 async fn quota_cap(api: &ApiState, caller: &Caller) -> Result<u64, ApiError> {
     let account = api.engine.directory().account(caller.account).await?;
     Ok(account
-        .and_then(|it| it.max_rate_limit)
+        .and_then(|account| account.max_rate_limit)
         .unwrap_or(MAX_RATE_LIMIT))
 }

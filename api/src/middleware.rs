@@ -142,7 +142,10 @@ fn without_spare_slashes(uri: &http::Uri) -> Option<http::Uri> {
     if path.len() == INTEGRATION.len() + 1 + route.len() {
         return None;
     }
-    let query = uri.query().map(|it| format!("?{it}")).unwrap_or_default();
+    let query = uri
+        .query()
+        .map(|query| format!("?{query}"))
+        .unwrap_or_default();
     format!("{INTEGRATION}/{route}{query}").parse().ok()
 }
 

@@ -56,11 +56,11 @@ pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Ove
     let (newest, _) = engine.batches().page(account, None, None, LISTED).await?;
     let batches =
         batches::counted(api, &engine.batches().under_way(account, LISTED).await?).await?;
-    let name = |it: &InstanceState| InstanceName::from(&*it.instance);
-    let is_simulated = |it: &InstanceState| it.instance.transport == TransportKind::SIMULATOR;
-    let troubled = states.iter().filter_map(|it| {
-        it.summary.trouble().map(|problem| TroubledInstance {
-            instance: name(it),
+    let name = |state: &InstanceState| InstanceName::from(&*state.instance);
+    let is_simulated = |state: &InstanceState| state.instance.transport == TransportKind::SIMULATOR;
+    let troubled = states.iter().filter_map(|state| {
+        state.summary.trouble().map(|problem| TroubledInstance {
+            instance: name(state),
             problem: problem.to_owned(),
         })
     });
@@ -71,10 +71,10 @@ pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Ove
         minutes: timeline
             .minutes
             .iter()
-            .map(|(at, it)| MinuteFigures {
+            .map(|(at, minute)| MinuteFigures {
                 at: ApiTime(*at),
-                sent: it.sent,
-                failed: it.failed,
+                sent: minute.sent,
+                failed: minute.failed,
             })
             .collect(),
         is_partial: timeline.is_partial,
@@ -82,11 +82,11 @@ pub(crate) async fn read_overview(api: &ApiState, caller: &Caller) -> Result<Ove
         troubled_count: troubled.clone().count(),
         troubled: troubled.take(LISTED).collect(),
         batches,
-        has_started_batch: newest.iter().any(|it| it.life.started_at.is_some()),
+        has_started_batch: newest.iter().any(|batch| batch.life.started_at.is_some()),
         has_real_instance: !states.iter().all(is_simulated),
         simulator: states
             .iter()
-            .find(|it| is_simulated(it) && it.summary.trouble().is_none())
+            .find(|state| is_simulated(state) && state.summary.trouble().is_none())
             .map(name),
     })
 }
@@ -98,7 +98,7 @@ impl AccountTotals {
         states: &[InstanceState],
     ) -> Result<Self, ApiError> {
         let ever = TotalsFilter {
-            instances: states.iter().map(|it| it.instance.id).collect(),
+            instances: states.iter().map(|state| state.instance.id).collect(),
             ..TotalsFilter::default()
         };
         let today = TotalsFilter {
@@ -118,8 +118,8 @@ impl AccountTotals {
             totals
                 .by_instance
                 .iter()
-                .find(|it| it.0 == id)
-                .map(|it| it.1)
+                .find(|entry| entry.0 == id)
+                .map(|entry| entry.1)
                 .unwrap_or_default()
         };
         (
@@ -132,7 +132,7 @@ impl AccountTotals {
 fn unsettled(counts: &StatusCounts) -> u64 {
     Status::ALL
         .into_iter()
-        .filter(|it| !it.is_settled())
-        .map(|it| counts[it as usize])
+        .filter(|status| !status.is_settled())
+        .map(|status| counts[status as usize])
         .sum()
 }

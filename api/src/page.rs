@@ -43,7 +43,7 @@ impl PageQuery {
     }
 
     /// Reads the query of a list whose cursors also have the key of the last entry, and returns that
-    /// key. Their number then only tells the position. A cursor of version 0.2 has no key.
+    /// key. Their number then only tells the position. A cursor without a key is valid, too.
     pub(crate) fn read_keyed<K>(
         form: &mut ObjectReader<'_, '_>,
         parse_key: impl Fn(&str) -> Option<K>,

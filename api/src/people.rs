@@ -120,7 +120,7 @@ impl Search<'_> {
         limit: usize,
     ) -> Result<Vec<PersonMessage>, ApiError> {
         let received = self.received(before, limit).await?.into_iter();
-        let mut messages: Vec<_> = received.map(|one| self.inbound(one)).collect();
+        let mut messages: Vec<_> = received.map(|record| self.inbound(record)).collect();
         for address in &self.addresses {
             let filter = ListFilter {
                 instances: self.ids.iter().copied().collect(),

@@ -106,7 +106,7 @@ where
             let forwarded = parts
                 .headers
                 .get("x-forwarded-proto")
-                .and_then(|it| it.to_str().ok());
+                .and_then(|value| value.to_str().ok());
             let scheme = if forwarded == Some("https") {
                 "https"
             } else {

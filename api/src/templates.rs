@@ -86,7 +86,7 @@ async fn list_templates(
         .directory()
         .templates(caller.account, query.request())
         .await?;
-    page::answer_stored(&url, query, page, |it| Some(show_template(&it)))
+    page::answer_stored(&url, query, page, |template| Some(show_template(&template)))
 }
 
 async fn get_template(

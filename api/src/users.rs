@@ -100,7 +100,8 @@ async fn update_user(
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.read(read_strictly::<UserChange>)?;
     report.into_warnings()?;
-    let loses_rights = body.disabled == Some(true) || body.role.is_some_and(|it| it != Role::Admin);
+    let loses_rights =
+        body.disabled == Some(true) || body.role.is_some_and(|role| role != Role::Admin);
     if loses_rights || body.password.is_some() {
         refuse_self(&caller, id)?;
     }
@@ -112,10 +113,10 @@ async fn update_user(
     };
     let change = directory::UserChange {
         operator,
-        name: body.name.as_ref().map(|it| it.0.as_str()),
+        name: body.name.as_ref().map(|name| name.0.as_str()),
         role: body.role,
         disabled: body.disabled,
-        password: body.password.as_ref().map(|it| it.0.as_str()),
+        password: body.password.as_ref().map(|password| password.0.as_str()),
     };
     let user = api
         .engine

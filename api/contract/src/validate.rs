@@ -157,7 +157,7 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         for name in UNSUPPORTED_FIELDS {
             if self
                 .take(name)
-                .is_some_and(|it| it != JsonValue::List(Vec::new()))
+                .is_some_and(|value| value != JsonValue::List(Vec::new()))
             {
                 self.error(name, "is not supported yet.");
             }
@@ -173,7 +173,10 @@ impl<'r, 'a> ObjectReader<'r, 'a> {
         if self.members.is_empty() {
             return;
         }
-        let times: Vec<_> = self.members.extract_if(.., |one| is_other(one)).collect();
+        let times: Vec<_> = self
+            .members
+            .extract_if(.., |member| is_other(member))
+            .collect();
         for (other, _) in times {
             self.error(
                 &other,

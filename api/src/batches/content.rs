@@ -22,8 +22,8 @@ pub(super) async fn get_batch_content(
         .map(|chosen| &chosen.template);
     envelope::data(BatchContent {
         content: record.text.content.clone(),
-        template: template.map(|it| it.name.clone()),
-        components: template.and_then(|it| serde_json::from_str(&it.components).ok()),
+        template: template.map(|template| template.name.clone()),
+        components: template.and_then(|template| serde_json::from_str(&template.components).ok()),
     })
     .answer()
 }

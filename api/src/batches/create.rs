@@ -165,7 +165,10 @@ async fn find_template(
 ) -> Result<Option<BatchText>, ApiError> {
     let Some(id) = id else { return Ok(None) };
     let template = api.engine.directory().template(caller.account, id).await?;
-    match template.as_ref().map(|it| Template::strict(&it.content)) {
+    match template
+        .as_ref()
+        .map(|template| Template::strict(&template.content))
+    {
         Some(Ok(_)) => {}
         Some(Err(error)) => {
             let error = format!("names a template that is not valid: {error}.");

@@ -243,7 +243,10 @@ fn report(
     };
     for record in records {
         let (message, state, results) = (record.message(), &record.state, record.state.results);
-        let code = state.failure.map(|it| it.code).filter(|code| *code != 0);
+        let code = state
+            .failure
+            .map(|failure| failure.code)
+            .filter(|code| *code != 0);
         let (row, line) = message
             .list_position
             .map_or((None, None), |ListPosition(row, line)| (Some(row), line));
@@ -278,7 +281,7 @@ fn report(
             if results.opted_out { "true" } else { "" }.to_owned(),
             results
                 .charge
-                .map_or("", |it| it.category.label())
+                .map_or("", |charge| charge.category.label())
                 .to_owned(),
             results
                 .charge

@@ -91,7 +91,7 @@ pub(super) async fn preview_batch(
 fn charges(preview: &BatchPreview) -> Vec<(Charge, u64)> {
     let template = preview.record().text.channel_template.as_ref();
     let category = template
-        .and_then(|it| PriceCategory::parse(it.template.category.label()))
+        .and_then(|chosen| PriceCategory::parse(chosen.template.category.label()))
         .unwrap_or_default();
     preview
         .countries

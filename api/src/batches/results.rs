@@ -27,30 +27,30 @@ pub(super) async fn estimate_cost(
         .campaign_settings(account)
         .await
         .ok()
-        .and_then(|it| it.prices);
+        .and_then(|settings| settings.prices);
     let price = |charge: &Charge| prices.as_ref()?.of(*charge);
     charges.sort_unstable_by_key(|(charge, count)| (Reverse(*count), *charge));
     let total: Amount = charges
         .iter()
-        .filter_map(|(it, count)| Some(price(it)?.times(*count)))
+        .filter_map(|(charge, count)| Some(price(charge)?.times(*count)))
         .sum();
     let item = |(charge, count): &(Charge, u64)| CostItem {
         category: charge.category.into(),
         country: charge.country().map(str::to_owned),
         count: *count,
-        price: price(charge).map(|it| it.to_string()),
-        estimate: price(charge).map(|it| it.times(*count).to_string()),
+        price: price(charge).map(|price| price.to_string()),
+        estimate: price(charge).map(|price| price.times(*count).to_string()),
     };
     let items: Vec<_> = charges.iter().map(item).collect();
     Cost {
-        billable: items.iter().map(|it| it.count).sum(),
+        billable: items.iter().map(|item| item.count).sum(),
         unpriced: items
             .iter()
-            .filter(|it| it.price.is_none())
-            .map(|it| it.count)
+            .filter(|item| item.price.is_none())
+            .map(|item| item.count)
             .sum(),
         estimate: prices.as_ref().map(|_| total.to_string()),
-        currency: prices.map(|it| it.currency),
+        currency: prices.map(|prices| prices.currency),
         items,
     }
 }
@@ -78,7 +78,7 @@ impl ButtonLabels {
             .into_iter()
             .map(|(button, count)| ButtonTaps { button, count })
             .collect();
-        taps.sort_by_key(|it| Reverse(it.count));
+        taps.sort_by_key(|taps| Reverse(taps.count));
         taps
     }
 

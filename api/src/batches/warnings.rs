@@ -50,8 +50,9 @@ pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<String> {
 }
 
 pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<String> {
-    let is_lost =
-        |it: &Charge| it.category == PriceCategory::Marketing && it.country() == Some("US");
+    let is_lost = |charge: &Charge| {
+        charge.category == PriceCategory::Marketing && charge.country() == Some("US")
+    };
     let (_, rows) = charges.iter().find(|(charge, _)| is_lost(charge))?;
     Some(format!(
         "Meta delivers no marketing templates to the United States. Rows that go there: {rows}."
@@ -66,7 +67,7 @@ pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Option<String>
     let batches = api.engine.batches();
     let page = batches.messages(record.account, record.id, None, None, SAMPLED_PEOPLE);
     let messages = page.await.ok()?.messages.into_iter();
-    let people = messages.map(|it| (it.chunk.instance, it.message().recipient.clone()));
+    let people = messages.map(|record| (record.chunk.instance, record.message().recipient.clone()));
     let people: Vec<_> = people.collect();
     closed_windows(api, record, &people, view.progress.accepted).await
 }
@@ -106,7 +107,10 @@ pub(super) async fn closed_windows(
 
 /// Returns the length of the window, if the rows of this instance need an open one.
 fn window(api: &ApiState, record: &BatchRecord, instance: InstanceId) -> Option<Duration> {
-    let sender = record.senders.iter().find(|it| it.instance == instance)?;
+    let sender = record
+        .senders
+        .iter()
+        .find(|sender| sender.instance == instance)?;
     let channel = api.engine.channels().get(sender.transport)?;
     let window = channel
         .capabilities(&TransportSettings::default())

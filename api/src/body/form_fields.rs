@@ -85,7 +85,7 @@ impl Form {
             // Without its plus sign, a phone number could be that of a stranger in another country.
             if text.starts_with('+')
                 && !value.contains('+')
-                && parts(&name).any(|it| PHONES.contains(&it))
+                && parts(&name).any(|part| PHONES.contains(&part))
             {
                 return Err(ApiError::field(
                     &name,
@@ -168,7 +168,7 @@ impl Field {
 }
 
 fn parts(name: &str) -> impl Iterator<Item = &str> {
-    let nested = name.strip_suffix(']').and_then(|it| it.split_once('['));
+    let nested = name.strip_suffix(']').and_then(|name| name.split_once('['));
     let (first, rest) = nested.map_or((name, None), |(first, rest)| (first, Some(rest)));
     std::iter::once(first).chain(rest.into_iter().flat_map(|rest| rest.split("][")))
 }

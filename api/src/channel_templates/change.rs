@@ -68,7 +68,7 @@ pub(super) async fn current(
         .await?;
     let mut named = all
         .iter()
-        .filter(|it| language.is_none_or(|code| *it.language == *code));
+        .filter(|template| language.is_none_or(|code| *template.language == *code));
     match (named.next(), named.next()) {
         (Some(template), None) => Ok(template.clone()),
         _ if all.is_empty() => Err(ApiError::field("name", UNKNOWN_TEMPLATE)),

@@ -66,6 +66,9 @@ pub(super) fn unknown_language(all: &[ChannelTemplate]) -> String {
 }
 
 fn languages(templates: &[ChannelTemplate]) -> String {
-    let all: Vec<&str> = templates.iter().map(|it| &*it.language).collect();
+    let all: Vec<&str> = templates
+        .iter()
+        .map(|template| &*template.language)
+        .collect();
     all.join(", ")
 }

@@ -1,4 +1,4 @@
-//! Channel template (a message template that WhatsApp approved) of a batch or bulk request.
+//! Finds and checks the channel template that all messages of a batch or bulk request share.
 
 use std::sync::Arc;
 
@@ -79,7 +79,7 @@ pub(crate) async fn find(
         channel_template: Some(Box::new(ChosenTemplate {
             template,
             parameters,
-            components: chosen.components.map(|it| it.0),
+            components: chosen.components.map(|components| components.0),
             replaces_line_breaks: chosen.replace_line_breaks.unwrap_or(false),
         })),
         ..BatchText::default()
@@ -99,7 +99,7 @@ fn check_components(
         if !slots
             .missing_parts(&components.0)
             .iter()
-            .any(|it| it == HEADER)
+            .any(|part| part == HEADER)
         {
             report.add_error(&path, "must have no header beside media.");
         }

@@ -45,7 +45,7 @@ pub(super) async fn create_channel_template(
             .channel_templates()
             .current(&instance, &draft.name)
             .await?;
-        if others.iter().any(|it| it.language == draft.language) {
+        if others.iter().any(|other| other.language == draft.language) {
             let error = "is taken in this language: edit that template, or choose another name.";
             return Err(ApiError::field("name", error));
         }

@@ -173,10 +173,10 @@ pub(super) mod tests {
 
     fn states(shown: &Value) -> Vec<(u64, String)> {
         let nodes = shown["nodes"].as_array().unwrap();
-        let state = |it: &Value| it["state"].as_str().unwrap().to_owned();
+        let state = |node: &Value| node["state"].as_str().unwrap().to_owned();
         nodes
             .iter()
-            .map(|it| (it["node"].as_u64().unwrap(), state(it)))
+            .map(|node| (node["node"].as_u64().unwrap(), state(node)))
             .collect()
     }
 

@@ -99,7 +99,7 @@ fn contact(row: &NewRow, default_group: Option<i64>) -> Result<NewContact, RowEr
         phone: row.recipient.phone().ok_or_else(no_phone)?,
         name: NAME_COLUMNS
             .into_iter()
-            .find_map(|it| cell(it).transpose())
+            .find_map(|column| cell(column).transpose())
             .transpose()?,
         label: cell("label")?,
         group_id: group.or(default_group),

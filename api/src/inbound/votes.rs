@@ -26,7 +26,9 @@ pub(super) async fn get_message_votes(
     let votes = inbound::votes(api.engine.rows(), caller.account, record.id()).await?;
     let counted = |name: &String| {
         let chosen = votes.iter().flat_map(|vote| &vote.options);
-        let count = chosen.filter(|one| one.as_ref() == name.as_str()).count();
+        let count = chosen
+            .filter(|option| option.as_ref() == name.as_str())
+            .count();
         OptionVotes {
             name: name.clone(),
             count,

@@ -48,7 +48,9 @@ pub(super) fn check_new_instance(
     let secrets = read_secrets(body.secrets, factory, report).unwrap_or_default();
     check_with_channel(factory, &settings, &secrets, report);
     let base = factory.default_pace();
-    let pace = body.pacing.map(|it| it.applied_to(&base, PACING, report));
+    let pace = body
+        .pacing
+        .map(|pacing| pacing.applied_to(&base, PACING, report));
     if report.has("instance_name") {
         return None;
     }
@@ -80,7 +82,7 @@ pub(super) fn check_instance_change(
         settings: read_settings(body.transport_settings, factory, report),
         pace: body
             .pacing
-            .map(|it| it.applied_to(&instance.pace, PACING, report)),
+            .map(|pacing| pacing.applied_to(&instance.pace, PACING, report)),
         queue: body.queue_while_disconnected,
     };
     if patch.settings.is_some() || secrets.is_some() {

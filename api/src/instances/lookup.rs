@@ -125,7 +125,7 @@ impl InstanceNames {
         Self(
             instances
                 .iter()
-                .map(|one| (one.id, one.name.clone()))
+                .map(|instance| (instance.id, instance.name.clone()))
                 .collect(),
         )
     }

@@ -79,7 +79,11 @@ pub(super) fn show_instance_detail(
     missing: Vec<String>,
 ) -> InstanceDetail {
     let [high, normal, bulk] = view.depth;
-    let error = |hold: &Hold| view.errors.iter().find(|it| it.code == hold.failure.code);
+    let error = |hold: &Hold| {
+        view.errors
+            .iter()
+            .find(|error| error.code == hold.failure.code)
+    };
     let advice = |failure| api.engine.channels().advice(instance.transport, failure);
     let shown = |hold| HoldShown::from(hold).explained(error(hold));
     let waiting = view.waiting.as_ref();

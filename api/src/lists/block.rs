@@ -45,7 +45,9 @@ mod tests {
             }),
         };
         let mut block = RowBlock::default();
-        let mut blocks: Vec<_> = (0..rows).filter_map(|it| block.push(row(it))).collect();
+        let mut blocks: Vec<_> = (0..rows)
+            .filter_map(|number| block.push(row(number)))
+            .collect();
         blocks.extend(block.finish());
         blocks.iter().map(Vec::len).collect()
     }

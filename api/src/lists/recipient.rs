@@ -32,7 +32,7 @@ pub(super) fn read(
         let mut readings = codes.iter().filter(is_certain).filter_map(joined);
         let agreed = readings
             .next()
-            .filter(|one| readings.all(|other| other == *one));
+            .filter(|first| readings.all(|other| other == *first));
         return agreed.ok_or_else(|| {
             format!(
                 "does not fit the calling code in the column `{}`: write the code like 971, or the \
@@ -43,7 +43,7 @@ pub(super) fn read(
     }
     let alone = alone();
     let contradicts =
-        |code: &&CodeCell<'_>| joined(code).is_some_and(|it| Ok(&it) != alone.as_ref());
+        |code: &&CodeCell<'_>| joined(code).is_some_and(|address| Ok(&address) != alone.as_ref());
     codes.iter().find(contradicts).map_or(alone, |code| {
         Err(format!(
             "may have its calling code in the column `{}`: if so, call that column `Country Code`, \

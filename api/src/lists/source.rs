@@ -80,7 +80,9 @@ impl<'a> ListSource<'a> {
 
     /// Returns the number of hidden rows that were left out.
     pub(crate) fn hidden(&self) -> u64 {
-        self.summary.as_ref().map_or(0, |it| it.hidden.left_out())
+        self.summary
+            .as_ref()
+            .map_or(0, |summary| summary.hidden.left_out())
     }
 
     pub(crate) fn warnings(&self) -> Vec<String> {

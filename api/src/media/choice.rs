@@ -1,4 +1,4 @@
-//! Request fields that select the file of a message: the id of a stored file, or a link.
+//! Finds the file that a request selects: by the id of a stored file, or by a link.
 
 use zajil_contract::media::MediaChoice;
 use zajil_contract::validate::ValidationReport;

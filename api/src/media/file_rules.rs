@@ -45,7 +45,11 @@ impl<'a> FileRules<'a> {
     /// Returns the response to a file that [`Self::check`] refused. `field` is the path of the
     /// field that names the file.
     pub(super) fn refusal(&self, field: &str, unfit: Unfit) -> ApiError {
-        let names: Vec<String> = self.0.iter().map(|it| it.kind().to_string()).collect();
+        let names: Vec<String> = self
+            .0
+            .iter()
+            .map(|channel| channel.kind().to_string())
+            .collect();
         let unfit = match unfit {
             Unfit::Fields(errors) => {
                 let errors = errors.into_iter();

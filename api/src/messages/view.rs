@@ -101,7 +101,10 @@ pub(crate) fn show_message_detail(
         Some(instance) => api.engine.channels().advice(instance.transport, failure),
         None => Advice::of(failure.reason),
     };
-    let (detail, trace_id) = particulars.error.map(|it| (it.text, it.trace_id)).unzip();
+    let (detail, trace_id) = particulars
+        .error
+        .map(|error| (error.text, error.trace_id))
+        .unzip();
     let error = message_failure(state).map(|error| MessageFailure {
         detail,
         trace_id: trace_id.flatten(),
@@ -133,7 +136,7 @@ pub(crate) fn show_message_detail(
         created_at: ApiTime(record.chunk.created_at),
         waiting_for: waiting.map(|waiting| waiting.reason.into()),
         waiting_detail: waiting
-            .filter(|it| it.detail.is_some())
+            .filter(|waiting| waiting.detail.is_some())
             .map(waits::sentence)
             .map(str::to_owned),
         waiting_remedy: waiting

@@ -31,7 +31,7 @@ pub(super) fn add(document: &mut Value) {
         collect_fields(&data, document, &mut fields);
         let kinds = EventKind::ALL
             .into_iter()
-            .filter(|it| group(*it).0 == name)
+            .filter(|kind| group(*kind).0 == name)
             .map(EventKind::label);
         let about = &data["description"];
         document["components"]["schemas"][name] = json!({

@@ -66,7 +66,7 @@ pub(super) async fn list_instance_states(
         let read = states(&api, caller.account, &read).await?;
         found.extend(
             read.into_iter()
-                .filter(|it| !attention || it.summary.trouble().is_some()),
+                .filter(|state| !attention || state.summary.trouble().is_some()),
         );
         if after.is_none() || found.len() > limit {
             break;
@@ -75,12 +75,12 @@ pub(super) async fn list_instance_states(
     let next_cursor = (found.len() > limit).then(|| found[limit - 1].instance.id.to_string());
     found.truncate(limit);
     let totals = AccountTotals::read(&api, caller.account, &found).await?;
-    let counted = |it: InstanceState| {
-        let (today, waiting) = totals.of(it.instance.id);
+    let counted = |state: InstanceState| {
+        let (today, waiting) = totals.of(state.instance.id);
         CountedInstance {
-            instance: it.summary,
-            transport: it.instance.transport.to_string(),
-            quality: it.quality,
+            instance: state.summary,
+            transport: state.instance.transport.to_string(),
+            quality: state.quality,
             today: counts(&today),
             waiting,
         }
@@ -102,7 +102,7 @@ pub(super) async fn states(
     for step in instances.chunks(STEP) {
         let statuses = join_all(
             step.iter()
-                .map(|it| api.engine.instances().session_status(it)),
+                .map(|instance| api.engine.instances().session_status(instance)),
         )
         .await;
         for (instance, status) in step.iter().zip(statuses) {

@@ -160,7 +160,7 @@ impl Export {
         let files = files_of(&self.api, self.account, &self.url, &records).await?;
         let (names, next) = (
             InstanceNames::of(&self.instances),
-            records.last().map(|it| it.id),
+            records.last().map(|record| record.id),
         );
         let shown = |(record, file)| json!(show_inbound(record, &names, file));
         Ok((records.into_iter().zip(files).map(shown).collect(), next))
@@ -168,7 +168,7 @@ impl Export {
 
     async fn outbound(&self, to: &Address, before: Option<MessageId>) -> Result<Step, ApiError> {
         let filter = ListFilter {
-            instances: self.instances.iter().map(|it| it.id).collect(),
+            instances: self.instances.iter().map(|instance| instance.id).collect(),
             recipient: Some(to.clone()),
             ..ListFilter::default()
         };
@@ -188,7 +188,7 @@ impl Export {
             let instance = self
                 .instances
                 .iter()
-                .find(|it| it.id == record.chunk.instance)
+                .find(|instance| instance.id == record.chunk.instance)
                 .ok_or(ApiError::Internal)?;
             let particulars = self
                 .api

@@ -36,7 +36,8 @@ pub(super) async fn without_erased(
         return Ok(body);
     }
     let mut response: Value = serde_json::from_slice(&body).map_err(|_| ApiError::Internal)?;
-    let is_erased = |text: &str| Address::parse(text).is_ok_and(|it| set.is_erased(&it, stored_at));
+    let is_erased =
+        |text: &str| Address::parse(text).is_ok_and(|person| set.is_erased(&person, stored_at));
     let before = response.clone();
     empty_texts(&mut response, false, &is_erased);
     Ok(if response == before {

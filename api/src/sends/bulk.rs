@@ -120,7 +120,9 @@ pub(super) async fn send_bulk(
         .suppressions(caller.account)
         .await?;
     let rules = instance.as_deref();
-    let rules = rules.map(|it| ChannelRules::of(&api, it)).transpose()?;
+    let rules = rules
+        .map(|instance| ChannelRules::of(&api, instance))
+        .transpose()?;
     let mut messages = Vec::with_capacity(bulk.items.len());
     for item in &mut bulk.items {
         let message = validate_item(

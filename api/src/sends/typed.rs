@@ -1,4 +1,4 @@
-//! Shared handler code of the routes that send one message .
+//! Shared handler code of the routes that send one message.
 
 use axum::extract::Request;
 use zajil_contract::sends::SentShort;

@@ -70,8 +70,8 @@ pub struct Decimal(pub Amount);
 
 impl PricesFields {
     pub fn check(self, report: &mut ValidationReport) -> results::Prices {
-        let is_code =
-            self.currency.len() == 3 && self.currency.bytes().all(|it| it.is_ascii_alphabetic());
+        let is_code = self.currency.len() == 3
+            && self.currency.bytes().all(|byte| byte.is_ascii_alphabetic());
         report.check(
             "prices.currency",
             is_code

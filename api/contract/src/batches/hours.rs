@@ -96,7 +96,7 @@ impl SendingHoursFields {
             .as_deref()
             .map(|name| name.eq_ignore_ascii_case(RECIPIENT));
         let by_recipient = by_recipient
-            .or(base.map(|it| it.by_recipient))
+            .or(base.map(|base| base.by_recipient))
             .unwrap_or(true);
         let mut zone = |path, name: Option<String>| {
             report.check(path, Zone::named(&name?).ok_or(Zone::EXPECTED.into()))
@@ -110,7 +110,7 @@ impl SendingHoursFields {
         let windows = self.windows.0.map(|all| {
             all.iter()
                 .zip(0..)
-                .map(|(it, at)| it.check(at, report))
+                .map(|(window, at)| window.check(at, report))
                 .collect()
         });
         let windows = windows
@@ -119,7 +119,9 @@ impl SendingHoursFields {
         let dates = self.except_dates.map(|dates| dates.0);
         hours::SendingHours {
             by_recipient,
-            zone: zone.or(base.map(|it| it.zone)).unwrap_or_else(Zone::utc),
+            zone: zone
+                .or(base.map(|base| base.zone))
+                .unwrap_or_else(Zone::utc),
             windows: report
                 .check("sending_hours.windows", windows)
                 .unwrap_or_default(),
@@ -134,7 +136,7 @@ impl SendingWindowFields {
     pub fn check(&self, index: usize, report: &mut ValidationReport) -> Window {
         let (from, to) = (self.from.0, self.to.0);
         let [from_path, to_path] =
-            ["from", "to"].map(|it| format!("sending_hours.windows.{index}.{it}"));
+            ["from", "to"].map(|name| format!("sending_hours.windows.{index}.{name}"));
         if from == MINUTES_PER_DAY {
             report.add_error(from_path, "must be before 24:00.");
         } else if from == to && !report.has(&from_path) && !report.has(&to_path) {
@@ -156,14 +158,14 @@ impl FromValue for Dates {
         let date = |item| {
             Date::strptime("%Y-%m-%d", field::any_text(item).ok()?)
                 .ok()
-                .filter(|it| it.year() >= 2000)
+                .filter(|date| date.year() >= 2000)
         };
         let dates: Option<BTreeSet<_>> = field::list(value)?.into_iter().map(date).collect();
         let wrong =
             || format!("must have at most {MAX_CLOSED_DATES} dates, written like 2027-03-10.");
         Ok(Self(
             dates
-                .filter(|it| it.len() <= MAX_CLOSED_DATES)
+                .filter(|dates| dates.len() <= MAX_CLOSED_DATES)
                 .ok_or_else(wrong)?,
         ))
     }

@@ -48,12 +48,13 @@ pub struct RuleFields {
 impl RuleFields {
     pub fn applied_to(self, mut rules: BatchRules, report: &mut ValidationReport) -> BatchRules {
         if let Some(hours) = self.sending_hours.0 {
-            rules.hours = hours.map(|it| Arc::new(it.applied_to(rules.hours.as_deref(), report)));
+            rules.hours =
+                hours.map(|hours| Arc::new(hours.applied_to(rules.hours.as_deref(), report)));
         }
         if let Some(rate) = self.rate.0 {
-            let valid = |it| {
-                Some(BatchRate::from(it))
-                    .filter(|it| it.is_valid())
+            let valid = |fields| {
+                Some(BatchRate::from(fields))
+                    .filter(|fields| fields.is_valid())
                     .ok_or(BatchRate::EXPECTED.into())
             };
             rules.rate = rate.and_then(|rate| report.check("rate.count", valid(rate)));

@@ -128,7 +128,9 @@ impl FromValue for TemplateCategory {
     /// Meta's own examples have capitals.
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
         let word = field::any_text(value)?.to_ascii_lowercase();
-        let found = Self::ALL.into_iter().find(|it| it.label() == word);
+        let found = Self::ALL
+            .into_iter()
+            .find(|category| category.label() == word);
         found.ok_or_else(|| "must be marketing, utility or authentication.".into())
     }
 }

@@ -123,7 +123,7 @@ pub(crate) fn number(
             JsonValue::Whole(number) => number as f64,
             JsonValue::Float(number) => number,
             JsonValue::Text(text) => {
-                let number = text.parse().ok().filter(|it: &f64| it.is_finite());
+                let number = text.parse().ok().filter(|number: &f64| number.is_finite());
                 number.ok_or("must be a number.")?
             }
             _ => return Err("must be a number.".into()),
@@ -250,7 +250,7 @@ pub(crate) fn pairs(value: JsonValue<'_>) -> Result<Vec<(String, String)>, Field
     let members = match value {
         JsonValue::Object(members) => members,
         JsonValue::List(items) => (1_u32..)
-            .map(|it| it.to_string().into())
+            .map(|number| number.to_string().into())
             .zip(items)
             .collect(),
         _ => return Err("must be an object of strings.".into()),

@@ -128,7 +128,7 @@ fn read_recipient(
         Some(other) => {
             let digits = field::number_text(other);
             (
-                digits.and_then(|it| field::read_address(&it, country)),
+                digits.and_then(|digits| field::read_address(&digits, country)),
                 None,
             )
         }

@@ -54,7 +54,7 @@ impl RuleFields {
         if let Some(rate) = self.rate.0 {
             let valid = |fields| {
                 Some(BatchRate::from(fields))
-                    .filter(|fields| fields.is_valid())
+                    .filter(|rate| rate.is_valid())
                     .ok_or(BatchRate::EXPECTED.into())
             };
             rules.rate = rate.and_then(|rate| report.check("rate.count", valid(rate)));

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use zajil_model::batch::auto_pause::AutoPause;
 
+use crate::route::Fields;
 use crate::validate::typed::{FromObject, FromValue};
 use crate::validate::{ObjectReader, field};
 
@@ -32,6 +33,11 @@ pub struct AutoPauseRules {
 }
 
 impl AutoPauseRules {
+    /// Returns the object for a client to fill.
+    pub fn fields() -> Fields<Self> {
+        Fields::new()
+    }
+
     /// Returns `None` if no rule is set.
     pub fn of(rules: &AutoPause) -> Option<Self> {
         (*rules != AutoPause::default()).then_some(Self {
@@ -40,6 +46,24 @@ impl AutoPauseRules {
             opt_out_percent: rules.opt_out_percent,
             on_restriction: rules.on_restriction,
         })
+    }
+}
+
+impl Fields<AutoPauseRules> {
+    pub fn failed_percent(self, value: impl Serialize) -> Self {
+        self.with("failed_percent", value)
+    }
+
+    pub fn limited_percent(self, value: impl Serialize) -> Self {
+        self.with("limited_percent", value)
+    }
+
+    pub fn opt_out_percent(self, value: impl Serialize) -> Self {
+        self.with("opt_out_percent", value)
+    }
+
+    pub fn on_restriction(self, value: impl Serialize) -> Self {
+        self.with("on_restriction", value)
     }
 }
 

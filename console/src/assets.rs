@@ -70,18 +70,21 @@ pub(crate) fn folder() -> &'static str {
 
 /// During an upgrade, a page may name the folder of another node. It gets this node's file, which
 /// must then not be kept.
-pub(crate) fn response(v: &Visit) -> Option<Outcome> {
-    let (_, name) = v.path().strip_prefix("/console/assets/")?.split_once('/')?;
+pub(crate) fn response(visit: &Visit) -> Option<Outcome> {
+    let (_, name) = visit
+        .path()
+        .strip_prefix("/console/assets/")?
+        .split_once('/')?;
     let index = FILES.iter().position(|file| file.0 == name)?;
     let (_, kind, content) = FILES[index];
     let mut response = Response::builder()
         .header("content-type", kind)
         .header("vary", "accept-encoding");
-    if v.path().starts_with(folder()) {
+    if visit.path().starts_with(folder()) {
         response = response.header("cache-control", "public, max-age=31536000, immutable");
     }
     let response = match &COMPRESSED[index] {
-        Some(bytes) if v.header("accept-encoding").contains("gzip") => response
+        Some(bytes) if visit.header("accept-encoding").contains("gzip") => response
             .header("content-encoding", "gzip")
             .body(bytes.clone().into()),
         _ => response.body(content.into()),

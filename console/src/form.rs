@@ -3,6 +3,7 @@
 //! A body is URL-encoded. To upload, a script appends a line break and the bytes of the file. So the
 //! file flows on to the API, within its limits, and the console never holds it.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::body::Body;
@@ -11,6 +12,7 @@ use http::StatusCode;
 use parking_lot::Mutex;
 use serde_json::Value;
 use url::form_urlencoded;
+use zajil_contract::words::ErrorCode;
 
 use crate::failure::Failure;
 
@@ -22,6 +24,7 @@ const FIELDS_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(crate) struct Form {
     fields: Vec<(String, String)>,
+    /// Handlers share the form, and one of them takes the file out.
     file: Mutex<Option<Body>>,
 }
 
@@ -72,16 +75,10 @@ impl Form {
         })
     }
 
-    /// A JSON object with those of the fields that are filled in.
-    pub(crate) fn object(&self, names: &[&str]) -> Value {
-        self.filled(names).collect()
-    }
-
-    /// The same as a query.
-    pub(crate) fn query(&self, names: &[&str]) -> String {
-        form_urlencoded::Serializer::new(String::new())
-            .extend_pairs(self.filled(names))
-            .finish()
+    /// Those of the fields that are filled in, with their values.
+    pub(crate) fn filled<'a>(&'a self, names: &'a [&str]) -> BTreeMap<&'a str, &'a str> {
+        let with_value = |name: &&'a str| Some((*name, self.optional(name)?));
+        names.iter().filter_map(with_value).collect()
     }
 
     /// The query of another page of the same list.
@@ -109,12 +106,6 @@ impl Form {
         }
     }
 
-    fn filled<'a>(&'a self, names: &'a [&str]) -> impl Iterator<Item = (&'a str, &'a str)> {
-        names
-            .iter()
-            .filter_map(|name| Some((*name, self.optional(name)?)))
-    }
-
     async fn read_fields(body: Body) -> Result<Self, Failure> {
         let (mut pieces, mut encoded) = (body.into_data_stream(), Vec::new());
         while let Some(piece) = pieces.next().await {
@@ -122,7 +113,10 @@ impl Form {
             let end = piece.iter().position(|byte| *byte == b'\n');
             encoded.extend_from_slice(&piece[..end.unwrap_or(piece.len())]);
             if encoded.len() > MAX_FIELD_BYTES {
-                return Err(Failure::new(StatusCode::PAYLOAD_TOO_LARGE, "too_large"));
+                return Err(Failure::new(
+                    StatusCode::PAYLOAD_TOO_LARGE,
+                    ErrorCode::TooLarge,
+                ));
             }
             if let Some(end) = end {
                 let file =
@@ -135,13 +129,6 @@ impl Form {
         }
         Ok(Self::parse(&encoded))
     }
-}
-
-/// Encodes a segment of a path, or a value of a query.
-pub(crate) fn encoded(text: &str) -> String {
-    form_urlencoded::byte_serialize(text.as_bytes())
-        .collect::<String>()
-        .replace('+', "%20")
 }
 
 /// Replaces Arabic and Persian digits, and the Arabic decimal point.
@@ -160,7 +147,7 @@ pub(crate) fn random_text() -> String {
 }
 
 fn incomplete() -> Failure {
-    Failure::new(StatusCode::REQUEST_TIMEOUT, "request_timeout")
+    Failure::new(StatusCode::REQUEST_TIMEOUT, ErrorCode::RequestTimeout)
 }
 
 #[cfg(test)]

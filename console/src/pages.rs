@@ -1,4 +1,4 @@
-//! Handlers of the pages and their forms, each with the fields that it reads from the API.
+//! Handlers of the pages and their forms.
 //!
 //! The console calls a batch a *campaign*, and an instance a *number*.
 

@@ -4,13 +4,15 @@
 
 use futures_util::future::BoxFuture;
 use http::Method;
+use percent_encoding::percent_decode_str;
+use zajil_contract::words::Role;
 
 use crate::failure::Outcome;
 use crate::pages::{
     audit, campaigns, cluster, composer, contacts, keys, messages, numbers, opt_outs, overview,
     people, rules, search, session, templates, users, webhooks,
 };
-use crate::visit::{Role, Visit};
+use crate::visit::Visit;
 
 #[derive(Debug)]
 pub(crate) struct Route {
@@ -35,7 +37,7 @@ macro_rules! routes {
             method: stringify!($method),
             path: concat!("/console", $path),
             role: $role,
-            handler: |v| Box::pin($handler(v)),
+            handler: |visit| Box::pin($handler(visit)),
         }),*]
     };
 }
@@ -56,16 +58,16 @@ const ROUTES: &[Route] = routes! {
     SENDER POST "/campaigns/check" campaigns::recipients::check;
     SENDER POST "/campaigns/sample" campaigns::create::sample;
     VIEWER GET  "/campaigns/{id}" campaigns::detail::show;
-    VIEWER GET  "/campaigns/{id}/report.csv" campaigns::download;
-    VIEWER GET  "/campaigns/{id}/refused.csv" campaigns::download;
+    VIEWER GET  "/campaigns/{id}/report.csv" campaigns::report;
+    VIEWER GET  "/campaigns/{id}/refused.csv" campaigns::refused_rows;
     SENDER POST "/campaigns/{id}/change" campaigns::change;
     SENDER POST "/campaigns/{id}/test" campaigns::test;
     SENDER POST "/campaigns/{id}/start" campaigns::start;
     SENDER POST "/campaigns/{id}/unschedule" campaigns::unschedule;
-    SENDER POST "/campaigns/{id}/pause" campaigns::command;
-    SENDER POST "/campaigns/{id}/resume" campaigns::command;
-    SENDER POST "/campaigns/{id}/cancel" campaigns::command;
-    SENDER POST "/campaigns/{id}/retry" campaigns::command;
+    SENDER POST "/campaigns/{id}/pause" campaigns::pause;
+    SENDER POST "/campaigns/{id}/resume" campaigns::resume;
+    SENDER POST "/campaigns/{id}/cancel" campaigns::cancel;
+    SENDER POST "/campaigns/{id}/retry" campaigns::retry;
 
     VIEWER GET  "/messages" messages::sent;
     VIEWER GET  "/messages/received" messages::received;
@@ -87,21 +89,21 @@ const ROUTES: &[Route] = routes! {
     ADMIN  POST "/numbers/{id}/ids" numbers::setup::replace_ids;
     ADMIN  POST "/numbers/{id}/change" numbers::setup::change;
     ADMIN  POST "/numbers/{id}/pairing" numbers::setup::pair;
-    ADMIN  POST "/numbers/{id}/register" numbers::command;
-    ADMIN  POST "/numbers/{id}/pause" numbers::command;
-    ADMIN  POST "/numbers/{id}/resume" numbers::command;
-    ADMIN  POST "/numbers/{id}/connect" numbers::command;
-    ADMIN  POST "/numbers/{id}/logout" numbers::command;
-    ADMIN  POST "/numbers/{id}/purge" numbers::command;
+    ADMIN  POST "/numbers/{id}/register" numbers::register;
+    ADMIN  POST "/numbers/{id}/pause" numbers::pause;
+    ADMIN  POST "/numbers/{id}/resume" numbers::resume;
+    ADMIN  POST "/numbers/{id}/connect" numbers::connect;
+    ADMIN  POST "/numbers/{id}/logout" numbers::logout;
+    ADMIN  POST "/numbers/{id}/purge" numbers::purge;
     ADMIN  POST "/numbers/{id}/delete" numbers::delete;
 
     VIEWER GET  "/templates" templates::list;
     SENDER GET  "/templates/editor" templates::editor::form;
     SENDER POST "/templates/editor" templates::editor::submit;
     SENDER POST "/templates/preview" templates::editor::refresh;
-    SENDER POST "/templates/sync" templates::command;
-    SENDER POST "/templates/unpause" templates::command;
-    ADMIN  POST "/templates/delete" templates::command;
+    SENDER POST "/templates/sync" templates::sync;
+    SENDER POST "/templates/unpause" templates::unpause;
+    ADMIN  POST "/templates/delete" templates::delete;
 
     VIEWER GET  "/contacts" contacts::list;
     SENDER POST "/contacts" contacts::create;
@@ -156,8 +158,8 @@ impl Router {
         Self(router)
     }
 
-    /// Returns a route and its variable segment. An id is a number, so it cannot name another route
-    /// of the API.
+    /// Returns a route and its variable segment, decoded. An id is a number, so it cannot name
+    /// another route of the API.
     pub(crate) fn find(&self, method: &Method, path: &str) -> Option<(&'static Route, String)> {
         let key = format!(
             "/{}{path}",
@@ -169,6 +171,7 @@ impl Router {
         );
         let found = self.0.at(&key).ok()?;
         let (name, value) = found.params.iter().next().unwrap_or_default();
-        (name != "id" || value.parse::<u64>().is_ok()).then(|| (*found.value, value.to_owned()))
+        let decoded = percent_decode_str(value).decode_utf8().ok()?;
+        (name != "id" || value.parse::<u64>().is_ok()).then(|| (*found.value, decoded.into_owned()))
     }
 }

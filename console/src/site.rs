@@ -6,6 +6,7 @@ use axum::body::Body;
 use axum::extract::Request;
 use axum::response::Response;
 use http::Method;
+use zajil_contract::words::ErrorCode;
 
 use crate::api::ApiService;
 use crate::failure::{Failure, Outcome};
@@ -33,36 +34,37 @@ impl Site {
 
     pub(crate) async fn answer(self: Arc<Self>, request: Request) -> Response {
         let (head, body) = request.into_parts();
-        let mut v = Visit::new(Arc::clone(&self), head);
-        let outcome = self.handle(&mut v, body).await;
-        security::with_policy(outcome.unwrap_or_else(|failure| failure.response(&v)))
+        let mut visit = Visit::new(Arc::clone(&self), head);
+        let outcome = self.handle(&mut visit, body).await;
+        security::with_policy(outcome.unwrap_or_else(|failure| failure.response(&visit)))
     }
 
-    async fn handle(&self, v: &mut Visit, body: Body) -> Outcome {
-        if matches!(v.path(), "/" | "/console") {
-            return v.redirect("/console/");
+    async fn handle(&self, visit: &mut Visit, body: Body) -> Outcome {
+        if matches!(visit.path(), "/" | "/console") {
+            return visit.redirect("/console/");
         }
-        if let Some(asset) = assets::response(v) {
+        if let Some(asset) = assets::response(visit) {
             return asset;
         }
         let (route, id) = self
             .router
-            .find(&v.head.method, v.path())
+            .find(&visit.head.method, visit.path())
             .ok_or_else(Failure::not_found)?;
-        v.id = id;
-        let is_post = v.head.method == Method::POST;
-        if is_post && !v.is_same_origin() {
-            return Err(Failure::forbidden("cross_origin"));
+        visit.id = id;
+        let is_post = visit.head.method == Method::POST;
+        if is_post && !visit.is_same_origin() {
+            // Only the console has this code: the API takes no cookies.
+            return Err(Failure::forbidden("cross_origin".into()));
         }
-        if let Some(role) = route.role {
-            v.authenticate().await?;
-            if !v.has(role) {
-                return Err(Failure::forbidden("missing_permission"));
+        if let Some(role) = &route.role {
+            visit.authenticate().await?;
+            if !visit.has(role) {
+                return Err(Failure::forbidden(ErrorCode::MissingPermission));
             }
         }
         if is_post {
-            v.form = crate::form::Form::read(body).await?;
+            visit.form = crate::form::Form::read(body).await?;
         }
-        (route.handler)(v).await
+        (route.handler)(visit).await
     }
 }

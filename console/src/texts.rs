@@ -9,7 +9,7 @@ use std::sync::LazyLock;
 
 use serde::Deserialize;
 
-use crate::view::counts::Count;
+use crate::view::counts::Quantity;
 use crate::visit::Visit;
 
 static ARABIC: LazyLock<HashMap<String, String>> = LazyLock::new(|| {
@@ -83,7 +83,7 @@ pub(crate) fn word(list: &str, code: &str) -> Option<&'static Word> {
 
 impl Visit {
     /// Translates a sentence.
-    pub(crate) fn t(&self, english: &'static str) -> &'static str {
+    pub(crate) fn translate(&self, english: &'static str) -> &'static str {
         match self.language {
             Language::English => english,
             Language::Arabic => ARABIC.get(english).map_or(english, String::as_str),
@@ -91,18 +91,18 @@ impl Visit {
     }
 
     /// Translates a sentence with a value, which keeps its own direction of writing.
-    pub(crate) fn with(&self, english: &'static str, value: impl Display) -> String {
-        self.t(english)
+    pub(crate) fn translate_with(&self, english: &'static str, value: impl Display) -> String {
+        self.translate(english)
             .replace("{}", &format!("\u{2068}{value}\u{2069}"))
     }
 
-    /// Translates a sentence with a number.
-    pub(crate) fn n(&self, english: &'static str, count: &Count) -> String {
+    /// Translates a sentence with a number, in the plural form that the number needs.
+    pub(crate) fn translate_count(&self, english: &'static str, count: &u64) -> String {
         let form = self
-            .t(english)
+            .translate(english)
             .split('|')
-            .nth(self.language.plural(count.0));
-        form.unwrap_or(english).replace("{}", &count.to_string())
+            .nth(self.language.plural(*count));
+        form.unwrap_or(english).replace("{}", &count.grouped())
     }
 
     /// Translates a code of the API. One that a newer node has added stays as it is.
@@ -134,7 +134,8 @@ mod tests {
     #[test]
     fn exactly_the_sentences_in_use_are_translated() {
         let all = sources(Path::new("src")) + &sources(Path::new("templates"));
-        let calls = ["t", "n", "with"].map(|name| format!("v.{name}("));
+        let calls =
+            ["translate", "translate_count", "translate_with"].map(|name| format!("visit.{name}("));
         let arguments = calls.iter().flat_map(|call| all.split(call).skip(1));
         let used: BTreeSet<_> = arguments
             .filter_map(|rest| rest.trim_start().strip_prefix('"')?.split('"').next())

@@ -10,3 +10,14 @@ pub(crate) mod paging;
 pub(crate) mod preview;
 mod time;
 pub(crate) mod trouble;
+
+/// Lets templates show an absent text of the API as an empty one.
+pub(crate) trait OrEmpty {
+    fn or_empty(&self) -> &str;
+}
+
+impl<T: AsRef<str>> OrEmpty for Option<T> {
+    fn or_empty(&self) -> &str {
+        self.as_ref().map_or("", T::as_ref)
+    }
+}

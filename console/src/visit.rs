@@ -7,55 +7,34 @@ use axum::body::Body;
 use axum::response::{Html, IntoResponse, Response};
 use http::StatusCode;
 use http::request::Parts;
-use jiff::Timestamp;
 use jiff::tz::TimeZone;
-use serde::Deserialize;
+use zajil_contract::time::ApiTime;
+use zajil_contract::users::{GetSignedIn, SignedIn, UserSummary};
+use zajil_contract::words::Role;
 
+use crate::api::Api;
 use crate::failure::{Failure, Outcome};
 use crate::form::Form;
 use crate::site::Site;
 use crate::texts::Language;
 
-/// Handlers and templates call it `v`.
+/// Every handler and template gets it. `texts`, `security` and `view` add their methods to it.
 pub(crate) struct Visit {
     pub(crate) site: Arc<Site>,
     pub(crate) head: Parts,
-    /// The variable segment of the path, still percent-encoded.
+    /// The variable segment of the path: an id, or the address of a person.
     pub(crate) id: String,
     /// The query of a GET, or the body of a POST.
     pub(crate) form: Form,
     pub(crate) language: Language,
     pub(crate) zone: TimeZone,
-    pub(crate) session: Option<Session>,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Session {
-    pub(crate) user: Option<SessionUser>,
-    pub(crate) role: Role,
-    pub(crate) operator: bool,
-    pub(crate) now: Timestamp,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct SessionUser {
-    pub(crate) id: u64,
-    pub(crate) name: String,
-    pub(crate) email: String,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub(crate) enum Role {
-    Viewer,
-    Sender,
-    Admin,
+    pub(crate) session: Option<SignedIn>,
 }
 
 impl Visit {
     pub(crate) fn new(site: Arc<Site>, head: Parts) -> Self {
         let form = Form::parse(head.uri.query().unwrap_or_default().as_bytes());
-        let mut v = Self {
+        let mut visit = Self {
             site,
             head,
             id: String::new(),
@@ -64,47 +43,70 @@ impl Visit {
             zone: TimeZone::UTC,
             session: None,
         };
-        v.language = Language::preferred(
-            v.cookie("zajil_language")
-                .unwrap_or(v.header("accept-language")),
+        visit.language = Language::preferred(
+            visit
+                .cookie("zajil_language")
+                .unwrap_or(visit.header("accept-language")),
         );
-        if let Some(Ok(zone)) = v.cookie("zajil_zone").map(TimeZone::get) {
-            v.zone = zone;
+        if let Some(Ok(zone)) = visit.cookie("zajil_zone").map(TimeZone::get) {
+            visit.zone = zone;
         }
-        v
+        visit
+    }
+
+    pub(crate) fn api(&self) -> Api<'_> {
+        Api {
+            service: &self.site.api,
+            head: &self.head,
+            token: self.token(),
+            idempotency_key: self.form.optional("key"),
+        }
     }
 
     /// The operator's token has no user, so it does not work as a cookie.
     pub(crate) async fn authenticate(&mut self) -> Result<(), Failure> {
         self.token().ok_or_else(Failure::signed_out)?;
-        let session: Session = self.get("/auth/me").await?;
+        let session = self.api().get(GetSignedIn::call()).await?;
         session.user.as_ref().ok_or_else(Failure::signed_out)?;
         self.session = Some(session);
         Ok(())
     }
 
-    pub(crate) fn user(&self) -> Option<&SessionUser> {
+    pub(crate) fn user(&self) -> Option<&UserSummary> {
         self.session.as_ref()?.user.as_ref()
     }
 
-    pub(crate) fn has(&self, role: Role) -> bool {
-        self.session.as_ref().is_some_and(|it| it.role >= role)
+    /// Whether the user has at least this role. A role of a newer node counts as the lowest.
+    pub(crate) fn has(&self, role: &Role) -> bool {
+        self.session
+            .as_ref()
+            .is_some_and(|session| match session.role {
+                Role::Admin => true,
+                Role::Sender => *role != Role::Admin,
+                Role::Viewer | Role::Newer(_) => *role == Role::Viewer,
+            })
     }
 
     pub(crate) fn may_send(&self) -> bool {
-        self.has(Role::Sender)
+        self.has(&Role::Sender)
     }
 
     pub(crate) fn is_admin(&self) -> bool {
-        self.has(Role::Admin)
+        self.has(&Role::Admin)
     }
 
     pub(crate) fn is_operator(&self) -> bool {
-        self.session.as_ref().is_some_and(|it| it.operator)
+        self.session
+            .as_ref()
+            .is_some_and(|session| session.operator)
     }
 
-    pub(crate) fn now(&self) -> Timestamp {
-        self.session.as_ref().map(|it| it.now).unwrap_or_default()
+    /// The time of the API, which is the one that has stamped all that a page shows.
+    pub(crate) fn now(&self) -> ApiTime {
+        self.session
+            .as_ref()
+            .map(|session| session.now)
+            .unwrap_or_default()
     }
 
     pub(crate) fn theme(&self) -> &str {
@@ -121,11 +123,6 @@ impl Visit {
 
     pub(crate) fn path(&self) -> &str {
         self.head.uri.path()
-    }
-
-    /// The last segment of the path, for handlers of several routes.
-    pub(crate) fn action(&self) -> &str {
-        self.path().rsplit('/').next().unwrap_or_default()
     }
 
     /// The entry of the menu to which the page belongs.
@@ -145,7 +142,10 @@ impl Visit {
                 .strip_prefix(&self.origin())
                 .unwrap_or("/console/");
         }
-        self.head.uri.path_and_query().map_or("", |it| it.as_str())
+        self.head
+            .uri
+            .path_and_query()
+            .map_or("", |target| target.as_str())
     }
 
     /// Whether a script asks, which puts the response into the page that is open.

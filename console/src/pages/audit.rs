@@ -1,40 +1,26 @@
 //! The audit log: who changed what, and when.
 
 use askama::Template;
-use jiff::Timestamp;
-use serde::Deserialize;
+use zajil_contract::audit::{AuditLine, ListAudit};
 
 use crate::failure::Outcome;
+use crate::view::OrEmpty;
+use crate::view::paging::Page;
 use crate::visit::Visit;
-
-#[derive(Deserialize)]
-struct Lines {
-    lines: Vec<Line>,
-    #[serde(default)]
-    next_cursor: String,
-}
-
-#[derive(Deserialize)]
-struct Line {
-    at: Timestamp,
-    actor: String,
-    actor_name: Option<String>,
-    action: String,
-    subject: String,
-    #[serde(default)]
-    address: String,
-    #[serde(default)]
-    detail: String,
-}
 
 #[derive(Template)]
 #[template(path = "settings/audit.html")]
 struct AuditPage<'a> {
-    v: &'a Visit,
-    page: Lines,
+    visit: &'a Visit,
+    page: Page<AuditLine>,
 }
 
-pub(crate) async fn list(v: &Visit) -> Outcome {
-    let page = v.list("/audit", &["actor", "action", "from", "to"]).await?;
-    v.render(&AuditPage { v, page })
+pub(crate) async fn list(visit: &Visit) -> Outcome {
+    let call = ListAudit::call()
+        .actor(visit.form.optional("actor"))
+        .action(visit.form.optional("action"))
+        .from(visit.form.optional("from"))
+        .to(visit.form.optional("to"));
+    let page = visit.list(call).await?;
+    visit.render(&AuditPage { visit, page })
 }

@@ -7,138 +7,143 @@ pub(crate) mod recipients;
 use askama::Template;
 use axum::body::Body;
 use futures_util::{StreamExt, stream};
-use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::json;
+use zajil_client::Client;
+use zajil_contract::batches::{
+    BatchChange, BatchDetail, BatchPause, BatchSummary, BatchTest, CancelBatch, GetBatchRefusals,
+    GetBatchReport, NewRetry, PauseBatch, ResumeBatch, RetryBatch, StartBatch, TestBatch,
+    TestMessage, UpdateBatch,
+};
+use zajil_contract::overview::{CountedBatch, ListBatchProgress};
+use zajil_contract::route::{Call, Fields, Route};
+use zajil_contract::words::BatchState;
 
 use super::rules;
 use crate::failure::{Failure, Outcome};
-use crate::view::counts::Statuses;
+use crate::view::counts::{Quantity, Sums};
+use crate::view::notice::Notice;
 use crate::view::paging::Page;
 use crate::visit::Visit;
-
-#[derive(Deserialize)]
-pub(crate) struct CampaignRow {
-    pub(crate) id: u64,
-    pub(crate) name: String,
-    pub(crate) state: String,
-    pub(crate) created_at: Timestamp,
-    pub(crate) start_at: Option<Timestamp>,
-    pub(crate) by_status: Statuses,
-    pub(crate) pause: Option<Pause>,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Pause {
-    pub(crate) rule: Option<String>,
-    pub(crate) reason: Option<String>,
-    #[serde(default)]
-    pub(crate) message: String,
-}
 
 #[derive(Template)]
 #[template(path = "campaigns/list.html")]
 struct ListPage<'a> {
-    v: &'a Visit,
-    page: Page<CampaignRow>,
+    visit: &'a Visit,
+    page: Page<CountedBatch>,
 }
 
 #[derive(Template)]
 #[template(path = "campaigns/tested.html")]
 struct Tested<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     messages: Vec<TestMessage>,
 }
 
-#[derive(Deserialize)]
-struct TestMessage {
-    message_id: u64,
-    recipient: String,
+pub(crate) async fn list(visit: &Visit) -> Outcome {
+    let call = ListBatchProgress::call().state(visit.form.optional("state"));
+    let page = visit.list(call).await?;
+    visit.render(&ListPage { visit, page })
 }
 
-/// To the API, a campaign that waits for its start time is a draft.
-fn shown_state(state: &str, start_at: Option<Timestamp>) -> &str {
-    if state == "draft" && start_at.is_some() {
-        "scheduled"
-    } else {
-        state
-    }
+pub(crate) async fn report(visit: &Visit) -> Outcome {
+    download(visit, GetBatchReport::call(&visit.id)).await
 }
 
-impl CampaignRow {
-    pub(crate) fn shown_state(&self) -> &str {
-        shown_state(&self.state, self.start_at)
-    }
-
-    pub(crate) fn has_paused_itself(&self) -> bool {
-        self.pause
-            .as_ref()
-            .is_some_and(|pause| pause.rule.is_some())
-    }
-}
-
-pub(crate) async fn list(v: &Visit) -> Outcome {
-    let page = v.list("/overview/batches", &["state"]).await?;
-    v.render(&ListPage { v, page })
-}
-
-/// Excel reads a file as UTF-8 only after a byte order mark.
-pub(crate) async fn download(v: &Visit) -> Outcome {
-    let mut file = v
-        .download(&format!("/batches/{}/{}", v.id, v.action()))
-        .await?;
-    file.headers_mut().remove("content-length");
-    let mark = stream::iter([Ok("\u{feff}".into())]);
-    Ok(file.map(|rows| Body::from_stream(mark.chain(rows.into_data_stream()))))
-}
-
-/// A retry leads to the draft that it has made.
-pub(crate) async fn command(v: &Visit) -> Outcome {
-    let reply = v
-        .post(&format!("/batches/{}/{}", v.id, v.action()), json!({}))
-        .await?;
-    v.done(
-        &reply,
-        v.action(),
-        &format!("/console/campaigns/{}", reply.data["id"]),
-    )
+pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
+    download(visit, GetBatchRefusals::call(&visit.id)).await
 }
 
 /// A draft gets its start time only here, because it then sends without a further question.
-pub(crate) async fn start(v: &Visit) -> Outcome {
-    let Some(at) = v.entered_time("start_at") else {
-        return command(v).await;
+pub(crate) async fn start(visit: &Visit) -> Outcome {
+    let Some(at) = visit.entered_time("start_at") else {
+        return command(visit, StartBatch::call(&visit.id), "start").await;
     };
-    if at.parse().is_ok_and(|at: Timestamp| at <= v.now()) {
-        return Err(Failure::field("start_at", v.t("This time has passed.")));
+    if at
+        .parse()
+        .is_ok_and(|at: jiff::Timestamp| at <= visit.now().into())
+    {
+        return Err(Failure::field(
+            "start_at",
+            visit.translate("This time has passed."),
+        ));
     }
-    set_start(v, Some(at)).await
+    update(visit, BatchChange::fields().start_at(at)).await
 }
 
-pub(crate) async fn unschedule(v: &Visit) -> Outcome {
-    set_start(v, None).await
+pub(crate) async fn unschedule(visit: &Visit) -> Outcome {
+    update(visit, BatchChange::fields().start_at(None::<&str>)).await
 }
 
-async fn set_start(v: &Visit, at: Option<String>) -> Outcome {
-    let reply = v
-        .patch(&format!("/batches/{}", v.id), json!({ "start_at": at }))
-        .await?;
-    v.done(&reply, "change", &format!("/console/campaigns/{}", v.id))
+pub(crate) async fn pause(visit: &Visit) -> Outcome {
+    command(visit, PauseBatch::call(&visit.id), "pause").await
 }
 
-pub(crate) async fn change(v: &Visit) -> Outcome {
-    let mut body = rules::entered(v);
-    body["name"] = v.form.text("name").into();
-    body["end_at"] = v.entered_time("end_at").into();
-    let reply = v.patch(&format!("/batches/{}", v.id), body).await?;
-    v.done(&reply, "change", &format!("/console/campaigns/{}", v.id))
+pub(crate) async fn resume(visit: &Visit) -> Outcome {
+    command(visit, ResumeBatch::call(&visit.id), "resume").await
 }
 
-pub(crate) async fn test(v: &Visit) -> Outcome {
-    let body = json!({ "recipients": v.form.list("recipients") });
-    let messages = v
-        .post(&format!("/batches/{}/test", v.id), body)
-        .await?
-        .read()?;
-    v.render(&Tested { v, messages })
+pub(crate) async fn cancel(visit: &Visit) -> Outcome {
+    command(visit, CancelBatch::call(&visit.id), "cancel").await
+}
+
+pub(crate) async fn retry(visit: &Visit) -> Outcome {
+    let call = RetryBatch::call(&visit.id, NewRetry::fields());
+    command(visit, call, "retry").await
+}
+
+pub(crate) async fn change(visit: &Visit) -> Outcome {
+    let change = BatchChange::fields()
+        .name(visit.form.text("name"))
+        .end_at(visit.entered_time("end_at"))
+        .sending_hours(rules::entered_hours(&visit.form))
+        .rate(rules::entered_rate(&visit.form))
+        .auto_pause(rules::entered_pause(&visit.form));
+    update(visit, change).await
+}
+
+pub(crate) async fn test(visit: &Visit) -> Outcome {
+    let test = BatchTest::fields().recipients(visit.form.list("recipients"));
+    let messages = visit.api().get(TestBatch::call(&visit.id, test)).await?;
+    visit.render(&Tested { visit, messages })
+}
+
+/// A code of the list `campaign`.
+pub(super) fn shown_state(batch: &BatchSummary) -> &str {
+    if is_scheduled(batch) {
+        "scheduled"
+    } else {
+        batch.state.as_str()
+    }
+}
+
+pub(super) fn has_paused_itself(pause: &Option<BatchPause>) -> bool {
+    pause.as_ref().is_some_and(|pause| pause.rule.is_some())
+}
+
+/// To the API, a campaign that waits for its start time is a draft.
+fn is_scheduled(batch: &BatchSummary) -> bool {
+    batch.state == BatchState::Draft && batch.start_at.is_some()
+}
+
+async fn update(visit: &Visit, change: Fields<BatchChange>) -> Outcome {
+    command(visit, UpdateBatch::call(&visit.id, change), "change").await
+}
+
+/// Leads to the campaign of the response, which after a retry is the new draft.
+async fn command<R: Route<Data = BatchDetail>>(
+    visit: &Visit,
+    call: Call<R>,
+    done: &str,
+) -> Outcome {
+    let reply = visit.api().call(call).await?;
+    let next = format!("/console/campaigns/{}", reply.data.batch.id);
+    let notice = Notice::new(visit, &reply, done, &next);
+    notice.unconfirmed(&reply.data.missing).answer()
+}
+
+/// Excel reads a file as UTF-8 only after a byte order mark.
+async fn download(visit: &Visit, call: Call<impl Route>) -> Outcome {
+    let mut file = visit.api().download(call).await?;
+    file.headers_mut().remove("content-length");
+    let mark = stream::iter([Ok("\u{feff}".into())]);
+    Ok(file.map(|rows| Body::from_stream(mark.chain(rows.into_data_stream()))))
 }

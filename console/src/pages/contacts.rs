@@ -1,144 +1,136 @@
 //! Contacts and their groups, and the import of a list.
 
 use askama::Template;
-use serde::Deserialize;
-use serde_json::Value;
+use zajil_client::Client;
+use zajil_contract::contacts::{
+    Contact, ContactChange, ContactGroup, ContactGroupName, CreateContact, CreateContactGroup,
+    DeleteContact, GetContact, ImportContacts, ListContactGroups, ListContacts, NewContact,
+    UpdateContact,
+};
+use zajil_contract::lists::Imported;
+use zajil_contract::route::{Call, Route};
 
-use crate::api::Named;
 use crate::failure::{Failure, Outcome};
-use crate::view::counts::Count;
+use crate::view::OrEmpty;
+use crate::view::counts::Quantity;
 use crate::view::notice::Notice;
 use crate::view::paging::Page;
-use crate::view::trouble::{RefusedRow, refusals};
+use crate::view::trouble::refusals;
 use crate::visit::Visit;
 
 const LIST: &str = "/console/contacts";
 
-#[derive(Deserialize)]
-struct Contact {
-    id: u64,
-    #[serde(default)]
-    name: String,
-    phone_number: String,
-    #[serde(default)]
-    label: String,
-    #[serde(default)]
-    group_id: u64,
-}
-
-#[derive(Deserialize)]
-struct Imported {
-    added: Count,
-    existing: Count,
-    refused: Count,
-    first_refusals: Vec<RefusedRow>,
-}
-
 #[derive(Template)]
 #[template(path = "contacts/list.html")]
 struct ListPage<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     page: Page<Contact>,
-    groups: Vec<Named>,
+    groups: Vec<ContactGroup>,
 }
 
 #[derive(Template)]
 #[template(path = "contacts/edit.html")]
 struct ContactPage<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     contact: Contact,
-    groups: Vec<Named>,
+    groups: Vec<ContactGroup>,
 }
 
-pub(crate) async fn list(v: &Visit) -> Outcome {
-    let (page, groups) = (
-        v.list("/contacts", &["search", "group_id"]).await?,
-        v.get("/contact-groups").await?,
-    );
-    v.render(&ListPage { v, page, groups })
+pub(crate) async fn list(visit: &Visit) -> Outcome {
+    let call = ListContacts::call()
+        .search(visit.form.optional("search"))
+        .group_id(visit.form.optional("group_id"));
+    let page = visit.list(call).await?;
+    let groups = visit.api().get(ListContactGroups::call()).await?;
+    visit.render(&ListPage {
+        visit,
+        page,
+        groups,
+    })
 }
 
-pub(crate) async fn form(v: &Visit) -> Outcome {
-    let contact: Contact = v.get(&format!("/contacts/{}", v.id)).await?;
-    let mut groups: Vec<Named> = v.get("/contact-groups").await?;
+pub(crate) async fn form(visit: &Visit) -> Outcome {
+    let contact = visit.api().get(GetContact::call(&visit.id)).await?;
+    let mut groups = visit.api().get(ListContactGroups::call()).await?;
     // A group needs no name. Without an option for it, saving would take the contact out of it.
-    if contact.group_id > 0 && contact.group(&groups).is_empty() {
-        groups.push(Named {
-            id: contact.group_id,
-            name: contact.group_id.to_string(),
-        });
+    if let Some(id) = contact.group_id
+        && group_name(&contact, &groups).is_empty()
+    {
+        let name = id.to_string();
+        groups.push(ContactGroup { id, name });
     }
-    v.render(&ContactPage { v, contact, groups })
+    visit.render(&ContactPage {
+        visit,
+        contact,
+        groups,
+    })
 }
 
-pub(crate) async fn create(v: &Visit) -> Outcome {
-    v.done(&v.post("/contacts", entered(v)).await?, "create", LIST)
+pub(crate) async fn create(visit: &Visit) -> Outcome {
+    let contact = NewContact::fields()
+        .name(visit.form.optional("name"))
+        .phone_number(visit.form.optional("phone_number"))
+        .label(visit.form.optional("label"))
+        .group_id(visit.form.number("group_id"));
+    visit
+        .submit(CreateContact::call(contact), "create", LIST)
+        .await
 }
 
-pub(crate) async fn change(v: &Visit) -> Outcome {
-    v.done(
-        &v.patch(&format!("/contacts/{}", v.id), entered(v)).await?,
-        "change",
-        LIST,
-    )
+/// An empty field is sent as `null`, which clears it.
+pub(crate) async fn change(visit: &Visit) -> Outcome {
+    let change = ContactChange::fields()
+        .name(visit.form.optional("name"))
+        .phone_number(visit.form.optional("phone_number"))
+        .label(visit.form.optional("label"))
+        .group_id(visit.form.number("group_id"));
+    let call = UpdateContact::call(&visit.id, change);
+    visit.submit(call, "change", LIST).await
 }
 
-pub(crate) async fn delete(v: &Visit) -> Outcome {
-    v.done(
-        &v.delete(&format!("/contacts/{}", v.id)).await?,
-        "delete",
-        LIST,
-    )
+pub(crate) async fn delete(visit: &Visit) -> Outcome {
+    let call = DeleteContact::call(&visit.id);
+    visit.submit(call, "delete", LIST).await
 }
 
-pub(crate) async fn create_group(v: &Visit) -> Outcome {
-    v.done(
-        &v.post("/contact-groups", v.form.object(&["name"])).await?,
-        "create",
-        LIST,
-    )
+pub(crate) async fn create_group(visit: &Visit) -> Outcome {
+    let group = ContactGroupName::fields().name(visit.form.optional("name"));
+    let call = CreateContactGroup::call(group);
+    visit.submit(call, "create", LIST).await
 }
 
-pub(crate) async fn import(v: &Visit) -> Outcome {
-    import_list(v, "/contacts/import", LIST).await
+pub(crate) async fn import(visit: &Visit) -> Outcome {
+    let call = ImportContacts::call()
+        .group_id(visit.form.optional("group_id"))
+        .country(visit.form.optional("country"))
+        .recipient_column(visit.form.optional("recipient_column"));
+    import_list(visit, call, LIST).await
 }
 
-pub(super) async fn import_list(v: &Visit, route: &str, next: &str) -> Outcome {
-    let file = v
-        .form
-        .take_file()
-        .ok_or_else(|| Failure::field("file", v.t("Choose a file.")))?;
-    let path = format!(
-        "{route}?{}",
-        v.form
-            .query(&["group_id", "scope", "country", "recipient_column"])
-    );
-    let reply = v.upload(&path, v.form.list_type(), file).await?;
-    let rows: Imported = reply.read()?;
+pub(super) async fn import_list<R: Route<Data = Imported>>(
+    visit: &Visit,
+    call: Call<R>,
+    next: &str,
+) -> Outcome {
+    let Some(file) = visit.form.take_file() else {
+        return Err(Failure::field("file", visit.translate("Choose a file.")));
+    };
+    let content_type = visit.form.list_type();
+    let reply = visit.api().upload(call, content_type, file).await?;
+    let rows = &reply.data;
     let counts = [
-        v.with("Added: {}", rows.added),
-        v.with("There already: {}", rows.existing),
-        v.with("Refused: {}", rows.refused),
+        visit.translate_with("Added: {}", rows.added.grouped()),
+        visit.translate_with("There already: {}", rows.existing.grouped()),
+        visit.translate_with("Refused: {}", rows.refused.grouped()),
     ];
-    Notice::new(v, &reply, "import", next)
+    Notice::new(visit, &reply, "import", next)
+        .unconfirmed(&rows.missing)
         .lines(counts)
-        .lines(refusals(v, &rows.first_refusals))
+        .lines(refusals(visit, &rows.first_refusals))
         .answer()
 }
 
-impl Contact {
-    fn group<'a>(&self, groups: &'a [Named]) -> &'a str {
-        groups
-            .iter()
-            .find(|it| it.id == self.group_id)
-            .map_or("", |it| &it.name)
-    }
-}
-
-fn entered(v: &Visit) -> Value {
-    let mut body = Value::from_iter(
-        ["name", "phone_number", "label"].map(|name| (name, v.form.optional(name))),
-    );
-    body["group_id"] = v.form.number("group_id");
-    body
+fn group_name<'a>(contact: &Contact, groups: &'a [ContactGroup]) -> &'a str {
+    let is_own = |group: &&ContactGroup| Some(group.id) == contact.group_id;
+    groups.iter().find(is_own).map_or("", |group| &group.name)
 }

@@ -1,78 +1,62 @@
 //! API keys. A new one is shown once.
 
 use askama::Template;
-use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::json;
+use zajil_client::Client;
+use zajil_contract::keys::{CreateApiKey, GetMe, ListApiKeys, NewApiKey, RevokeApiKey, ShownKey};
+use zajil_contract::route::{INTEGRATION, Route};
+use zajil_contract::words::Permission;
 
 use crate::failure::Outcome;
+use crate::view::OrEmpty;
 use crate::view::notice::Notice;
-use crate::view::paging::Page;
-use crate::view::paging::ROWS;
+use crate::view::paging::{Page, ROWS};
 use crate::visit::Visit;
 
 const LIST: &str = "/console/settings/keys";
 
-#[derive(Deserialize)]
-struct Key {
-    id: u64,
-    name: String,
-    last4: String,
-    permissions: Vec<String>,
-    last_used_at: Option<Timestamp>,
-    expires_at: Option<Timestamp>,
-    revoked_at: Option<Timestamp>,
-}
-
 #[derive(Template)]
 #[template(path = "settings/keys.html")]
 struct ListPage<'a> {
-    v: &'a Visit,
-    page: Page<Key>,
+    visit: &'a Visit,
+    page: Page<ShownKey>,
 }
 
-pub(crate) async fn list(v: &Visit) -> Outcome {
-    let mut keys: Vec<Key> = v.get("/api-keys").await?;
-    keys.sort_by_key(|key| key.state(v) != "active");
-    v.render(&ListPage {
-        v,
-        page: v.page_of(keys, ROWS),
-    })
+pub(crate) async fn list(visit: &Visit) -> Outcome {
+    let mut keys = visit.api().get(ListApiKeys::call()).await?;
+    keys.sort_by_key(|key| !is_active(visit, key));
+    let page = visit.page_of(keys, ROWS);
+    visit.render(&ListPage { visit, page })
 }
 
-pub(crate) async fn create(v: &Visit) -> Outcome {
-    let body = json!({
-        "name": v.form.text("name"),
-        "permissions": v.form.list("permissions"),
-        "rate_limit": v.form.number("rate_limit"),
-    });
-    let reply = v.post("/api-keys", body).await?;
-    let key = reply.data["key"].as_str().unwrap_or_default();
-    let curl = format!(
-        "curl {}/integration/v1/me -H 'X-API-Key: {key}'",
-        v.origin()
-    );
-    Notice::new(v, &reply, "create", LIST)
-        .secret(v.t("API key"), key)
-        .secret(v.t("Try it"), &curl)
+pub(crate) async fn create(visit: &Visit) -> Outcome {
+    let new_key = NewApiKey::fields()
+        .name(visit.form.text("name"))
+        .permissions(visit.form.list("permissions"))
+        .rate_limit(visit.form.number("rate_limit"));
+    let reply = visit.api().call(CreateApiKey::call(new_key)).await?;
+    let key = reply.data.key.or_empty();
+    let url = [&visit.origin(), INTEGRATION, GetMe::INFO.path].concat();
+    let curl = format!("curl {url} -H 'X-API-Key: {key}'");
+    Notice::new(visit, &reply, "create", LIST)
+        .secret(visit.translate("API key"), key)
+        .secret(visit.translate("Try it"), &curl)
         .answer()
 }
 
-pub(crate) async fn revoke(v: &Visit) -> Outcome {
-    v.done(
-        &v.delete(&format!("/api-keys/{}", v.id)).await?,
-        "change",
-        LIST,
-    )
+pub(crate) async fn revoke(visit: &Visit) -> Outcome {
+    let call = RevokeApiKey::call(&visit.id);
+    visit.submit(call, "change", LIST).await
 }
 
-impl Key {
-    /// A code of the list `access`.
-    fn state(&self, v: &Visit) -> &'static str {
-        match (self.revoked_at, self.expires_at) {
-            (Some(_), _) => "revoked",
-            (None, Some(end)) if end <= v.now() => "expired",
-            (None, _) => "active",
-        }
+fn is_active(visit: &Visit, key: &ShownKey) -> bool {
+    key.revoked_at.is_none() && key.expires_at.is_none_or(|end| end > visit.now())
+}
+
+/// A code of the list `access`.
+fn state(visit: &Visit, key: &ShownKey) -> &'static str {
+    match key.revoked_at {
+        Some(_) => "revoked",
+        None if is_active(visit, key) => "active",
+        None => "expired",
     }
 }

@@ -3,94 +3,41 @@
 use std::collections::BTreeMap;
 
 use askama::Template;
-use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
+use zajil_client::{Client, Reply};
+use zajil_contract::channel_templates::ListedChannelTemplate;
+use zajil_contract::inbound::{Inbound, ListInbound};
+use zajil_contract::messages::{
+    CancelMessage, GetMessage, ListMessages, MessageDetail, MessageSummary,
+};
+use zajil_contract::sends::{
+    MediaRequest, SendMedia, SendMessage, SendTemplate, TemplateRequest, TextRequest,
+};
+use zajil_contract::words::{MessagePriority, MessageType, Status};
 
 use super::composer::{Composer, parameter};
-use super::numbers::NumberChoice;
+use super::numbers::{NumberChoice, SIMULATOR, transport_of};
 use super::templates;
-use crate::api::Named;
 use crate::failure::{Failure, Outcome};
+use crate::view::OrEmpty;
+use crate::view::notice::Notice;
 use crate::view::paging::Page;
 use crate::view::preview::Preview;
-use crate::view::trouble::Trouble;
+use crate::view::trouble::AsTrouble;
 use crate::visit::Visit;
-
-#[derive(Deserialize)]
-pub(crate) struct MessageRow {
-    pub(crate) id: u64,
-    pub(crate) recipient_number: String,
-    pub(crate) content: String,
-    pub(crate) message_type: String,
-    pub(crate) status: String,
-    pub(crate) instance: Named,
-    pub(crate) error: Option<Trouble>,
-    pub(crate) created_at: Timestamp,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Message {
-    pub(crate) id: u64,
-    pub(crate) recipient_number: String,
-    pub(crate) message_type: String,
-    pub(crate) status: String,
-    pub(crate) instance: Named,
-    pub(crate) batch_id: Option<u64>,
-    pub(crate) priority: String,
-    #[serde(default)]
-    pub(crate) client_ref: String,
-    #[serde(default)]
-    pub(crate) channel_message_id: String,
-    pub(crate) payload: Value,
-    pub(crate) attempts: u8,
-    pub(crate) history: Vec<Step>,
-    pub(crate) error: Option<Trouble>,
-    #[serde(default)]
-    pub(crate) held_back: bool,
-    pub(crate) waiting_for: Option<String>,
-    #[serde(default)]
-    pub(crate) waiting_detail: String,
-    pub(crate) next_attempt_at: Option<Timestamp>,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Step {
-    pub(crate) status: String,
-    pub(crate) at: Timestamp,
-}
-
-#[derive(Deserialize)]
-struct Inbound {
-    sender: Sender,
-    #[serde(default)]
-    content: String,
-    message_type: String,
-    instance: Named,
-    received_at: Timestamp,
-}
-
-#[derive(Deserialize)]
-struct Sender {
-    #[serde(default)]
-    name: String,
-    phone_number: Option<String>,
-    #[serde(default)]
-    user_id: String,
-}
 
 #[derive(Template)]
 #[template(path = "messages/sent.html")]
 struct SentPage<'a> {
-    v: &'a Visit,
-    page: Page<MessageRow>,
+    visit: &'a Visit,
+    page: Page<MessageSummary>,
     numbers: NumberChoice,
 }
 
 #[derive(Template)]
 #[template(path = "messages/received.html")]
 struct ReceivedPage<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     page: Page<Inbound>,
     numbers: NumberChoice,
 }
@@ -98,8 +45,8 @@ struct ReceivedPage<'a> {
 #[derive(Template)]
 #[template(path = "messages/show.html")]
 struct MessagePage<'a> {
-    v: &'a Visit,
-    message: Message,
+    visit: &'a Visit,
+    message: MessageDetail,
     preview: Preview,
     is_simulated: bool,
 }
@@ -107,128 +54,135 @@ struct MessagePage<'a> {
 #[derive(Template)]
 #[template(path = "messages/new.html")]
 struct NewPage<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     composer: Composer,
 }
 
-pub(crate) async fn sent(v: &Visit) -> Outcome {
-    let mut page: Page<MessageRow> = v
-        .list(
-            "/messages",
-            &["status", "instance", "from", "to", "batch_id", "client_ref"],
-        )
-        .await?;
+pub(crate) async fn sent(visit: &Visit) -> Outcome {
+    let call = ListMessages::call()
+        .status(visit.form.optional("status"))
+        .instance(visit.form.optional("instance"))
+        .from(visit.form.optional("from"))
+        .to(visit.form.optional("to"))
+        .batch_id(visit.form.optional("batch_id"))
+        .client_ref(visit.form.optional("client_ref"));
+    let mut page = visit.list(call).await?;
     let mut previews = Previews::default();
-    for row in page
-        .data
-        .iter_mut()
-        .filter(|row| row.message_type == "template")
-    {
-        row.content = previews.of(v, row.id).await?.body;
+    for row in &mut page.rows {
+        // The list has the name of a template, and people know it by its text.
+        if row.message_type == MessageType::Template {
+            row.content = previews.of(visit, row.id).await?.body;
+        }
     }
-    let numbers = NumberChoice::read(v).await?;
-    v.render(&SentPage { v, page, numbers })
+    let numbers = NumberChoice::read(visit).await?;
+    visit.render(&SentPage {
+        visit,
+        page,
+        numbers,
+    })
 }
 
-pub(crate) async fn received(v: &Visit) -> Outcome {
-    let page = v
-        .list("/messages/inbound", &["instance", "from", "to"])
-        .await?;
-    let numbers = NumberChoice::read(v).await?;
-    v.render(&ReceivedPage { v, page, numbers })
+pub(crate) async fn received(visit: &Visit) -> Outcome {
+    let call = ListInbound::call()
+        .instance(visit.form.optional("instance"))
+        .from(visit.form.optional("from"))
+        .to(visit.form.optional("to"));
+    let page = visit.list(call).await?;
+    let numbers = NumberChoice::read(visit).await?;
+    visit.render(&ReceivedPage {
+        visit,
+        page,
+        numbers,
+    })
 }
 
-pub(crate) async fn show(v: &Visit) -> Outcome {
-    let message: Message = v.get(&format!("/messages/{}", v.id)).await?;
+pub(crate) async fn show(visit: &Visit) -> Outcome {
+    let message = visit.api().get(GetMessage::call(&visit.id)).await?;
     let mut page = MessagePage {
-        v,
+        visit,
         message,
         preview: Preview::default(),
         is_simulated: false,
     };
-    if !v.is_poll() {
+    if !visit.is_poll() {
         let number = &page.message.instance.name;
-        page.preview = page.message.preview(&templates::of(v, number).await?);
-        page.is_simulated = NumberChoice::transport_of(v, number).await? == "simulator";
+        page.preview = preview(&page.message, &templates::of(visit, number).await?);
+        page.is_simulated = transport_of(visit, number).await? == SIMULATOR;
     }
-    v.render(&page)
+    visit.render(&page)
 }
 
-pub(crate) async fn form(v: &Visit) -> Outcome {
-    let composer = Composer::read(v, None).await?;
-    v.render(&NewPage { v, composer })
+pub(crate) async fn form(visit: &Visit) -> Outcome {
+    let composer = Composer::read(visit, None).await?;
+    visit.render(&NewPage { visit, composer })
 }
 
-pub(crate) async fn send(v: &Visit) -> Outcome {
-    let composer = Composer::submitted(v).await?;
-    let (text, file) = (
-        v.form.optional("content"),
-        composer.file.as_ref().map(|file| file.id),
-    );
-    let (route, mut body) = match (&composer.template, file) {
-        (Some(it), _) => {
-            let values = composer
-                .variables()
-                .into_iter()
-                .filter_map(|name| Some((name, parameter(v, name)?)));
-            let values = Value::from_iter(values.chain(file.map(|id| ("header", id.to_string()))));
-            (
-                "send-template",
-                json!({ "name": it.name, "language": it.language, "parameters": values }),
-            )
-        }
-        (None, Some(id)) => ("send-media", json!({ "media_id": id, "caption": text })),
-        (None, None) => ("send", json!({ "content": text })),
-    };
-    for name in ["instance", "recipient"] {
-        body[name] = v.form.text(name).into();
+pub(crate) async fn send(visit: &Visit) -> Outcome {
+    let composer = Composer::submitted(visit).await?;
+    let (api, form) = (visit.api(), &visit.form);
+    let (instance, recipient) = (form.text("instance"), form.text("recipient"));
+    let file = composer.file.as_ref().map(|file| file.id);
+    if let Some(template) = &composer.template {
+        let names = composer.variables().into_iter();
+        let values = names.filter_map(|name| Some((name, parameter(visit, name)?)));
+        let values = BTreeMap::from_iter(values.chain(file.map(|id| ("header", id.to_string()))));
+        let message = TemplateRequest::fields()
+            .instance(instance)
+            .recipient(recipient)
+            .name(&template.name)
+            .language(&template.language)
+            .parameters(values);
+        let reply = api.call(SendTemplate::call(message)).await?;
+        lead_to_message(visit, &reply, reply.data.message_id)
+    } else if let Some(id) = file {
+        let message = MediaRequest::fields()
+            .instance(instance)
+            .recipient(recipient)
+            .media_id(id)
+            .caption(form.optional("content"));
+        let reply = api.call(SendMedia::call(message)).await?;
+        lead_to_message(visit, &reply, reply.data.message_id)
+    } else {
+        let message = TextRequest::fields()
+            .instance(instance)
+            .recipient(recipient)
+            .content(form.optional("content"));
+        let reply = api.call(SendMessage::call(message)).await?;
+        lead_to_message(visit, &reply, reply.data.message_id)
     }
-    let reply = v.post(&format!("/messages/{route}"), body).await?;
-    v.done(
-        &reply,
-        "send",
-        &format!("/console/messages/{}", reply.data["message_id"]),
-    )
 }
 
-pub(crate) async fn cancel(v: &Visit) -> Outcome {
-    let reply = v
-        .post(&format!("/messages/{}/cancel", v.id), json!({}))
-        .await?;
-    v.done(&reply, "cancel", &format!("/console/messages/{}", v.id))
+pub(crate) async fn cancel(visit: &Visit) -> Outcome {
+    let next = format!("/console/messages/{}", visit.id);
+    let call = CancelMessage::call(&visit.id);
+    visit.submit(call, "cancel", &next).await
 }
 
 /// Fills in the messages of a page. It reads the templates of each number once.
 #[derive(Default)]
-pub(super) struct Previews(BTreeMap<u64, Vec<templates::ChannelTemplate>>);
+pub(super) struct Previews(BTreeMap<u64, Vec<ListedChannelTemplate>>);
 
 impl Previews {
-    pub(super) async fn of(&mut self, v: &Visit, id: u64) -> Result<Preview, Failure> {
-        let message: Message = v.get(&format!("/messages/{id}")).await?;
+    pub(super) async fn of(&mut self, visit: &Visit, id: u64) -> Result<Preview, Failure> {
+        let message = visit.api().get(GetMessage::call(id)).await?;
         let known = self.0.entry(message.instance.id).or_default();
         if known.is_empty() {
-            *known = templates::of(v, &message.instance.name).await?;
+            *known = templates::of(visit, &message.instance.name).await?;
         }
-        Ok(message.preview(known))
+        Ok(preview(&message, known))
     }
 }
 
-impl Message {
-    /// A template that has been deleted is shown by its name.
-    pub(crate) fn preview(&self, templates: &[templates::ChannelTemplate]) -> Preview {
-        let template = templates
-            .iter()
-            .find(|it| self.payload["name"] == it.name && self.payload["language"] == it.language);
-        Preview::of_message(
-            &self.message_type,
-            &self.payload,
-            template.map_or(&Value::Null, |it| &it.components),
-        )
-    }
+/// A template that has been deleted is shown by its name.
+fn preview(message: &MessageDetail, templates: &[ListedChannelTemplate]) -> Preview {
+    let payload = &message.payload;
+    let template = templates.iter().find(|template| {
+        payload["name"] == *template.name && payload["language"] == *template.language
+    });
+    let components = template.map_or(&Value::Null, |template| &template.components);
+    Preview::of_message(message.message_type.as_str(), payload, components)
 }
 
-impl Sender {
-    fn address(&self) -> &str {
-        self.phone_number.as_ref().unwrap_or(&self.user_id)
-    }
+fn lead_to_message<T>(visit: &Visit, reply: &Reply<T>, id: u64) -> Outcome {
+    Notice::new(visit, reply, "send", &format!("/console/messages/{id}")).answer()
 }

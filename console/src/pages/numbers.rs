@@ -4,34 +4,31 @@ pub(crate) mod detail;
 pub(crate) mod setup;
 
 use askama::Template;
-use serde::Deserialize;
-use serde_json::Value;
+use zajil_client::Client;
+use zajil_contract::instances::{
+    ConnectInstance, DeleteInstance, GetInstance, InstanceDetail, InstanceSummary, LogoutInstance,
+    PauseInstance, PurgeInstance, RegisterInstance, Registration, ResumeInstance,
+};
+use zajil_contract::overview::{CountedInstance, CountedInstances, ListInstanceStates};
+use zajil_contract::route::{Call, Route};
+use zajil_contract::words::WarningKind;
 
 use crate::failure::{Failure, Outcome};
-use crate::form::encoded;
-use crate::view::counts::{Count, Statuses};
+use crate::form::latin_digits;
+use crate::view::counts::{Quantity, Sums};
 use crate::view::field::Field;
+use crate::view::notice::Notice;
 use crate::view::paging::Page;
 use crate::visit::Visit;
 
-#[derive(Deserialize)]
-struct NumberRow {
-    id: u64,
-    instance_name: String,
-    #[serde(default)]
-    phone_number: String,
-    transport: String,
-    connection_status: String,
-    problems: Vec<String>,
-    warning_kinds: Vec<String>,
-    quality: Option<String>,
-    today: Statuses,
-    waiting: Count,
-}
+// Names of transports. They are no enum of the contract, because each build has its own set.
+pub(crate) const CLOUD: &str = "cloud";
+pub(crate) const LINKED_PHONE: &str = "web";
+pub(crate) const SIMULATOR: &str = "simulator";
 
 /// The first numbers of the account, and the one that the form names.
 pub(crate) struct NumberChoice {
-    page: Page<NumberRow>,
+    page: CountedInstances,
     /// Empty if the account has no number.
     pub(crate) chosen: String,
     pub(crate) transport: String,
@@ -40,55 +37,68 @@ pub(crate) struct NumberChoice {
 #[derive(Template)]
 #[template(path = "numbers/list.html")]
 struct ListPage<'a> {
-    v: &'a Visit,
-    page: Page<NumberRow>,
+    visit: &'a Visit,
+    page: Page<CountedInstance>,
 }
 
-pub(crate) async fn list(v: &Visit) -> Outcome {
-    let page = v
-        .list("/overview/instances", &["search", "attention"])
-        .await?;
-    v.render(&ListPage { v, page })
+pub(crate) async fn list(visit: &Visit) -> Outcome {
+    let call = ListInstanceStates::call()
+        .search(visit.form.optional("search"))
+        .attention(visit.form.optional("attention"));
+    let page = visit.list(call).await?;
+    visit.render(&ListPage { visit, page })
 }
 
-pub(crate) async fn command(v: &Visit) -> Outcome {
-    let body = Value::from_iter(
-        v.form
-            .optional("pin")
-            .map(|pin| ("pin", crate::form::latin_digits(pin))),
-    );
-    let reply = v
-        .post(&format!("/instances/{}/{}", v.id, v.action()), body)
-        .await?;
-    v.done(&reply, "change", &format!("/console/numbers/{}", v.id))
+pub(crate) async fn register(visit: &Visit) -> Outcome {
+    let pin = Registration::fields().pin(visit.form.optional("pin").map(latin_digits));
+    command(visit, RegisterInstance::call(&visit.id, pin)).await
 }
 
-pub(crate) async fn delete(v: &Visit) -> Outcome {
-    v.done(
-        &v.delete(&format!("/instances/{}", v.id)).await?,
-        "delete",
-        "/console/numbers",
-    )
+pub(crate) async fn pause(visit: &Visit) -> Outcome {
+    command(visit, PauseInstance::call(&visit.id)).await
+}
+
+pub(crate) async fn resume(visit: &Visit) -> Outcome {
+    command(visit, ResumeInstance::call(&visit.id)).await
+}
+
+pub(crate) async fn connect(visit: &Visit) -> Outcome {
+    command(visit, ConnectInstance::call(&visit.id)).await
+}
+
+pub(crate) async fn logout(visit: &Visit) -> Outcome {
+    command(visit, LogoutInstance::call(&visit.id)).await
+}
+
+pub(crate) async fn purge(visit: &Visit) -> Outcome {
+    command(visit, PurgeInstance::call(&visit.id)).await
+}
+
+pub(crate) async fn delete(visit: &Visit) -> Outcome {
+    let reply = visit.api().call(DeleteInstance::call(&visit.id)).await?;
+    let mut notice = Notice::new(visit, &reply, "delete", "/console/numbers");
+    if let Some(unconfirmed) = &reply.data {
+        notice = notice.unconfirmed(&unconfirmed.missing);
+    }
+    notice.answer()
+}
+
+/// Empty if there is no such number.
+pub(crate) async fn transport_of(visit: &Visit, name: &str) -> Result<String, Failure> {
+    let number = visit.api().find(GetInstance::call(name)).await?;
+    Ok(number.map(|number| number.transport).unwrap_or_default())
 }
 
 impl NumberChoice {
     /// Proposes a number of the Cloud API, if there is one.
-    pub(crate) async fn read(v: &Visit) -> Result<Self, Failure> {
-        let page: Page<NumberRow> = v.get("/overview/instances").await?;
-        let usual = page
-            .data
-            .iter()
-            .min_by_key(|it| it.transport != "cloud")
-            .map(|it| &*it.instance_name);
-        let chosen = v
-            .form
-            .optional("instance")
-            .or(usual)
-            .unwrap_or_default()
-            .to_owned();
-        let transport = match page.data.iter().find(|it| it.instance_name == chosen) {
-            Some(row) => row.transport.clone(),
-            None => Self::transport_of(v, &chosen).await?,
+    pub(crate) async fn read(visit: &Visit) -> Result<Self, Failure> {
+        let page = visit.api().get(ListInstanceStates::call()).await?;
+        let usual = page.data.iter().min_by_key(|row| row.transport != CLOUD);
+        let usual = usual.map_or("", |row| &row.instance.instance_name);
+        let chosen = visit.form.optional("instance").unwrap_or(usual).to_owned();
+        let transport = match listed_transport(&page, &chosen) {
+            Some(transport) => transport.to_owned(),
+            None => transport_of(visit, &chosen).await?,
         };
         Ok(Self {
             page,
@@ -97,52 +107,62 @@ impl NumberChoice {
         })
     }
 
-    /// Empty if there is no such number.
-    pub(crate) async fn transport_of(v: &Visit, name: &str) -> Result<String, Failure> {
-        let number: Option<Value> = v.find(&format!("/instances/{}", encoded(name))).await?;
-        Ok(crate::view::preview::text(
-            &number.unwrap_or_default()["transport"],
-        ))
-    }
-
-    pub(crate) fn field(&self, v: &Visit) -> Field {
+    pub(crate) fn field(&self, visit: &Visit) -> Field {
         self.offer(
-            v,
-            Field::new("instance", v.t("Number"))
+            visit,
+            Field::new("instance", visit.translate("Number"))
                 .value(&self.chosen)
                 .required(),
         )
     }
 
-    pub(crate) fn filter(&self, v: &Visit) -> Field {
+    pub(crate) fn filter(&self, visit: &Visit) -> Field {
         self.offer(
-            v,
-            Field::new("instance", v.t("Number"))
-                .kept(v)
-                .option("", v.t("All")),
+            visit,
+            Field::new("instance", visit.translate("Number"))
+                .kept(visit)
+                .option("", visit.translate("All")),
         )
     }
 
-    pub(crate) fn label(&self, v: &Visit, name: &str) -> String {
-        let is_simulated = self
-            .page
-            .data
-            .iter()
-            .any(|it| it.instance_name == name && it.transport == "simulator");
-        if is_simulated {
-            v.with("{} (simulated)", name)
+    pub(crate) fn label(&self, visit: &Visit, name: &str) -> String {
+        if listed_transport(&self.page, name) == Some(SIMULATOR) {
+            visit.translate_with("{} (simulated)", name)
         } else {
             name.to_owned()
         }
     }
 
     /// With more numbers than a page has, the name is typed.
-    fn offer(&self, v: &Visit, field: Field) -> Field {
-        if !self.page.next_cursor.is_empty() {
+    fn offer(&self, visit: &Visit, field: Field) -> Field {
+        if self.page.next_cursor.is_some() {
             return field.kind("text");
         }
-        self.page.data.iter().fold(field, |field, it| {
-            field.option(&it.instance_name, self.label(v, &it.instance_name))
+        self.page.data.iter().fold(field, |field, row| {
+            let name = &row.instance.instance_name;
+            field.option(name, self.label(visit, name))
         })
     }
+}
+
+fn listed_transport<'a>(page: &'a CountedInstances, name: &str) -> Option<&'a str> {
+    let mut rows = page.data.iter();
+    Some(
+        &rows
+            .find(|row| row.instance.instance_name == name)?
+            .transport,
+    )
+}
+
+/// A code of the list `cause`. A problem stops messages, so it comes before a warning.
+fn first_trouble(number: &InstanceSummary) -> Option<&str> {
+    let warning = number.warning_kinds.first().map(WarningKind::as_str);
+    number.problems.first().map(String::as_str).or(warning)
+}
+
+async fn command<R: Route<Data = InstanceDetail>>(visit: &Visit, call: Call<R>) -> Outcome {
+    let reply = visit.api().call(call).await?;
+    let next = format!("/console/numbers/{}", visit.id);
+    let notice = Notice::new(visit, &reply, "change", &next);
+    notice.unconfirmed(&reply.data.missing).answer()
 }

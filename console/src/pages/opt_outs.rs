@@ -1,70 +1,64 @@
 //! People who must get no messages, or no marketing.
 
 use askama::Template;
-use jiff::Timestamp;
-use serde::Deserialize;
+use zajil_client::Client;
+use zajil_contract::opt_outs::{
+    CreateSuppression, DeleteSuppression, ImportSuppressions, ListSuppressions, NewSuppression,
+    Suppression,
+};
+use zajil_contract::people::GetPerson;
+use zajil_contract::words::{OptOutScope, OptOutSource};
 
-use super::people::Person;
 use crate::failure::Outcome;
-use crate::form::encoded;
+use crate::view::OrEmpty;
+use crate::view::notice::Notice;
 use crate::view::paging::Page;
 use crate::visit::Visit;
 
 const LIST: &str = "/console/opt-outs";
 
-#[derive(Deserialize)]
-pub(crate) struct OptOut {
-    pub(crate) phone_number: String,
-    pub(crate) scope: String,
-    pub(crate) source: String,
-    #[serde(default)]
-    pub(crate) reason: String,
-    pub(crate) created_at: Timestamp,
-}
-
 #[derive(Template)]
 #[template(path = "contacts/opt_outs.html")]
 struct ListPage<'a> {
-    v: &'a Visit,
-    page: Page<OptOut>,
+    visit: &'a Visit,
+    page: Page<Suppression>,
 }
 
-pub(crate) async fn list(v: &Visit) -> Outcome {
-    let page = match v.form.optional("search") {
-        None => v.list("/suppressions", &[]).await?,
+pub(crate) async fn list(visit: &Visit) -> Outcome {
+    let page = match visit.form.optional("search") {
+        None => visit.list(ListSuppressions::call()).await?,
+        // The list has no filter, but a person has their opt-outs.
         Some(address) => {
-            let person: Option<Person> = v
-                .find(&format!("/people/{}?per_page=1", encoded(address)))
-                .await?;
+            let call = GetPerson::call(address).per_page(1);
+            let person = visit.api().find(call).await?;
             Page {
-                data: person.map(|it| it.opt_outs).unwrap_or_default(),
-                next_cursor: String::new(),
+                rows: person.map(|person| person.opt_outs).unwrap_or_default(),
+                next_cursor: None,
             }
         }
     };
-    v.render(&ListPage { v, page })
+    visit.render(&ListPage { visit, page })
 }
 
-pub(crate) async fn create(v: &Visit) -> Outcome {
-    v.done(
-        &v.post(
-            "/suppressions",
-            v.form.object(&["phone_number", "scope", "reason"]),
-        )
-        .await?,
-        "create",
-        LIST,
-    )
+pub(crate) async fn create(visit: &Visit) -> Outcome {
+    let opt_out = NewSuppression::fields()
+        .phone_number(visit.form.optional("phone_number"))
+        .scope(visit.form.optional("scope"))
+        .reason(visit.form.optional("reason"));
+    let reply = visit.api().call(CreateSuppression::call(opt_out)).await?;
+    let notice = Notice::new(visit, &reply, "create", LIST);
+    notice.unconfirmed(&reply.data.missing).answer()
 }
 
-pub(crate) async fn import(v: &Visit) -> Outcome {
-    super::contacts::import_list(v, "/suppressions/import", LIST).await
+pub(crate) async fn import(visit: &Visit) -> Outcome {
+    let call = ImportSuppressions::call()
+        .scope(visit.form.optional("scope"))
+        .country(visit.form.optional("country"))
+        .recipient_column(visit.form.optional("recipient_column"));
+    super::contacts::import_list(visit, call, LIST).await
 }
 
-pub(crate) async fn delete(v: &Visit) -> Outcome {
-    v.done(
-        &v.delete(&format!("/suppressions/{}", v.id)).await?,
-        "delete",
-        LIST,
-    )
+pub(crate) async fn delete(visit: &Visit) -> Outcome {
+    let call = DeleteSuppression::call(&visit.id);
+    visit.submit(call, "delete", LIST).await
 }

@@ -2,96 +2,79 @@
 
 use askama::Template;
 use http::HeaderValue;
-use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use zajil_client::Client;
+use zajil_contract::inbound::GetInbound;
+use zajil_contract::instances::InstanceName;
+use zajil_contract::media::GetMediaContent;
+use zajil_contract::people::{ErasePerson, ExportPerson, GetPerson, PersonDetail, PersonMessage};
+use zajil_contract::route::encoded;
+use zajil_contract::sends::{SendMessage, TextRequest};
+use zajil_contract::time::ApiTime;
+use zajil_contract::words::{Direction, FileStatus, MessageType};
 
 use super::messages::Previews;
-use super::opt_outs::OptOut;
-use crate::api::Named;
+use super::numbers::{LINKED_PHONE, SIMULATOR, transport_of};
 use crate::failure::{Failure, Outcome};
-use crate::view::preview::Preview;
-use crate::view::preview::is_picture;
+use crate::view::OrEmpty;
+use crate::view::notice::Notice;
+use crate::view::paging::ROWS;
+use crate::view::preview::{Preview, is_picture};
 use crate::visit::Visit;
 
-#[derive(Deserialize)]
-pub(crate) struct Person {
-    pub(crate) addresses: Vec<String>,
-    pub(crate) messages: Vec<Line>,
-    pub(crate) opt_outs: Vec<OptOut>,
-    pub(crate) windows: Vec<ReplyWindow>,
-    #[serde(default)]
-    pub(crate) next_cursor: String,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Line {
-    pub(crate) id: u64,
-    pub(crate) direction: String,
-    #[serde(default)]
-    pub(crate) content: String,
-    pub(crate) message_type: String,
-    pub(crate) status: Option<String>,
-    pub(crate) instance: Named,
-    pub(crate) created_at: Timestamp,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct ReplyWindow {
-    pub(crate) instance: Named,
-    pub(crate) open_until: Option<Timestamp>,
-}
-
 struct Bubble {
-    line: Line,
+    line: PersonMessage,
     preview: Preview,
+    /// The id of a received file that can be downloaded.
     file: Option<u64>,
+}
+
+/// The number through which the person can get a free text.
+struct OpenWindow {
+    instance: InstanceName,
+    /// `None` on a channel without a limit for answers.
+    until: Option<ApiTime>,
 }
 
 #[derive(Template)]
 #[template(path = "messages/person.html")]
 struct PersonPage<'a> {
-    v: &'a Visit,
-    person: Person,
+    visit: &'a Visit,
+    person: PersonDetail,
+    open_window: Option<OpenWindow>,
     bubbles: Vec<Bubble>,
 }
 
-pub(crate) async fn show(v: &Visit) -> Outcome {
-    let mut person: Person = v.list(&format!("/people/{}", v.id), &[]).await?;
-    if let Some(Named { id, name }) = person.messages.first().map(|line| &line.instance)
-        && matches!(
-            &*super::numbers::NumberChoice::transport_of(v, name).await?,
-            "web" | "simulator"
-        )
-    {
-        person.windows.push(ReplyWindow {
-            instance: Named {
-                id: *id,
-                name: name.clone(),
-            },
-            open_until: None,
-        });
-    }
+pub(crate) async fn show(visit: &Visit) -> Outcome {
+    let call = GetPerson::call(&visit.id).cursor(visit.form.optional("cursor"));
+    let mut person = visit.api().get(call.per_page(ROWS)).await?;
+    let open_window = OpenWindow::find(visit, &person).await?;
     let (mut bubbles, mut previews) = (Vec::new(), Previews::default());
+    // The API has the newest message first, and a chat has it last.
     while let Some(line) = person.messages.pop() {
-        bubbles.push(Bubble::read(v, line, &mut previews).await?);
+        bubbles.push(Bubble::read(visit, line, &mut previews).await?);
     }
-    v.render(&PersonPage { v, person, bubbles })
+    visit.render(&PersonPage {
+        visit,
+        person,
+        open_window,
+        bubbles,
+    })
 }
 
-pub(crate) async fn answer(v: &Visit) -> Outcome {
-    let reply = v
-        .post(
-            "/messages/send",
-            v.form.object(&["instance", "recipient", "content"]),
-        )
-        .await?;
-    v.done(&reply, "send", &format!("/console/people/{}", v.id))
+pub(crate) async fn answer(visit: &Visit) -> Outcome {
+    let message = TextRequest::fields()
+        .instance(visit.form.optional("instance"))
+        .recipient(visit.form.optional("recipient"))
+        .content(visit.form.optional("content"));
+    let next = format!("/console/people/{}", encoded(&visit.id));
+    visit
+        .submit(SendMessage::call(message), "send", &next)
+        .await
 }
 
 /// A POST, because it writes to the audit log.
-pub(crate) async fn export(v: &Visit) -> Outcome {
-    let mut response = v.download(&format!("/people/{}/export", v.id)).await?;
+pub(crate) async fn export(visit: &Visit) -> Outcome {
+    let mut response = visit.api().download(ExportPerson::call(&visit.id)).await?;
     response.headers_mut().insert(
         "content-disposition",
         HeaderValue::from_static("attachment; filename=person.json"),
@@ -99,37 +82,53 @@ pub(crate) async fn export(v: &Visit) -> Outcome {
     Ok(response)
 }
 
-pub(crate) async fn erase(v: &Visit) -> Outcome {
-    v.done(
-        &v.delete(&format!("/people/{}", v.id)).await?,
-        "erase",
-        "/console/messages",
-    )
+pub(crate) async fn erase(visit: &Visit) -> Outcome {
+    let reply = visit.api().call(ErasePerson::call(&visit.id)).await?;
+    let notice = Notice::new(visit, &reply, "erase", "/console/messages");
+    notice.unconfirmed(&reply.data.missing).answer()
 }
 
 /// The API marks every file as a download in a sandbox. An `img` shows a picture nevertheless.
-pub(crate) async fn file(v: &Visit) -> Outcome {
-    v.download(&format!("/media/{}/content", v.id)).await
+pub(crate) async fn file(visit: &Visit) -> Outcome {
+    visit.api().download(GetMediaContent::call(&visit.id)).await
+}
+
+impl OpenWindow {
+    async fn find(visit: &Visit, person: &PersonDetail) -> Result<Option<Self>, Failure> {
+        let mut windows = person.windows.iter();
+        if let Some(window) = windows.find(|window| window.open_until > visit.now()) {
+            let (instance, until) = (window.instance.clone(), Some(window.open_until));
+            return Ok(Some(Self { instance, until }));
+        }
+        let Some(newest) = person.messages.first() else {
+            return Ok(None);
+        };
+        let transport = transport_of(visit, &newest.instance.name).await?;
+        let has_no_limit = matches!(&*transport, LINKED_PHONE | SIMULATOR);
+        Ok(has_no_limit.then(|| Self {
+            instance: newest.instance.clone(),
+            until: None,
+        }))
+    }
 }
 
 impl Bubble {
-    async fn read(v: &Visit, line: Line, previews: &mut Previews) -> Result<Self, Failure> {
-        let mut preview = Preview::of_message(
-            &line.message_type,
-            &json!({ "content": line.content }),
-            &Value::Null,
-        );
+    /// The list has only the text of a message, so other types are read one by one.
+    async fn read(
+        visit: &Visit,
+        line: PersonMessage,
+        previews: &mut Previews,
+    ) -> Result<Self, Failure> {
+        let mut preview = Preview::of_kind(&line.message_type, line.content.or_empty());
+        let is_text = MessageType::from(&*line.message_type) == MessageType::Text;
         let mut file = None;
-        if line.direction == "outbound" && line.message_type != "text" {
-            preview = previews.of(v, line.id).await?;
-        } else if !preview.media.is_empty() {
-            let media = &v
-                .get::<Value>(&format!("/messages/inbound/{}", line.id))
-                .await?["media"];
-            file = media["id"]
-                .as_u64()
-                .filter(|_| media["status"] == "available");
-            preview.picture = file.filter(|_| media["mime_type"].as_str().is_some_and(is_picture));
+        if line.direction == Direction::Outbound && !is_text {
+            preview = previews.of(visit, line.id).await?;
+        } else if !preview.media.is_empty()
+            && let Some(media) = visit.api().get(GetInbound::call(line.id)).await?.media
+        {
+            file = media.id.filter(|_| media.status == FileStatus::Available);
+            preview.picture = file.filter(|_| is_picture(&media.mime_type));
         }
         Ok(Self {
             line,
@@ -141,14 +140,6 @@ impl Bubble {
 
 impl PersonPage<'_> {
     fn address(&self) -> &str {
-        self.person.addresses.first().unwrap_or(&self.v.id)
-    }
-
-    /// A channel without a limit for answers has a window without an end.
-    fn open_window(&self) -> Option<&ReplyWindow> {
-        self.person
-            .windows
-            .iter()
-            .find(|it| it.open_until.is_none_or(|end| end > self.v.now()))
+        self.person.addresses.first().unwrap_or(&self.visit.id)
     }
 }

@@ -1,152 +1,159 @@
 //! Sending hours, rate and automatic pauses: one form for an account and for a campaign.
 
 use askama::Template;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use zajil_contract::accounts::{AccountSettings, AccountSettingsChange, GetAccount, UpdateAccount};
+use zajil_contract::batches::{
+    AutoPauseRules, BatchSummary, SendingHours, SendingHoursFields, SendingWindow,
+    SendingWindowFields,
+};
+use zajil_contract::instances::{Rate, RateFields};
+use zajil_contract::route::Fields;
+use zajil_contract::words::RateUnit;
 
 use crate::failure::Outcome;
+use crate::form::{Form, latin_digits};
+use crate::view::OrEmpty;
 use crate::visit::Visit;
 
-#[derive(Deserialize)]
-pub(crate) struct Rules {
-    pub(crate) sending_hours: Option<Hours>,
-    pub(crate) rate: Option<Rate>,
-    #[serde(default)]
-    pub(crate) auto_pause: Value,
-}
-
-#[derive(Clone, Deserialize)]
-pub(crate) struct Hours {
-    pub(crate) windows: Vec<Window>,
-    pub(crate) time_zone: String,
-    #[serde(default)]
-    pub(crate) fallback_time_zone: String,
-    #[serde(default)]
-    pub(crate) except_dates: Vec<String>,
-}
-
-#[derive(Clone, Deserialize)]
-pub(crate) struct Window {
-    pub(crate) days: Vec<String>,
-    pub(crate) from: String,
-    pub(crate) to: String,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Rate {
-    pub(crate) count: f64,
-    pub(crate) per: String,
-}
-
+/// In the order of the form.
 pub(crate) const DAYS: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
-pub(crate) const PAUSE_SHARES: [&str; 3] = ["failed_percent", "limited_percent", "opt_out_percent"];
+
+/// The time zone that stands for the local time of each recipient.
+pub(crate) const RECIPIENT_ZONE: &str = "recipient";
+
+/// What the form begins with.
+pub(crate) struct Rules<'a> {
+    pub(crate) sending_hours: Option<&'a SendingHours>,
+    rate: Option<&'a Rate>,
+    auto_pause: Option<&'a AutoPauseRules>,
+}
 
 #[derive(Template)]
 #[template(path = "settings/rules.html")]
 struct RulesPage<'a> {
-    v: &'a Visit,
-    rules: Rules,
+    visit: &'a Visit,
+    account: AccountSettings,
 }
 
-pub(crate) async fn show(v: &Visit) -> Outcome {
-    let rules = v.get("/account").await?;
-    v.render(&RulesPage { v, rules })
+pub(crate) async fn show(visit: &Visit) -> Outcome {
+    let account = visit.api().get(GetAccount::call()).await?;
+    visit.render(&RulesPage { visit, account })
 }
 
-pub(crate) async fn change(v: &Visit) -> Outcome {
-    v.done(&v.patch("/account", entered(v)).await?, "change", v.path())
+/// A rule that is switched off is sent as `null`, which removes it.
+pub(crate) async fn change(visit: &Visit) -> Outcome {
+    let change = AccountSettingsChange::fields()
+        .sending_hours(entered_hours(&visit.form))
+        .rate(entered_rate(&visit.form))
+        .auto_pause(entered_pause(&visit.form));
+    let call = UpdateAccount::call(change);
+    visit.submit(call, "change", visit.path()).await
 }
 
-/// The rules of the form, as the API takes them.
-pub(crate) fn entered(v: &Visit) -> Value {
-    let mut pause = Value::from_iter(PAUSE_SHARES.map(|name| (name, v.form.number(name))));
-    pause["on_restriction"] = v.form.has("on_restriction").into();
-    json!({
-        "sending_hours": v.form.has("sending_hours").then(|| entered_hours(v)),
-        "rate": entered_rate(v),
-        "auto_pause": pause,
-    })
+pub(crate) fn entered_pause(form: &Form) -> Fields<AutoPauseRules> {
+    AutoPauseRules::fields()
+        .failed_percent(form.number("failed_percent"))
+        .limited_percent(form.number("limited_percent"))
+        .opt_out_percent(form.number("opt_out_percent"))
+        .on_restriction(form.has("on_restriction"))
 }
 
-pub(crate) fn entered_rate(v: &Visit) -> Option<Value> {
-    v.form
-        .has("rate")
-        .then(|| json!({ "count": v.form.number("rate"), "per": v.form.text("per") }))
+pub(crate) fn entered_rate(form: &Form) -> Option<Fields<RateFields>> {
+    let rate = RateFields::fields().count(form.number("rate"));
+    form.has("rate").then(|| rate.per(form.text("per")))
 }
 
-fn entered_hours(v: &Visit) -> Value {
+pub(crate) fn entered_hours(form: &Form) -> Option<Fields<SendingHoursFields>> {
+    form.optional("sending_hours")?;
     let window = |index| {
         let name = |part| format!("windows.{index}.{part}");
-        let (from, to) = (
-            v.form.optional(&name("from"))?,
-            v.form.text(&name("to")).replace("00:00", "24:00"),
-        );
-        Some(json!({ "days": v.form.list(&name("days")), "from": from, "to": to }))
+        let window = SendingWindowFields::fields()
+            .days(form.list(&name("days")))
+            .from(form.optional(&name("from"))?)
+            // The time input of a browser has no 24:00.
+            .to(form.text(&name("to")).replace("00:00", "24:00"));
+        Some(window)
     };
-    let mut hours = v.form.object(&["time_zone", "fallback_time_zone"]);
-    hours["windows"] = (0..).map_while(window).collect();
-    hours["except_dates"] = v
-        .form
-        .list("except_dates")
-        .into_iter()
-        .map(crate::form::latin_digits)
-        .collect();
-    hours
+    let dates = form.list("except_dates").into_iter().map(latin_digits);
+    let hours = SendingHoursFields::fields()
+        .time_zone(form.optional("time_zone"))
+        .fallback_time_zone(form.optional("fallback_time_zone"))
+        .windows(Vec::from_iter((0..).map_while(window)))
+        .except_dates(Vec::from_iter(dates));
+    Some(hours)
 }
 
-impl Rules {
+impl<'a> Rules<'a> {
+    pub(crate) const fn of_account(account: &'a AccountSettings) -> Self {
+        Self {
+            sending_hours: account.sending_hours.as_ref(),
+            rate: account.rate.as_ref(),
+            auto_pause: account.auto_pause.as_ref(),
+        }
+    }
+
+    pub(crate) const fn of_batch(batch: &'a BatchSummary) -> Self {
+        Self {
+            sending_hours: batch.sending_hours.as_ref(),
+            rate: batch.rate.as_ref(),
+            auto_pause: batch.auto_pause.as_ref(),
+        }
+    }
+
     /// The stored hours, or the daytime of each recipient as a proposal.
-    pub(crate) fn hours(&self) -> Hours {
-        self.sending_hours.clone().unwrap_or_else(|| Hours {
-            windows: vec![Window {
+    pub(crate) fn hours(&self) -> SendingHours {
+        self.sending_hours.cloned().unwrap_or_else(|| SendingHours {
+            windows: vec![SendingWindow {
                 days: DAYS.map(str::to_owned).into(),
                 from: "09:00".to_owned(),
                 to: "21:00".to_owned(),
             }],
-            time_zone: "recipient".to_owned(),
-            fallback_time_zone: String::new(),
+            time_zone: RECIPIENT_ZONE.to_owned(),
+            fallback_time_zone: None,
             except_dates: Vec::new(),
         })
     }
 
+    /// The zones to choose from: the stored one, and that of the viewer.
+    pub(crate) fn zones(&self, visit: &Visit) -> Vec<String> {
+        let stored = self.sending_hours.map(|hours| &*hours.time_zone);
+        let stored = stored.filter(|zone| ![RECIPIENT_ZONE, visit.zone_name()].contains(zone));
+        let zones = stored.into_iter().chain([visit.zone_name()]);
+        zones.map(str::to_owned).collect()
+    }
+
+    pub(crate) fn closed_dates(&self) -> String {
+        let dates = self.hours().except_dates;
+        Vec::from_iter(dates.iter().map(ToString::to_string)).join(", ")
+    }
+
     pub(crate) fn count(&self) -> String {
-        self.rate
-            .as_ref()
-            .map(|it| it.count.to_string())
-            .unwrap_or_default()
+        number_or_empty(self.rate.map(|rate| rate.count))
     }
 
-    pub(crate) fn per(&self) -> &str {
-        self.rate.as_ref().map_or("minute", |it| &it.per)
+    pub(crate) fn per(&self) -> RateUnit {
+        self.rate.map_or(RateUnit::Minute, |rate| rate.per.clone())
     }
 
-    pub(crate) fn share(&self, name: &str) -> String {
-        self.auto_pause[name]
-            .as_f64()
-            .map(|it| it.to_string())
-            .unwrap_or_default()
+    /// The names of the fields for shares of rows, with their values.
+    pub(crate) fn pause_shares(&self) -> [(&'static str, String); 3] {
+        let pause = self.auto_pause.cloned().unwrap_or_default();
+        [
+            ("failed_percent", number_or_empty(pause.failed_percent)),
+            ("limited_percent", number_or_empty(pause.limited_percent)),
+            ("opt_out_percent", number_or_empty(pause.opt_out_percent)),
+        ]
     }
 
     pub(crate) fn pauses_on_restriction(&self) -> bool {
-        self.auto_pause["on_restriction"] == true
+        self.auto_pause.is_some_and(|pause| pause.on_restriction)
     }
 }
 
-impl Hours {
-    /// The zones to choose from: that of the viewer, and the stored one.
-    pub(crate) fn zones(&self, v: &Visit) -> Vec<String> {
-        let stored =
-            Some(&*self.time_zone).filter(|zone| !["recipient", v.zone_name()].contains(zone));
-        stored
-            .into_iter()
-            .chain([v.zone_name()])
-            .map(str::to_owned)
-            .collect()
-    }
+pub(crate) fn is_open_on(window: &SendingWindow, day: &str) -> bool {
+    window.days.iter().any(|open| open == day)
 }
 
-impl Window {
-    pub(crate) fn has(&self, day: &str) -> bool {
-        self.days.iter().any(|it| it == day)
-    }
+fn number_or_empty(number: Option<f64>) -> String {
+    number.map(|number| number.to_string()).unwrap_or_default()
 }

@@ -1,30 +1,34 @@
 //! The search field: it leads to what an id, a phone number or a reference names.
 
-use serde_json::Value;
+use zajil_contract::batches::GetBatch;
+use zajil_contract::instances::GetInstance;
+use zajil_contract::messages::GetMessage;
+use zajil_contract::people::GetPerson;
+use zajil_contract::route::encoded;
 
 use crate::failure::Outcome;
-use crate::form::{encoded, latin_digits};
+use crate::form::latin_digits;
 use crate::visit::Visit;
 
-pub(crate) async fn lead(v: &Visit) -> Outcome {
-    let typed = v.form.text("q").trim();
+pub(crate) async fn lead(visit: &Visit) -> Outcome {
+    let (api, typed) = (visit.api(), visit.form.text("q").trim());
     let text = latin_digits(typed);
     if !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit()) {
-        for (route, page) in [
-            ("messages", "messages"),
-            ("batches", "campaigns"),
-            ("instances", "numbers"),
-        ] {
-            if let Some(found) = v.find::<Value>(&format!("/{route}/{text}")).await? {
-                return v.redirect(&format!("/console/{page}/{}", found["id"]));
-            }
+        if let Some(message) = api.find(GetMessage::call(&text)).await? {
+            return visit.redirect(&format!("/console/messages/{}", message.id));
+        }
+        if let Some(campaign) = api.find(GetBatch::call(&text)).await? {
+            return visit.redirect(&format!("/console/campaigns/{}", campaign.batch.id));
+        }
+        if let Some(number) = api.find(GetInstance::call(&text)).await? {
+            return visit.redirect(&format!("/console/numbers/{}", number.id));
         }
     }
-    let person = format!("/people/{}", encoded(&text));
-    match v.find::<Value>(&format!("{person}?per_page=1")).await? {
-        Some(found) if text.starts_with('+') || found["messages"].get(0).is_some() => {
-            v.redirect(&format!("/console{person}"))
+    // Digits without a plus may be a reference, so they name a person only if there are messages.
+    match api.find(GetPerson::call(&text).per_page(1)).await? {
+        Some(person) if text.starts_with('+') || !person.messages.is_empty() => {
+            visit.redirect(&format!("/console/people/{}", encoded(&text)))
         }
-        _ => v.redirect(&format!("/console/messages?client_ref={}", encoded(typed))),
+        _ => visit.redirect(&format!("/console/messages?client_ref={}", encoded(typed))),
     }
 }

@@ -4,12 +4,16 @@ pub(crate) mod editor;
 mod parts;
 
 use askama::Template;
-use serde::Deserialize;
-use serde_json::Value;
+use zajil_contract::channel_templates::{
+    DeleteChannelTemplate, ListChannelTemplates, ListedChannelTemplate, NamedChannelTemplate,
+    SyncChannelTemplates, SyncTemplates, UnpauseChannelTemplate,
+};
+use zajil_contract::route::{Call, Fields, JsonRoute, encoded};
+use zajil_contract::words::{TemplateCategory, TemplateStatus};
 
 use super::numbers::NumberChoice;
 use crate::failure::{Failure, Outcome};
-use crate::form::encoded;
+use crate::view::OrEmpty;
 use crate::view::paging::Page;
 use crate::view::preview::Preview;
 use crate::visit::Visit;
@@ -17,92 +21,87 @@ use crate::visit::Visit;
 /// Three rows of cards, each with a text of up to 1,024 characters.
 const CARDS: usize = 9;
 
-#[derive(Deserialize)]
-pub(crate) struct ChannelTemplate {
-    pub(crate) name: String,
-    pub(crate) language: String,
-    pub(crate) category: String,
-    pub(crate) status: String,
-    pub(crate) components: Value,
-    pub(crate) parameters: Vec<String>,
-    pub(crate) quality: Option<String>,
-    #[serde(default)]
-    pub(crate) rejection_reason: String,
-    #[serde(default)]
-    pub(crate) remedy: String,
-}
-
 #[derive(Template)]
 #[template(path = "templates/list.html")]
 struct ListPage<'a> {
-    v: &'a Visit,
-    page: Page<ChannelTemplate>,
+    visit: &'a Visit,
+    page: Page<ListedChannelTemplate>,
     numbers: NumberChoice,
 }
 
-pub(crate) async fn list(v: &Visit) -> Outcome {
-    let numbers = NumberChoice::read(v).await?;
-    let mut all = of(v, &numbers.chosen).await?;
-    let search = v.form.text("search").trim().to_lowercase();
-    all.retain(|it| it.name.contains(&search));
-    v.render(&ListPage {
-        v,
-        page: v.page_of(all, CARDS),
+pub(crate) async fn list(visit: &Visit) -> Outcome {
+    let numbers = NumberChoice::read(visit).await?;
+    let mut all = of(visit, &numbers.chosen).await?;
+    let search = visit.form.text("search").trim().to_lowercase();
+    all.retain(|template| template.name.contains(&search));
+    visit.render(&ListPage {
+        visit,
+        page: visit.page_of(all, CARDS),
         numbers,
     })
 }
 
-pub(crate) async fn command(v: &Visit) -> Outcome {
-    let reply = v
-        .post(
-            &format!("/channel-templates/{}", v.action()),
-            v.form.object(&["instance", "name", "language"]),
-        )
-        .await?;
-    v.done(
-        &reply,
-        v.action(),
-        &format!("/console/templates?{}", v.form.query(&["instance"])),
-    )
+pub(crate) async fn sync(visit: &Visit) -> Outcome {
+    let number = SyncTemplates::fields().instance(visit.form.optional("instance"));
+    command(visit, SyncChannelTemplates::call(number), "sync").await
+}
+
+pub(crate) async fn unpause(visit: &Visit) -> Outcome {
+    command(visit, UnpauseChannelTemplate::call(named(visit)), "unpause").await
+}
+
+pub(crate) async fn delete(visit: &Visit) -> Outcome {
+    command(visit, DeleteChannelTemplate::call(named(visit)), "delete").await
 }
 
 /// A number that is gone, or whose channel has no templates, has none.
-pub(crate) async fn of(v: &Visit, number: &str) -> Result<Vec<ChannelTemplate>, Failure> {
+pub(super) async fn of(visit: &Visit, number: &str) -> Result<Vec<ListedChannelTemplate>, Failure> {
+    // Without a number, the API would list the templates of all.
     if number.is_empty() {
         return Ok(Vec::new());
     }
-    Ok(
-        v.find(&format!("/channel-templates?instance={}", encoded(number)))
-            .await?
-            .unwrap_or_default(),
-    )
+    let call = ListChannelTemplates::call().instance(number);
+    Ok(visit.api().find(call).await?.unwrap_or_default())
 }
 
-impl ChannelTemplate {
-    pub(crate) fn label(&self) -> String {
-        format!("{} ({})", self.name, self.language)
-    }
+/// Forms and links name a template by this text.
+pub(super) fn label(template: &ListedChannelTemplate) -> String {
+    format!("{} ({})", template.name, template.language)
+}
 
-    pub(crate) fn preview(&self) -> Preview {
-        Preview::of_template(&self.components)
-    }
+pub(super) fn preview(template: &ListedChannelTemplate) -> Preview {
+    Preview::of_template(&template.components)
+}
 
-    /// The cards of a carousel need parameters in Meta's format, which no form here has.
-    pub(crate) fn can_be_sent(&self) -> bool {
-        self.status == "approved" && self.preview().media != "carousel"
-    }
+/// The cards of a carousel need parameters in Meta's format, which no form here has.
+pub(super) fn can_be_sent(template: &ListedChannelTemplate) -> bool {
+    template.status == TemplateStatus::Approved && preview(template).media != "carousel"
+}
 
-    fn can_be_edited(&self) -> bool {
-        self.category != "authentication"
-            && !matches!(&*self.status, "pending" | "disabled")
-            && parts::Parts::of(&self.components).is_some()
-    }
-
-    fn query(&self, number: &str) -> String {
-        format!(
-            "instance={}&template={}",
-            encoded(number),
-            encoded(&self.label())
+fn can_be_edited(template: &ListedChannelTemplate) -> bool {
+    template.category != TemplateCategory::Authentication
+        && !matches!(
+            template.status,
+            TemplateStatus::Pending | TemplateStatus::Disabled
         )
-    }
+        && parts::Parts::of(&template.components).is_some()
+}
+
+fn query_for(template: &ListedChannelTemplate, number: &str) -> String {
+    let label = encoded(&label(template));
+    format!("instance={}&template={label}", encoded(number))
+}
+
+fn named(visit: &Visit) -> Fields<NamedChannelTemplate> {
+    NamedChannelTemplate::fields()
+        .instance(visit.form.optional("instance"))
+        .name(visit.form.optional("name"))
+        .language(visit.form.optional("language"))
+}
+
+/// Makes a call, and leads back to the templates of the form's number.
+async fn command(visit: &Visit, call: Call<impl JsonRoute>, done: &str) -> Outcome {
+    let number = encoded(visit.form.text("instance").trim());
+    let next = format!("/console/templates?instance={number}");
+    visit.submit(call, done, &next).await
 }

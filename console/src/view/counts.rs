@@ -1,34 +1,26 @@
 //! Numbers of messages, their shares, and the bar that shows them.
 
-use std::collections::BTreeMap;
-use std::fmt;
+use zajil_contract::stats::Counts;
+use zajil_contract::words::Status::{
+    self, Cancelled, Delivered, Expired, Failed, Pending, Processing, Read, Scheduled, Sent,
+    Suppressed, Unknown,
+};
 
-use serde::Deserialize;
-
-/// Shown with a comma between thousands.
-#[derive(Clone, Copy, Debug, Default, Deserialize)]
-pub(crate) struct Count(pub(crate) u64);
-
-/// Messages by status.
-#[derive(Deserialize)]
-pub(crate) struct Statuses(BTreeMap<String, u64>);
-
-/// A part of the bar. Its place is in percent.
-pub(crate) struct Segment {
-    pub(crate) name: &'static str,
-    pub(crate) count: Count,
-    pub(crate) start: String,
-    pub(crate) width: String,
-}
-
-impl Count {
-    pub(crate) const fn any(self) -> bool {
-        self.0 > 0
+/// A number of things, as a page shows it.
+pub(crate) trait Quantity: Copy + TryInto<u64> {
+    /// With a comma between thousands.
+    fn grouped(self) -> String {
+        let number: u64 = self.try_into().unwrap_or_default();
+        match number / 1_000 {
+            0 => number.to_string(),
+            thousands => format!("{},{:03}", thousands.grouped(), number % 1_000),
+        }
     }
 
     /// Rounds down, so that 100% means all.
-    pub(crate) fn share_of(self, all: Self) -> String {
-        match (self.0 * 1_000).checked_div(all.0) {
+    fn share_of(self, all: u64) -> String {
+        let part: u64 = self.try_into().unwrap_or_default();
+        match (part * 1_000).checked_div(all) {
             None => "–".to_owned(),
             Some(share) if share % 10 == 0 => format!("{}%", share / 10),
             Some(share) => format!("{}.{}%", share / 10, share % 10),
@@ -36,82 +28,77 @@ impl Count {
     }
 }
 
-impl fmt::Display for Count {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.0 / 1_000 {
-            0 => write!(f, "{}", self.0),
-            thousands => write!(f, "{},{:03}", Self(thousands), self.0 % 1_000),
-        }
-    }
+impl Quantity for u32 {}
+impl Quantity for u64 {}
+impl Quantity for usize {}
+
+/// A part of the bar. Its place is in percent.
+pub(crate) struct Segment {
+    pub(crate) status: Status,
+    pub(crate) count: u64,
+    pub(crate) start: String,
+    pub(crate) width: String,
 }
 
-impl Statuses {
-    pub(crate) fn total(&self) -> Count {
-        Count(self.0.values().sum())
+/// Sums of messages by status. A message that was read also counts as delivered and as sent.
+pub(crate) trait Sums {
+    fn counts(&self) -> &Counts;
+
+    fn sum(&self, statuses: &[Status]) -> u64 {
+        statuses.iter().map(|status| self.counts().of(status)).sum()
     }
 
-    pub(crate) fn waiting(&self) -> Count {
-        self.sum(&["scheduled", "pending", "processing"])
+    fn waiting(&self) -> u64 {
+        self.sum(&[Scheduled, Pending, Processing])
     }
 
     /// Without the cancelled ones, so that a cancelled campaign shows how far it came.
-    pub(crate) fn progress(&self) -> Count {
-        Count(self.total().0 - self.waiting().0 - self.of("cancelled").0)
+    fn progress(&self) -> u64 {
+        self.counts().total() - self.waiting() - self.sum(&[Cancelled])
     }
 
-    pub(crate) fn sent(&self) -> Count {
-        self.sum(&["sent", "delivered", "read"])
+    fn sent(&self) -> u64 {
+        self.sum(&[Sent, Delivered, Read])
     }
 
-    pub(crate) fn tried(&self) -> Count {
-        Count(self.sent().0 + self.sum(&["failed", "unknown"]).0)
+    fn tried(&self) -> u64 {
+        self.sent() + self.sum(&[Failed, Unknown])
     }
 
-    pub(crate) fn delivered(&self) -> Count {
-        self.sum(&["delivered", "read"])
+    fn delivered(&self) -> u64 {
+        self.sum(&[Delivered, Read])
     }
 
-    pub(crate) fn of(&self, status: &str) -> Count {
-        self.sum(&[status])
+    fn failed(&self) -> u64 {
+        self.sum(&[Failed])
     }
 
-    pub(crate) fn segments(&self) -> Vec<Segment> {
+    fn segments(&self) -> Vec<Segment> {
         let settled = [
-            "read",
-            "delivered",
-            "sent",
-            "failed",
-            "unknown",
-            "expired",
-            "suppressed",
-            "cancelled",
+            Read, Delivered, Sent, Failed, Unknown, Expired, Suppressed, Cancelled,
         ];
-        let counts = settled
-            .map(|name| (name, self.of(name)))
-            .into_iter()
-            .chain([("pending", self.waiting())]);
-        let percent = |count: u64| format!("{:.2}%", 100.0 * count as f64 / self.total().0 as f64);
+        let settled = settled.map(|status| (self.counts().of(&status), status));
+        let total = self.counts().total() as f64;
+        let percent = |count: u64| format!("{:.2}%", 100.0 * count as f64 / total);
         let mut before = 0;
-        let place = |(name, count): (_, Count)| {
+        let place = |(count, status)| {
             let start = percent(before);
-            before += count.0;
+            before += count;
             Segment {
-                name,
+                status,
                 count,
                 start,
-                width: percent(count.0),
+                width: percent(count),
             }
         };
-        counts.filter(|(_, count)| count.any()).map(place).collect()
+        let all = settled.into_iter().chain([(self.waiting(), Pending)]);
+        all.filter(|(count, _)| *count > 0).map(place).collect()
     }
+}
 
-    fn sum(&self, statuses: &[&str]) -> Count {
-        Count(
-            statuses
-                .iter()
-                .filter_map(|status| self.0.get(*status))
-                .sum(),
-        )
+impl Sums for Counts {
+    fn counts(&self) -> &Self {
+        self
     }
 }
 
@@ -121,15 +108,14 @@ mod tests {
 
     #[test]
     fn cancelled_messages_are_no_progress() {
-        let counts = r#"{"read": 3, "failed": 1, "pending": 2, "cancelled": 14}"#;
-        let counts: Statuses = serde_json::from_str(counts).unwrap();
+        let counts = Counts([(Read, 3), (Failed, 1), (Pending, 2), (Cancelled, 14)].into());
         assert_eq!(counts.progress().share_of(counts.total()), "20%");
     }
 
     #[test]
     fn thousands_are_grouped_and_shares_round_down() {
-        assert_eq!(Count(10_002_030).to_string(), "10,002,030");
-        assert_eq!(Count(99_999).share_of(Count(100_000)), "99.9%");
-        assert_eq!(Count(0).share_of(Count(0)), "–");
+        assert_eq!(10_002_030_u64.grouped(), "10,002,030");
+        assert_eq!(99_999_u64.share_of(100_000), "99.9%");
+        assert_eq!(0_u64.share_of(0), "–");
     }
 }

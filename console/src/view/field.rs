@@ -3,8 +3,8 @@
 use std::fmt::Display;
 
 use askama::Template;
+use zajil_contract::contacts::ContactGroup;
 
-use crate::api::Named;
 use crate::visit::Visit;
 
 #[derive(Default, Template)]
@@ -47,9 +47,9 @@ impl Field {
     }
 
     /// Takes the value that the request has for this field.
-    pub(crate) fn kept(self, v: &Visit) -> Self {
+    pub(crate) fn kept(self, visit: &Visit) -> Self {
         Self {
-            value: v.form.text(&self.name).to_owned(),
+            value: visit.form.text(&self.name).to_owned(),
             ..self
         }
     }
@@ -88,17 +88,17 @@ impl Field {
             .fold(self, |field, value| field.option(value, value))
     }
 
-    pub(crate) fn groups(self, groups: &[Named]) -> Self {
+    pub(crate) fn groups(self, groups: &[ContactGroup]) -> Self {
         groups
             .iter()
             .fold(self, |field, group| field.option(group.id, &group.name))
     }
 
-    /// Adds an option for each of the `codes`, which spaces separate.
-    pub(crate) fn words(self, v: &Visit, list: &str, codes: &str) -> Self {
-        codes
-            .split(' ')
-            .fold(self, |field, code| field.option(code, v.word(list, code)))
+    /// Adds an option for each of the `codes`, with its words in `list`.
+    pub(crate) fn words(self, visit: &Visit, list: &str, codes: &[&str]) -> Self {
+        codes.iter().fold(self, |field, code| {
+            field.option(code, visit.word(list, code))
+        })
     }
 }
 

@@ -7,23 +7,23 @@ use crate::visit::Visit;
 #[derive(Template)]
 #[template(path = "parts/navigation.html")]
 pub(crate) struct Navigation<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
 }
 
 #[derive(Template)]
 #[template(path = "parts/footer.html")]
 pub(crate) struct Footer<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
 }
 
 impl<'a> Navigation<'a> {
-    pub(crate) const fn new(v: &'a Visit) -> Self {
-        Self { v }
+    pub(crate) const fn new(visit: &'a Visit) -> Self {
+        Self { visit }
     }
 }
 
 impl<'a> Footer<'a> {
-    pub(crate) const fn new(v: &'a Visit) -> Self {
-        Self { v }
+    pub(crate) const fn new(visit: &'a Visit) -> Self {
+        Self { visit }
     }
 }

@@ -1,15 +1,16 @@
 //! The result of a form: the next page, or first a notice that the user has to read.
 
 use askama::Template;
+use zajil_client::{Client, Reply};
+use zajil_contract::route::{Call, JsonRoute};
 
-use crate::api::Reply;
 use crate::failure::Outcome;
 use crate::visit::Visit;
 
 #[derive(Template)]
 #[template(path = "notice.html")]
 pub(crate) struct Notice<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     /// A code of the list `done`.
     done: &'a str,
     next: &'a str,
@@ -19,21 +20,23 @@ pub(crate) struct Notice<'a> {
 }
 
 impl<'a> Notice<'a> {
-    pub(crate) fn new(v: &'a Visit, reply: &Reply, done: &'a str, next: &'a str) -> Self {
-        let mut lines = reply.warnings.clone();
-        if reply.data["missing"].get(0).is_some() {
-            let text = v.t(
-                "Stored, but not every number has confirmed it. A few messages may still leave.",
-            );
-            lines.push(text.to_owned());
-        }
+    pub(crate) fn new<T>(visit: &'a Visit, reply: &Reply<T>, done: &'a str, next: &'a str) -> Self {
         Self {
-            v,
+            visit,
             done,
             next,
-            lines,
+            lines: reply.warnings.clone(),
             secrets: Vec::new(),
         }
+    }
+
+    /// Takes the `missing` of a response: the instances and nodes that have not confirmed it.
+    pub(crate) fn unconfirmed(self, missing: &[String]) -> Self {
+        let visit = self.visit;
+        let text = visit.translate(
+            "Stored, but not every number has confirmed it. A few messages may still leave.",
+        );
+        self.lines((!missing.is_empty()).then(|| text.to_owned()))
     }
 
     pub(crate) fn lines(mut self, lines: impl IntoIterator<Item = String>) -> Self {
@@ -46,19 +49,27 @@ impl<'a> Notice<'a> {
         self
     }
 
+    /// With nothing to read, leads straight to the next page, which confirms what was done.
     pub(crate) fn answer(&self) -> Outcome {
         if !self.lines.is_empty() || !self.secrets.is_empty() {
-            return self.v.render(self);
+            return self.visit.render(self);
         }
         let separator = if self.next.contains('?') { '&' } else { '?' };
-        self.v
+        self.visit
             .redirect(&format!("{}{separator}done={}", self.next, self.done))
     }
 }
 
 impl Visit {
-    pub(crate) fn done(&self, reply: &Reply, done: &str, next: &str) -> Outcome {
-        Notice::new(self, reply, done, next).answer()
+    /// Makes a call of whose response only the warnings matter, and leads to the page `next`.
+    pub(crate) async fn submit(
+        &self,
+        call: Call<impl JsonRoute>,
+        done: &str,
+        next: &str,
+    ) -> Outcome {
+        let reply = self.api().call(call).await?;
+        Notice::new(self, &reply, done, next).answer()
     }
 
     /// The words for what the last form has done. A link cannot put its own text there.

@@ -1,6 +1,7 @@
 //! Pages of lists.
 
-use serde::Deserialize;
+use zajil_contract::page::{PageOf, PagedRoute};
+use zajil_contract::route::Call;
 
 use crate::failure::Failure;
 use crate::visit::Visit;
@@ -8,22 +9,21 @@ use crate::visit::Visit;
 /// With a dialog in each row, a page then stays below 50 kB, also in Arabic.
 pub(crate) const ROWS: usize = 20;
 
-#[derive(Deserialize)]
 pub(crate) struct Page<T> {
-    pub(crate) data: Vec<T>,
-    #[serde(default)]
-    pub(crate) next_cursor: String,
+    pub(crate) rows: Vec<T>,
+    pub(crate) next_cursor: Option<String>,
 }
 
 impl Visit {
-    /// Reads the page that the URL names, with those of its fields that are `filters`.
-    pub(crate) async fn list<T: serde::de::DeserializeOwned>(
+    /// Reads the page of a list that the URL names.
+    pub(crate) async fn list<R: PagedRoute>(
         &self,
-        path: &str,
-        filters: &[&str],
-    ) -> Result<T, Failure> {
-        let query = self.form.query(&[filters, &["cursor"]].concat());
-        self.get(&format!("{path}?per_page={ROWS}&{query}")).await
+        call: Call<R>,
+    ) -> Result<Page<<R::Data as PageOf>::Entry>, Failure> {
+        let cursor = self.form.optional("cursor").map(str::to_owned);
+        let page = self.api().get(call.page_after(cursor, ROWS)).await?;
+        let (rows, next_cursor) = page.into_entries();
+        Ok(Page { rows, next_cursor })
     }
 
     /// Cuts that page from a list that the API returns as a whole.
@@ -31,8 +31,8 @@ impl Visit {
         let start: usize = self.form.text("cursor").parse().unwrap_or(0);
         let next = Some(start.saturating_add(rows)).filter(|end| *end < all.len());
         Page {
-            data: all.into_iter().skip(start).take(rows).collect(),
-            next_cursor: next.map(|end| end.to_string()).unwrap_or_default(),
+            rows: all.into_iter().skip(start).take(rows).collect(),
+            next_cursor: next.map(|end| end.to_string()),
         }
     }
 

@@ -1,6 +1,7 @@
 //! A message as its recipient sees it.
 
 use serde_json::Value;
+use zajil_contract::media::Media;
 
 use super::formatting;
 
@@ -24,6 +25,15 @@ impl Preview {
         }
     }
 
+    /// A message of any type, of which only the text is known.
+    pub(crate) fn of_kind(kind: &str, text: &str) -> Self {
+        let is_media = crate::texts::word("media", kind).is_some();
+        Self {
+            media: if is_media { kind } else { "" }.to_owned(),
+            ..Self::of_text(text)
+        }
+    }
+
     /// Reads the parts of a template in Meta's format.
     pub(crate) fn of_template(components: &Value) -> Self {
         let mut preview = Self::default();
@@ -36,7 +46,7 @@ impl Preview {
                 "footer" => preview.footer = words,
                 "buttons" => {
                     preview.buttons = items(&part["buttons"])
-                        .map(|it| text(&it["text"]))
+                        .map(|button| text(&button["text"]))
                         .collect()
                 }
                 "carousel" => "carousel".clone_into(&mut preview.media),
@@ -60,10 +70,6 @@ impl Preview {
         };
         let buttons = items(&payload["buttons"]).map(|button| &button["title"]);
         Self {
-            media: crate::texts::word("media", kind)
-                .map(|_| kind.to_owned())
-                .unwrap_or_default(),
-            picture: None,
             header: first(&["header", "title"]),
             body: first(&[
                 "content",
@@ -77,10 +83,16 @@ impl Preview {
             footer: first(&["footer", "footer_text", "address"]),
             buttons: buttons
                 .chain(items(&payload["values"]))
-                .chain(payload.get("button_text"))
+                .chain(payload.get("button_text").filter(|label| label.is_string()))
                 .map(text)
                 .collect(),
+            ..Self::of_kind(kind, "")
         }
+    }
+
+    pub(crate) fn attach(&mut self, file: &Media) {
+        media_kind(file).clone_into(&mut self.media);
+        self.picture = is_picture(&file.mime_type).then_some(file.id);
     }
 
     /// Fills in a variable, by the name that it has in the `parameters` of the API.
@@ -117,9 +129,9 @@ impl Preview {
             for (index, parameter) in items(&part["parameters"]).enumerate() {
                 let name = match part["type"].as_str() {
                     Some("header") => "header".to_owned(),
-                    Some("body") => parameter
-                        .get("parameter_name")
-                        .map_or_else(|| (index + 1).to_string(), text),
+                    Some("body") => parameter["parameter_name"]
+                        .as_str()
+                        .map_or_else(|| (index + 1).to_string(), str::to_owned),
                     _ => continue,
                 };
                 self.fill(&name, &text(&parameter["text"]));
@@ -132,6 +144,13 @@ impl Preview {
 /// The only way in which a text of a user becomes markup.
 pub(crate) fn formatted(text: &str) -> askama::filters::Safe<String> {
     askama::filters::Safe(formatting::html(text))
+}
+
+pub(crate) fn media_kind(file: &Media) -> &str {
+    match file.mime_type.split('/').next() {
+        Some(kind @ ("image" | "video" | "audio")) => kind,
+        _ => "document",
+    }
 }
 
 /// Whether a file is shown in a page. Other types could have scripts.

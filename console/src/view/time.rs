@@ -1,16 +1,16 @@
 //! Times in the zone of the viewer.
 
-use jiff::Timestamp;
+use zajil_contract::time::ApiTime;
 
 use crate::visit::Visit;
 
 impl Visit {
     /// Leaves out the date of today, and this year.
-    pub(crate) fn time(&self, at: &Timestamp) -> String {
+    pub(crate) fn time(&self, at: &ApiTime) -> String {
         self.dated(*at, "%H:%M")
     }
 
-    pub(crate) fn exact_time(&self, at: &Timestamp) -> String {
+    pub(crate) fn exact_time(&self, at: &ApiTime) -> String {
         self.dated(*at, "%H:%M:%S")
     }
 
@@ -19,10 +19,10 @@ impl Visit {
     }
 
     /// The value of an input of the type `datetime-local`.
-    pub(crate) fn time_input(&self, at: &Option<Timestamp>) -> String {
+    pub(crate) fn time_input(&self, at: &Option<ApiTime>) -> String {
         at.map(|at| {
             self.zone
-                .to_datetime(at)
+                .to_datetime(at.into())
                 .strftime("%Y-%m-%dT%H:%M")
                 .to_string()
         })
@@ -36,8 +36,11 @@ impl Visit {
         Some(time.map_or_else(|_| text.to_owned(), |at| at.to_string()))
     }
 
-    fn dated(&self, at: Timestamp, clock: &str) -> String {
-        let (at, now) = (self.zone.to_datetime(at), self.zone.to_datetime(self.now()));
+    fn dated(&self, at: ApiTime, clock: &str) -> String {
+        let (at, now) = (
+            self.zone.to_datetime(at.into()),
+            self.zone.to_datetime(self.now().into()),
+        );
         let clock = at.strftime(clock);
         if at.date() == now.date() {
             return clock.to_string();

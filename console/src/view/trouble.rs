@@ -1,71 +1,96 @@
 //! Why messages fail or wait, and why rows of a list are refused.
 
-use std::collections::BTreeMap;
+use zajil_contract::batches::FailedRows;
+use zajil_contract::instances::{HoldShown, WarningShown};
+use zajil_contract::lists::RefusedRowBody;
+use zajil_contract::messages::MessageFailure;
+use zajil_contract::time::ApiTime;
 
-use jiff::Timestamp;
-use serde::Deserialize;
-
-use crate::api::Named;
-use crate::view::counts::Count;
+use crate::view::OrEmpty;
 use crate::visit::Visit;
-
-/// A failure, a hold or a warning. `remedy` and `detail` are in English.
-#[derive(Deserialize)]
-pub(crate) struct Trouble {
-    #[serde(alias = "code", alias = "kind")]
-    pub(crate) reason: String,
-    #[serde(default)]
-    pub(crate) channel_code: u32,
-    #[serde(default)]
-    pub(crate) count: Count,
-    #[serde(default)]
-    pub(crate) message: String,
-    #[serde(default)]
-    pub(crate) detail: String,
-    #[serde(default)]
-    pub(crate) remedy: String,
-    #[serde(default)]
-    pub(crate) trace_id: String,
-    pub(crate) until: Option<Timestamp>,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct Wait {
-    pub(crate) reason: String,
-    pub(crate) message: String,
-    pub(crate) until: Option<Timestamp>,
-    pub(crate) hold: Option<Trouble>,
-    pub(crate) instance: Named,
-    pub(crate) rows: Count,
-    pub(crate) stalled: bool,
-}
-
-#[derive(Deserialize)]
-pub(crate) struct RefusedRow {
-    #[serde(default)]
-    pub(crate) line: u64,
-    pub(crate) errors: BTreeMap<String, Vec<String>>,
-}
 
 /// Enough to see what is wrong with a list.
 const SHOWN_ROWS: usize = 5;
 
-impl Trouble {
+/// A failure, a hold or a warning. Pages explain all of them with the same markup.
+#[derive(Default)]
+pub(crate) struct Trouble<'a> {
+    pub(crate) reason: &'a str,
+    /// Zero if the channel has given no code.
+    pub(crate) channel_code: u32,
+    /// What has happened, its details and its remedy, in English.
+    pub(crate) sentences: [&'a str; 3],
+    pub(crate) trace_id: &'a str,
+    pub(crate) until: Option<ApiTime>,
+}
+
+pub(crate) trait AsTrouble {
+    fn trouble(&self) -> Trouble<'_>;
+}
+
+impl Trouble<'_> {
     /// The key in the lists `cause` and `remedy`: Meta's code, if it has words of its own.
     pub(crate) fn key(&self) -> String {
         let code = self.channel_code.to_string();
-        crate::texts::word("cause", &code).map_or_else(|| self.reason.clone(), |_| code)
+        crate::texts::word("cause", &code).map_or_else(|| self.reason.to_owned(), |_| code)
     }
 }
 
-pub(crate) fn refusals(v: &Visit, rows: &[RefusedRow]) -> Vec<String> {
-    let sentence = |row: &RefusedRow| {
+impl AsTrouble for MessageFailure {
+    fn trouble(&self) -> Trouble<'_> {
+        Trouble {
+            reason: self.code.as_str(),
+            channel_code: self.channel_code.unwrap_or_default(),
+            sentences: [
+                &self.message,
+                self.detail.or_empty(),
+                self.remedy.or_empty(),
+            ],
+            trace_id: self.trace_id.or_empty(),
+            until: None,
+        }
+    }
+}
+
+impl AsTrouble for FailedRows {
+    fn trouble(&self) -> Trouble<'_> {
+        Trouble {
+            reason: self.reason.as_str(),
+            channel_code: self.channel_code.unwrap_or_default(),
+            sentences: [&self.message, self.detail.or_empty(), &self.remedy],
+            trace_id: self.trace_id.or_empty(),
+            until: None,
+        }
+    }
+}
+
+impl AsTrouble for HoldShown {
+    fn trouble(&self) -> Trouble<'_> {
+        Trouble {
+            reason: self.reason.as_str(),
+            channel_code: self.channel_code,
+            sentences: ["", self.detail.or_empty(), ""],
+            trace_id: self.trace_id.or_empty(),
+            until: Some(self.until),
+        }
+    }
+}
+
+impl AsTrouble for WarningShown {
+    fn trouble(&self) -> Trouble<'_> {
+        Trouble {
+            reason: self.kind.as_str(),
+            sentences: [&self.message, "", &self.remedy],
+            ..Trouble::default()
+        }
+    }
+}
+
+pub(crate) fn refusals(visit: &Visit, rows: &[RefusedRowBody]) -> Vec<String> {
+    let sentence = |row: &RefusedRowBody| {
+        let line = visit.translate_with("Line {}", row.line.unwrap_or_default());
         let errors = Vec::from_iter(row.errors.values().flatten().map(String::as_str));
-        format!(
-            "{}: \u{2068}{}\u{2069}",
-            v.with("Line {}", row.line),
-            errors.join(" ")
-        )
+        format!("{line}: \u{2068}{}\u{2069}", errors.join(" "))
     };
     rows.iter().take(SHOWN_ROWS).map(sentence).collect()
 }

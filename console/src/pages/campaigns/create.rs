@@ -1,17 +1,28 @@
 //! A new campaign. Its steps are one page, so that the browser keeps the file. The last step shows a
 //! draft, which sends nothing until it is started.
 
+use std::collections::BTreeMap;
+
 use askama::Template;
 use axum::body::Body;
-use serde_json::{Value, json};
+use zajil_client::{Client, Reply};
+use zajil_contract::accounts::{AccountSettings, GetAccount};
+use zajil_contract::batches::{
+    AddBatchAudience, Audience, BatchDetail, CancelBatch, CreateBatch, GetBatch, NewBatch,
+    SealBatch, UploadRecipients,
+};
+use zajil_contract::channel_templates::BatchTemplate;
+use zajil_contract::contacts::{ContactGroup, ListContactGroups};
+use zajil_contract::media::MediaChoice;
+use zajil_contract::route::Fields;
+use zajil_contract::words::{BatchState, ErrorCode};
 
-use super::detail::Campaign;
-use crate::api::Named;
-use crate::api::Reply;
 use crate::failure::{Failure, Outcome};
 use crate::pages::composer::{Composer, parameter};
-use crate::pages::numbers::NumberChoice;
+use crate::pages::numbers::{SIMULATOR, transport_of};
 use crate::pages::rules::{self, Rules};
+use crate::view::OrEmpty;
+use crate::view::counts::Quantity;
 use crate::visit::Visit;
 
 /// At the rate of a new simulated number, enough to watch the bar fill.
@@ -20,69 +31,76 @@ const SAMPLE_ROWS: usize = 100;
 #[derive(Template)]
 #[template(path = "campaigns/new.html")]
 struct NewPage<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     composer: Composer,
-    groups: Vec<Named>,
-    rules: Rules,
+    groups: Vec<ContactGroup>,
+    account: AccountSettings,
 }
 
 #[derive(Template)]
 #[template(path = "campaigns/drafted.html")]
 struct Drafted<'a> {
-    v: &'a Visit,
-    campaign: Campaign,
+    visit: &'a Visit,
+    campaign: BatchDetail,
     warnings: Vec<String>,
 }
 
-pub(crate) async fn form(v: &Visit) -> Outcome {
-    let composer = Composer::read(v, None).await?;
-    let (groups, rules) = (v.get("/contact-groups").await?, v.get("/account").await?);
-    v.render(&NewPage {
-        v,
+pub(crate) async fn form(visit: &Visit) -> Outcome {
+    let composer = Composer::read(visit, None).await?;
+    let groups = visit.api().get(ListContactGroups::call()).await?;
+    let account = visit.api().get(GetAccount::call()).await?;
+    visit.render(&NewPage {
+        visit,
         composer,
         groups,
-        rules,
+        account,
     })
 }
 
-pub(crate) async fn draft(v: &Visit) -> Outcome {
-    let composer = Composer::submitted(v).await?;
-    let file = v.form.take_file();
-    if file.is_none() && !v.form.has("group_id") {
-        return Err(Failure::field("file", v.t("Choose a file.")));
+pub(crate) async fn draft(visit: &Visit) -> Outcome {
+    let composer = Composer::submitted(visit).await?;
+    let file = visit.form.take_file();
+    if file.is_none() && !visit.form.has("group_id") {
+        return Err(Failure::field("file", visit.translate("Choose a file.")));
     }
     if let Some(name) = composer
         .variables()
         .into_iter()
-        .find(|name| parameter(v, name).is_none())
+        .find(|name| parameter(visit, name).is_none())
     {
         return Err(Failure::field(
             &format!("parameters.{name}"),
-            v.t("Choose a column, or write a text."),
+            visit.translate("Choose a column, or write a text."),
         ));
     }
-    let mut body = with_message(v, &composer, rules::entered(v));
-    body["account_rules"] = false.into();
-    body["end_at"] = v.entered_time("end_at").into();
-    discard(v, &v.form.number("replaces")).await?;
-    let reply = create(v, body, file).await?;
-    v.render(&Drafted {
-        v,
-        campaign: reply.read()?,
+    // The form began with the rules of the account, and the user may have removed some.
+    let batch = entered_message(visit, &composer)
+        .account_rules(false)
+        .end_at(visit.entered_time("end_at"))
+        .sending_hours(rules::entered_hours(&visit.form))
+        .rate(rules::entered_rate(&visit.form))
+        .auto_pause(rules::entered_pause(&visit.form));
+    if let Some(earlier) = visit.form.number("replaces").as_u64() {
+        discard(visit, earlier).await?;
+    }
+    let reply = create(visit, batch, file).await?;
+    visit.render(&Drafted {
+        visit,
+        campaign: reply.data,
         warnings: reply.warnings,
     })
 }
 
 /// Makes a draft for invented people. Their numbers may exist, so only a simulator may take it.
-pub(crate) async fn sample(v: &Visit) -> Outcome {
-    let number = v.form.text("instance");
-    if NumberChoice::transport_of(v, number).await? != "simulator" {
+pub(crate) async fn sample(visit: &Visit) -> Outcome {
+    let number = visit.form.text("instance");
+    if transport_of(visit, number).await? != SIMULATOR {
         return Err(Failure::field(
             "instance",
-            v.t("A sample needs a simulated number."),
+            visit.translate("A sample needs a simulated number."),
         ));
     }
-    let names = [v.t("Sara"), v.t("Omar")]
+    let names = [visit.translate("Sara"), visit.translate("Omar")]
         .into_iter()
         .cycle()
         .take(SAMPLE_ROWS);
@@ -91,93 +109,78 @@ pub(crate) async fn sample(v: &Visit) -> Outcome {
         .enumerate()
         .map(|(row, name)| format!("+120255501{row:02},{name}\n"));
     let list = format!("phone,name\n{}", String::from_iter(rows));
-    let body = json!({
-        "name": v.t("Sample campaign"),
-        "instance": number,
-        "content": v.t("Hello {{name}}, everything is *20% off* this week."),
-        "account_rules": false,
-    });
-    let reply = create(v, body, Some(list.into())).await?;
-    v.redirect(&format!("/console/campaigns/{}", reply.data["id"]))
+    let batch = NewBatch::fields()
+        .name(visit.translate("Sample campaign"))
+        .instance(number)
+        .content(visit.translate("Hello {{name}}, everything is *20% off* this week."))
+        .account_rules(false);
+    let reply = create(visit, batch, Some(list.into())).await?;
+    visit.redirect(&format!("/console/campaigns/{}", reply.data.batch.id))
 }
 
-/// Adds the first two steps to the body of a new batch. A variable without a value becomes `⟦name⟧`,
-/// so that a list can be previewed before its columns are chosen.
-pub(super) fn with_message(v: &Visit, composer: &Composer, mut body: Value) -> Value {
-    for name in ["name", "country", "recipient_column"] {
-        body[name] = v.form.optional(name).into();
-    }
-    body["instances"] = [vec![&*composer.numbers.chosen], v.form.list("instances")]
-        .concat()
-        .into();
-    body["media"] = composer
-        .file
-        .as_ref()
-        .map(|file| json!({ "media_id": file.id }))
-        .into();
-    let value = |name| {
-        (
-            name,
-            parameter(v, name).unwrap_or_else(|| format!("⟦{name}⟧")),
-        )
+/// The first two steps as a new batch. A variable without a value becomes `⟦name⟧`, so that a list
+/// can be previewed before its columns are chosen.
+pub(super) fn entered_message(visit: &Visit, composer: &Composer) -> Fields<NewBatch> {
+    let form = &visit.form;
+    let file = composer.file.as_ref();
+    let batch = NewBatch::fields()
+        .name(form.optional("name"))
+        .country(form.optional("country"))
+        .recipient_column(form.optional("recipient_column"))
+        .instances([vec![&*composer.numbers.chosen], form.list("instances")].concat())
+        .media(file.map(|file| MediaChoice::fields().media_id(file.id)));
+    let Some(template) = &composer.template else {
+        return batch.content(form.optional("content"));
     };
-    let parameters = Value::from_iter(composer.variables().into_iter().map(value));
-    match &composer.template {
-        Some(it) => {
-            body["channel_template"] = json!({
-                "name": it.name,
-                "language": it.language,
-                "parameters": parameters,
-                "replace_line_breaks": true,
-            });
-        }
-        None => body["content"] = v.form.optional("content").into(),
-    }
-    body
+    let value = |name| parameter(visit, name).unwrap_or_else(|| format!("⟦{name}⟧"));
+    let names = composer.variables().into_iter();
+    let template = BatchTemplate::fields()
+        .name(&template.name)
+        .language(&template.language)
+        .parameters(BTreeMap::from_iter(names.map(|name| (name, value(name)))))
+        .replace_line_breaks(true);
+    batch.channel_template(template)
 }
 
 /// Creates, fills and seals a draft. If the form is repeated, each step finds its work done.
-async fn create(v: &Visit, body: Value, file: Option<Body>) -> Result<Reply, Failure> {
-    let created = v.post("/batches", body).await?;
-    let id = &created.data["id"];
-    if v.get::<Campaign>(&format!("/batches/{id}")).await?.sealed {
-        return v.post(&format!("/batches/{id}/seal"), json!({})).await;
+async fn create(
+    visit: &Visit,
+    batch: Fields<NewBatch>,
+    file: Option<Body>,
+) -> Result<Reply<BatchDetail>, Failure> {
+    let (api, form) = (visit.api(), &visit.form);
+    let created = api.call(CreateBatch::call(batch)).await?;
+    let id = created.data.batch.id;
+    // A repeated request gets the first response again, in which the batch is still open.
+    if api.get(GetBatch::call(id)).await?.batch.sealed {
+        return api.call(SealBatch::call(id)).await;
     }
     let filled = match file {
         Some(file) => {
-            let path = format!(
-                "/batches/{id}/recipients?from_row=0&{}",
-                v.form.query(&["worksheet"])
-            );
-            v.upload(&path, v.form.list_type(), file).await
+            let call = UploadRecipients::call(id).from_row(0);
+            let call = call.worksheet(form.optional("worksheet"));
+            api.upload(call, form.list_type(), file).await
         }
         None => {
-            v.post(
-                &format!("/batches/{id}/audience"),
-                json!({ "group_id": v.form.number("group_id") }),
-            )
-            .await
+            let audience = Audience::fields().group_id(form.number("group_id"));
+            api.call(AddBatchAudience::call(id, audience)).await
         }
     };
-    if filled
-        .as_ref()
-        .is_err_and(|failure| failure.error_code == "validation")
-    {
-        discard(v, id).await?;
+    // After any other failure, the same form can still continue this draft.
+    if matches!(&filled, Err(failure) if failure.error_code == ErrorCode::Validation) {
+        discard(visit, id).await?;
     }
     let warnings = [created.warnings, filled?.warnings].concat();
-    Ok(Reply {
-        warnings,
-        ..v.post(&format!("/batches/{id}/seal"), json!({})).await?
-    })
+    let mut sealed = api.call(SealBatch::call(id)).await?;
+    sealed.warnings = warnings;
+    Ok(sealed)
 }
 
 /// Cancels a draft of this form, unless somebody has started or scheduled it.
-async fn discard(v: &Visit, id: &Value) -> Result<(), Failure> {
-    let Some(id) = id.as_u64() else { return Ok(()) };
-    let earlier: Campaign = v.get(&format!("/batches/{id}")).await?;
-    if earlier.state == "draft" && earlier.start_at.is_none() {
-        v.post(&format!("/batches/{id}/cancel"), json!({})).await?;
+async fn discard(visit: &Visit, id: u64) -> Result<(), Failure> {
+    let earlier = visit.api().get(GetBatch::call(id)).await?.batch;
+    if earlier.state == BatchState::Draft && earlier.start_at.is_none() {
+        visit.api().call(CancelBatch::call(id)).await?;
     }
     Ok(())
 }

@@ -1,124 +1,91 @@
 //! One number, live: its connection, its limits, and the code that links a phone.
 
-use std::collections::BTreeMap;
-
 use askama::Template;
-use serde::Deserialize;
+use zajil_contract::instances::{GetInstance, InstanceDetail};
+use zajil_contract::linked_phones::{GetPairing, PairingShown};
+use zajil_contract::words::{CloseReason, PairingStatus};
 
+use super::{CLOUD, LINKED_PHONE};
 use crate::failure::Outcome;
-use crate::pages::rules::Rate;
-use crate::view::counts::Count;
-use crate::view::trouble::Trouble;
+use crate::view::OrEmpty;
+use crate::view::counts::Quantity;
+use crate::view::trouble::{AsTrouble, Trouble};
 use crate::visit::Visit;
-
-#[derive(Deserialize)]
-struct Number {
-    instance_name: String,
-    #[serde(default)]
-    phone_number: String,
-    transport: String,
-    transport_settings: BTreeMap<String, String>,
-    connection_status: String,
-    reason: Option<String>,
-    #[serde(default)]
-    session_detail: String,
-    paused: bool,
-    held: bool,
-    depth: BTreeMap<String, u64>,
-    pacing: Pacing,
-    quality: Option<String>,
-    first_contacts: Option<FirstContacts>,
-    holds: Vec<Trouble>,
-    #[serde(default)]
-    channel_warnings: Vec<Trouble>,
-    webhook_url: Option<String>,
-}
-
-#[derive(Deserialize)]
-struct Pacing {
-    rate: Rate,
-    daily_cap: Option<u64>,
-}
-
-#[derive(Deserialize)]
-struct FirstContacts {
-    used: Count,
-    limit: Option<Count>,
-}
-
-#[derive(Deserialize)]
-struct Pairing {
-    status: String,
-    #[serde(default)]
-    qr_svg: String,
-    #[serde(default)]
-    remedy: String,
-}
 
 #[derive(Template)]
 #[template(path = "numbers/show.html")]
 struct NumberPage<'a> {
-    v: &'a Visit,
-    number: Number,
-    pairing: Option<Pairing>,
+    visit: &'a Visit,
+    number: InstanceDetail,
+    pairing: Option<PairingShown>,
 }
 
-pub(crate) async fn show(v: &Visit) -> Outcome {
-    let number: Number = v.get(&format!("/instances/{}", v.id)).await?;
-    let mut pairing = None;
-    if number.needs_pairing() && v.is_admin() {
-        pairing = v.find(&format!("/instances/{}/pairing", v.id)).await?;
+pub(crate) async fn show(visit: &Visit) -> Outcome {
+    let number = visit.api().get(GetInstance::call(&visit.id)).await?;
+    let mut page = NumberPage {
+        visit,
+        number,
+        pairing: None,
+    };
+    // Whoever scans the code gets the number, so the API shows it only to admins.
+    if page.needs_pairing() && visit.is_admin() {
+        page.pairing = visit.api().find(GetPairing::call(&visit.id)).await?;
     }
-    v.render(&NumberPage { v, number, pairing })
+    visit.render(&page)
 }
 
-impl Number {
+impl NumberPage<'_> {
+    /// A simulated number plays a phone if it has the setting `pairing`.
     fn is_phone(&self) -> bool {
-        self.transport == "web" || self.transport_settings.contains_key("pairing")
+        let pairing = self.number.transport_settings.get("pairing");
+        self.number.transport == LINKED_PHONE || pairing.is_some_and(Option::is_some)
     }
 
     fn needs_pairing(&self) -> bool {
-        self.is_phone()
-            && (self.phone_number.is_empty()
-                || matches!(self.reason.as_deref(), Some("unpaired" | "logged_out")))
+        use CloseReason::{LoggedOut, Unpaired};
+        let is_unlinked = matches!(self.number.reason, Some(Unpaired | LoggedOut));
+        self.is_phone() && (self.number.phone_number.is_none() || is_unlinked)
     }
 
     /// A code of the list `number`.
     fn state(&self) -> &str {
-        match (self.paused || self.held, self.holds.is_empty()) {
+        let number = &self.number;
+        match (number.paused || number.held, number.holds.is_empty()) {
             (true, _) => "paused",
             (false, false) => "restricted",
-            (false, true) => &self.connection_status,
+            (false, true) => number.connection_status.as_str(),
         }
     }
 
-    fn waiting(&self) -> Count {
-        Count(self.depth.values().sum())
+    fn troubles(&self) -> Vec<Trouble<'_>> {
+        let holds = self.number.holds.iter().map(AsTrouble::trouble);
+        let warnings = self.number.channel_warnings.iter().flatten();
+        holds.chain(warnings.map(AsTrouble::trouble)).collect()
+    }
+
+    fn waiting(&self) -> u64 {
+        let depth = &self.number.depth;
+        depth.high + depth.normal + depth.bulk
     }
 
     fn daily_cap(&self) -> String {
-        self.pacing
-            .daily_cap
-            .map(|cap| cap.to_string())
-            .unwrap_or_default()
+        let cap = self.number.pacing.daily_cap;
+        cap.map(|cap| cap.to_string()).unwrap_or_default()
     }
 
     /// Without `api.public_url`, the API knows only the path.
-    fn callback_url(&self, v: &Visit) -> Option<String> {
-        let url = self.webhook_url.as_ref()?;
+    fn callback_url(&self) -> Option<String> {
+        let url = self.number.webhook_url.as_ref()?;
         Some(if url.starts_with('/') {
-            v.origin() + url
+            self.visit.origin() + url
         } else {
             url.clone()
         })
     }
 }
 
-impl Pairing {
-    /// The API draws it from squares alone, so it has no text of anybody.
-    fn picture(&self) -> &str {
-        self.qr_svg
-            .find("<svg")
-            .map_or("", |start| &self.qr_svg[start..])
-    }
+/// The API draws it from squares alone, so it has no text of anybody.
+fn qr_picture(pairing: &PairingShown) -> &str {
+    let file = pairing.qr_svg.or_empty();
+    file.find("<svg").map_or("", |start| &file[start..])
 }

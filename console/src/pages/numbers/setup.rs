@@ -1,131 +1,117 @@
 //! Adding, checking and repairing a number. Secrets go to the API, and are never shown again.
 
 use askama::Template;
-use serde::Deserialize;
-use serde_json::{Value, json};
+use zajil_client::Client;
+use zajil_contract::channel_templates::{SyncChannelTemplates, SyncTemplates};
+use zajil_contract::instances::{
+    CheckInstance, CreateInstance, GetInstance, GetPacing, InstanceChange, InstanceCheck,
+    InstanceDetail, NewInstance, PacingFields, UpdateInstance,
+};
+use zajil_contract::linked_phones::{NewPairing, StartPairing};
+use zajil_contract::route::{Call, Route};
 
-use crate::api::Reply;
+use super::{CLOUD, LINKED_PHONE, SIMULATOR};
 use crate::failure::Outcome;
 use crate::pages::rules::entered_rate;
+use crate::view::OrEmpty;
+use crate::view::notice::Notice;
 use crate::visit::Visit;
 
+// Each transport names its own settings and secrets, so the contract has them as maps.
 const SETTINGS: [&str; 4] = ["phone_number_id", "waba_id", "app_id", "pairing"];
 const SECRETS: [&str; 3] = ["access_token", "app_secret", "verify_token"];
-
-#[derive(Deserialize)]
-struct Checks {
-    checks: Vec<Check>,
-}
-
-#[derive(Deserialize)]
-struct Check {
-    name: String,
-    ok: bool,
-    message: String,
-    #[serde(default)]
-    remedy: String,
-}
 
 #[derive(Template)]
 #[template(path = "numbers/new.html")]
 struct NewPage<'a> {
-    v: &'a Visit,
+    visit: &'a Visit,
     transport: &'a str,
 }
 
 #[derive(Template)]
 #[template(path = "numbers/checklist.html")]
 struct Checklist<'a> {
-    v: &'a Visit,
-    checks: Vec<Check>,
+    visit: &'a Visit,
+    checks: Vec<InstanceCheck>,
 }
 
-pub(crate) async fn form(v: &Visit) -> Outcome {
-    v.render(&NewPage {
-        v,
-        transport: v.form.optional("transport").unwrap_or("cloud"),
+pub(crate) async fn form(visit: &Visit) -> Outcome {
+    visit.render(&NewPage {
+        visit,
+        transport: visit.form.optional("transport").unwrap_or(CLOUD),
     })
 }
 
-pub(crate) async fn create(v: &Visit) -> Outcome {
-    let mut body = v.form.object(&["instance_name", "transport"]);
-    body["transport_settings"] = v.form.object(&SETTINGS);
-    body["secrets"] = v.form.object(&SECRETS);
-    lead_to_checklist(v, &v.post("/instances", body).await?, "create").await
+pub(crate) async fn create(visit: &Visit) -> Outcome {
+    let number = NewInstance::fields()
+        .instance_name(visit.form.optional("instance_name"))
+        .transport(visit.form.optional("transport"))
+        .transport_settings(visit.form.filled(&SETTINGS))
+        .secrets(visit.form.filled(&SECRETS));
+    lead_to_checklist(visit, CreateInstance::call(number), "create").await
 }
 
-async fn lead_to_checklist(v: &Visit, reply: &Reply, done: &str) -> Outcome {
-    // So that the first campaign finds them. If this fails, the checklist says why.
-    v.post(
-        "/channel-templates/sync",
-        json!({ "instance": reply.data["id"] }),
-    )
-    .await
-    .ok();
-    v.done(
-        reply,
-        done,
-        &format!("/console/numbers/{}?check=1", reply.data["id"]),
-    )
+pub(crate) async fn check(visit: &Visit) -> Outcome {
+    let call = CheckInstance::call(&visit.id);
+    let checks = visit.api().get(call).await?.checks;
+    visit.render(&Checklist { visit, checks })
 }
 
-pub(crate) async fn check(v: &Visit) -> Outcome {
-    let Checks { checks } = v
-        .post(&format!("/instances/{}/check", v.id), json!({}))
-        .await?
-        .read()?;
-    v.render(&Checklist { v, checks })
+pub(crate) async fn replace_secrets(visit: &Visit) -> Outcome {
+    let change = InstanceChange::fields().secrets(visit.form.filled(&SECRETS));
+    lead_to_checklist(visit, UpdateInstance::call(&visit.id, change), "change").await
 }
 
-pub(crate) async fn replace_secrets(v: &Visit) -> Outcome {
-    let reply = v
-        .patch(
-            &format!("/instances/{}", v.id),
-            json!({ "secrets": v.form.object(&SECRETS) }),
-        )
-        .await?;
-    lead_to_checklist(v, &reply, "change").await
-}
-
-/// The API replaces all options at once.
-pub(crate) async fn replace_ids(v: &Visit) -> Outcome {
-    let path = format!("/instances/{}", v.id);
-    let mut settings = v.get::<Value>(&path).await?["transport_settings"].take();
-    for name in SETTINGS {
-        if let Some(id) = v.form.optional(name) {
-            settings[name] = id.into();
-        }
+/// The API replaces all settings at once.
+pub(crate) async fn replace_ids(visit: &Visit) -> Outcome {
+    let number = visit.api().get(GetInstance::call(&visit.id)).await?;
+    let mut settings = number.transport_settings;
+    settings.retain(|_, value| value.is_some());
+    for (name, id) in visit.form.filled(&SETTINGS) {
+        settings.insert(name.to_owned(), Some(id.to_owned()));
     }
-    let reply = v
-        .patch(&path, json!({ "transport_settings": settings }))
-        .await?;
-    lead_to_checklist(v, &reply, "change").await
+    let change = InstanceChange::fields().transport_settings(settings);
+    lead_to_checklist(visit, UpdateInstance::call(&visit.id, change), "change").await
 }
 
-/// Parts of the pacing that the form does not have stay as they are.
-pub(crate) async fn change(v: &Visit) -> Outcome {
-    let path = format!("/instances/{}", v.id);
-    let mut pacing: Value = v.get(&format!("{path}/pacing")).await?;
-    let rate = Value::from(entered_rate(v));
-    if rate["count"].as_f64() != pacing["rate"]["count"].as_f64()
-        || rate["per"] != pacing["rate"]["per"]
-    {
-        pacing["rate"] = rate;
-        pacing["burst"] = Value::Null;
-        pacing["follows_channel"] = false.into();
-    }
-    pacing["daily_cap"] = v.form.number("daily_cap");
-    let body = json!({ "instance_name": v.form.text("instance_name"), "pacing": pacing });
-    v.done(
-        &v.patch(&path, body).await?,
-        "change",
-        &format!("/console/numbers/{}", v.id),
-    )
+/// Parts of the pacing that the form does not have stay as they are. But a new rate gets the burst
+/// that fits it, and no longer follows the channel.
+pub(crate) async fn change(visit: &Visit) -> Outcome {
+    let form = &visit.form;
+    let stored = visit.api().get(GetPacing::call(&visit.id)).await?;
+    let keeps_rate = form.number("rate").as_f64() == Some(stored.rate.count)
+        && form.text("per") == stored.rate.per.as_str();
+    let pacing = PacingFields::fields()
+        .rate(entered_rate(form))
+        .burst(keeps_rate.then_some(stored.burst))
+        .follows_channel(keeps_rate && stored.follows_channel)
+        .daily_cap(form.number("daily_cap"))
+        .jitter(stored.jitter)
+        .time_zone(stored.time_zone)
+        .singles_percent(stored.singles_percent);
+    let change = InstanceChange::fields()
+        .instance_name(form.text("instance_name"))
+        .pacing(pacing);
+    super::command(visit, UpdateInstance::call(&visit.id, change)).await
 }
 
 /// The page states the risk of a ban beside the code, so the API's warning needs no notice.
-pub(crate) async fn pair(v: &Visit) -> Outcome {
-    v.post(&format!("/instances/{}/pairing", v.id), json!({}))
-        .await?;
-    v.redirect(&format!("/console/numbers/{}", v.id))
+pub(crate) async fn pair(visit: &Visit) -> Outcome {
+    let call = StartPairing::call(&visit.id, NewPairing::fields());
+    visit.api().call(call).await?;
+    visit.redirect(&format!("/console/numbers/{}", visit.id))
+}
+
+async fn lead_to_checklist<R: Route<Data = InstanceDetail>>(
+    visit: &Visit,
+    call: Call<R>,
+    done: &str,
+) -> Outcome {
+    let reply = visit.api().call(call).await?;
+    // So that the first campaign finds the templates. If this fails, the checklist says why.
+    let sync = SyncChannelTemplates::call(SyncTemplates::fields().instance(reply.data.id));
+    visit.api().call(sync).await.ok();
+    let next = format!("/console/numbers/{}?check=1", reply.data.id);
+    let notice = Notice::new(visit, &reply, done, &next);
+    notice.unconfirmed(&reply.data.missing).answer()
 }

@@ -1,69 +1,79 @@
 //! The editor of a template, with its preview.
 
 use askama::Template;
+use zajil_contract::channel_templates::{
+    ChannelTemplateEdit, CreateChannelTemplate, EditChannelTemplate, ListedChannelTemplate,
+    NewChannelTemplate,
+};
+use zajil_contract::media::Media;
 
-use super::ChannelTemplate;
 use super::parts::Parts;
 use crate::failure::{Failure, Outcome};
-use crate::pages::composer::StoredFile;
+use crate::pages::composer::{chosen_file, uploaded_file};
+use crate::view::OrEmpty;
 use crate::view::preview::Preview;
 use crate::visit::Visit;
 
 #[derive(Template)]
 #[template(path = "templates/editor.html")]
 struct EditorPage<'a> {
-    v: &'a Visit,
-    existing: Option<ChannelTemplate>,
+    visit: &'a Visit,
+    existing: Option<ListedChannelTemplate>,
     parts: Parts,
-    file: Option<StoredFile>,
+    file: Option<Media>,
 }
 
-pub(crate) async fn form(v: &Visit) -> Outcome {
+pub(crate) async fn form(visit: &Visit) -> Outcome {
     let mut page = EditorPage {
-        v,
+        visit,
         existing: None,
         parts: Parts::default(),
         file: None,
     };
-    if let Some(label) = v.form.optional("template") {
-        page.existing = super::of(v, v.form.text("instance"))
+    if let Some(label) = visit.form.optional("template") {
+        page.existing = super::of(visit, visit.form.text("instance"))
             .await?
             .into_iter()
-            .find(|it| it.label() == label);
+            .find(|template| super::label(template) == label);
         page.parts = page
             .existing
             .as_ref()
-            .and_then(|it| Parts::of(&it.components))
+            .and_then(|template| Parts::of(&template.components))
             .ok_or_else(Failure::not_found)?;
     }
-    v.render(&page)
+    visit.render(&page)
 }
 
-pub(crate) async fn refresh(v: &Visit) -> Outcome {
-    let file = StoredFile::upload(v).await?;
-    v.render(&EditorPage {
-        v,
+pub(crate) async fn refresh(visit: &Visit) -> Outcome {
+    let file = uploaded_file(visit).await?;
+    visit.render(&EditorPage {
+        visit,
         existing: None,
-        parts: Parts::entered(&v.form),
+        parts: Parts::entered(&visit.form),
         file,
     })
 }
 
-pub(crate) async fn submit(v: &Visit) -> Outcome {
-    let (parts, file) = (Parts::entered(&v.form), StoredFile::chosen(v).await?);
-    let mut body = v.form.object(&["instance", "name", "language", "category"]);
-    body["components"] = parts.components(file.as_ref());
-    body["examples"] = parts.examples.into_iter().collect();
-    let route = if v.form.has("exists") {
-        "/channel-templates/edit"
-    } else {
-        "/channel-templates"
-    };
-    v.done(
-        &v.post(route, body).await?,
-        "submit",
-        &format!("/console/templates?{}", v.form.query(&["instance"])),
-    )
+pub(crate) async fn submit(visit: &Visit) -> Outcome {
+    let (form, file) = (&visit.form, chosen_file(visit).await?);
+    let parts = Parts::entered(form);
+    if form.has("exists") {
+        let edit = ChannelTemplateEdit::fields()
+            .instance(form.optional("instance"))
+            .name(form.optional("name"))
+            .language(form.optional("language"))
+            .components(parts.components(file.as_ref()))
+            .examples(parts.examples);
+        return super::command(visit, EditChannelTemplate::call(edit), "submit").await;
+    }
+    let template = NewChannelTemplate::fields()
+        .instance(form.optional("instance"))
+        .name(form.optional("name"))
+        .language(form.optional("language"))
+        .category(form.optional("category"))
+        .components(parts.components(file.as_ref()))
+        .examples(parts.examples);
+    super::command(visit, CreateChannelTemplate::call(template), "submit").await
 }
 
 impl EditorPage<'_> {
@@ -73,7 +83,7 @@ impl EditorPage<'_> {
             preview.fill(name, value);
         }
         if let Some(file) = &self.file {
-            file.show_in(&mut preview);
+            preview.attach(file);
         }
         preview
     }

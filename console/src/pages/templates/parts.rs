@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
+use zajil_contract::media::Media;
 
 use crate::form::Form;
-use crate::pages::composer::StoredFile;
-use crate::view::preview::{items, text, variables};
+use crate::view::preview::{items, media_kind, text, variables};
 
 /// Meta's limit.
 const MAX_BUTTONS: usize = 10;
@@ -54,7 +54,7 @@ impl Parts {
         buttons.truncate(
             buttons
                 .iter()
-                .rposition(|it| !it.0.is_empty())
+                .rposition(|(label, _)| !label.is_empty())
                 .map_or(0, |last| last + 1),
         );
         let mut parts = Self {
@@ -80,7 +80,7 @@ impl Parts {
     pub(super) fn button_rows(&self) -> impl Iterator<Item = (&str, &str)> {
         self.buttons
             .iter()
-            .map(|it| (&*it.0, &*it.1))
+            .map(|(label, target)| (&**label, &**target))
             .chain([("", "")])
             .take(MAX_BUTTONS)
     }
@@ -93,17 +93,17 @@ impl Parts {
         let links = self
             .labelled()
             .enumerate()
-            .filter(|(_, it)| it.1.contains("{{"));
+            .filter(|(_, (_, target))| target.contains("{{"));
         texts
             .map(str::to_owned)
             .chain(links.map(|(index, _)| format!("button.{index}")))
             .collect()
     }
 
-    pub(super) fn components(&self, file: Option<&StoredFile>) -> Value {
+    pub(super) fn components(&self, file: Option<&Media>) -> Value {
         let header = match file {
             Some(file) => {
-                json!({ "type": "HEADER", "format": file.kind().to_uppercase(), "media_id": file.id })
+                json!({ "type": "HEADER", "format": media_kind(file).to_uppercase(), "media_id": file.id })
             }
             None => json!({ "type": "HEADER", "format": "TEXT", "text": self.header }),
         };
@@ -123,17 +123,17 @@ impl Parts {
     }
 
     fn labelled(&self) -> impl Iterator<Item = &(String, String)> {
-        self.buttons.iter().filter(|it| !it.0.is_empty())
+        self.buttons.iter().filter(|(label, _)| !label.is_empty())
     }
 }
 
 /// The examples of a header or body. That of a link is a whole, encoded URL, and is asked for again.
 fn examples_of(part: &Value) -> impl Iterator<Item = (String, String)> {
     let all = &part["example"];
-    let named =
-        items(&all["body_text_named_params"]).map(|it| (text(&it["param_name"]), &it["example"]));
+    let named = items(&all["body_text_named_params"])
+        .map(|pair| (text(&pair["param_name"]), &pair["example"]));
     let numbered = (1_usize..)
-        .map(|it| it.to_string())
+        .map(|position| position.to_string())
         .zip(items(&all["body_text"][0]));
     let header = [
         &all["header_text"][0],
@@ -141,7 +141,7 @@ fn examples_of(part: &Value) -> impl Iterator<Item = (String, String)> {
     ];
     named
         .chain(numbered)
-        .chain(header.map(|it| ("header".to_owned(), it)))
+        .chain(header.map(|example| ("header".to_owned(), example)))
         .filter_map(|(name, value)| Some((name, value.as_str()?.to_owned())))
 }
 

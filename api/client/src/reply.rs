@@ -127,7 +127,8 @@ impl<T> Reply<Vec<T>> {
 }
 
 impl ReplyError {
-    pub(crate) async fn read(response: Response<Body>) -> Self {
+    /// Reads a response as an error, whatever its status.
+    pub async fn read(response: Response<Body>) -> Self {
         let status = response.status();
         let retry_after = response.headers().get(RETRY_AFTER);
         let retry_after = retry_after.and_then(|value| value.to_str().ok()?.parse().ok());

@@ -16,7 +16,7 @@ use crate::validate::ValidationReport;
 use crate::validate::typed::{FromValue, Items, request_body};
 use crate::validate::{FieldError, field};
 
-const RECIPIENT: &str = "recipient";
+pub const RECIPIENT: &str = "recipient";
 
 /// Local times at which rows are sent. [`SendingHoursFields`] describes the fields.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

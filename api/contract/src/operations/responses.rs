@@ -140,6 +140,15 @@ pub struct CarriedOver {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Noted {}
 
+impl Readiness {
+    /// Whether the node sends nothing, because its store was restored.
+    pub fn is_held(&self) -> bool {
+        self.checks
+            .get("held")
+            .is_some_and(|check| check.detail == "held")
+    }
+}
+
 impl std::fmt::Display for NodeName {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {

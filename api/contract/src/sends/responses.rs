@@ -75,3 +75,14 @@ pub struct Sent {
     /// Time at which the message was accepted.
     pub queued_at: ApiTime,
 }
+
+impl From<Sent> for SentShort {
+    fn from(sent: Sent) -> Self {
+        Self {
+            message_id: sent.message_id,
+            status: sent.status,
+            recipient: sent.recipient,
+            instance: sent.instance,
+        }
+    }
+}

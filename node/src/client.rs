@@ -2,27 +2,28 @@
 
 use std::time::Duration;
 
-use anyhow::{Context, Result};
-use bytes::Bytes;
+use anyhow::Result;
+use axum::body::Body;
 use http::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
-use http::{HeaderName, Method, Request, Response};
-use http_body_util::{BodyExt, Either, Full};
-use hyper::body::Incoming;
+use http::{HeaderName, Request, Response, StatusCode};
+use hyper::body::Body as _;
 use hyper_util::rt::TokioExecutor;
 use serde_json::Value;
+use zajil_client::{Outgoing, Reply, ReplyError};
+use zajil_contract::operations::{Readiness, Readyz};
+use zajil_contract::route::{Content, DASHBOARD, INTEGRATION, Route, RouteClass, RouteInfo};
 
 use crate::config::Config;
-use response::Answer;
 
 mod file_body;
 mod options;
-mod pages;
 mod response;
 mod tls;
 
 pub use file_body::{FileBody, FileError};
 pub use options::{KeyOption, NoNode, NodeOptions};
 pub use response::{RequestError, with_options};
+pub use zajil_client::Client;
 
 /// How long the client waits beyond the time limit of the node (`api.request_timeout`). So the
 /// client normally receives the timeout error of the node before it gives up.
@@ -32,25 +33,28 @@ const RESPONSE_DELAY: Duration = Duration::from_secs(30);
 /// the time limit of the node.
 const UPLOAD_RATE: u64 = 32 << 10;
 
-/// Time limit for operator commands: a backup of a full disk takes hours.
-const OPERATOR_TIMEOUT: Duration = Duration::from_secs(12 * 3_600);
+/// Time limit for routes that have none on the node: a backup of a full disk takes hours.
+const LONG_TIMEOUT: Duration = Duration::from_secs(12 * 3_600);
 
-const DASHBOARD: &str = "/api/v1/dashboard";
-const INTEGRATION: &str = "/integration/v1";
 const API_KEY: HeaderName = HeaderName::from_static("x-api-key");
 const ACCOUNT: HeaderName = HeaderName::from_static("x-account");
 
-type RequestBody = Either<Full<Bytes>, FileBody>;
-
 #[derive(Clone, Debug)]
-pub struct Client {
-    http: hyper_util::client::legacy::Client<tls::Connector, RequestBody>,
+pub struct NodeClient {
+    http: hyper_util::client::legacy::Client<tls::Connector, Body>,
     api: String,
     operations: String,
     /// Time limit for most requests.
     request_timeout: Duration,
     auth: ClientAuth,
     account: Option<String>,
+}
+
+/// An entry of a list, with its JSON as the node has sent it.
+#[derive(Debug)]
+pub struct Entry<T> {
+    pub data: T,
+    pub json: Value,
 }
 
 #[derive(Clone, Debug)]
@@ -61,7 +65,7 @@ enum ClientAuth {
     Key(String),
 }
 
-impl Client {
+impl NodeClient {
     /// Selects the node that `target` names, else the one that runs with the data folder. Sends no
     /// credentials.
     ///
@@ -142,198 +146,50 @@ impl Client {
         }
     }
 
-    /// Calls the Dashboard API.
-    ///
-    /// # Errors
-    /// The node is unreachable or refused the request.
-    pub async fn call_dashboard(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<Value>,
-    ) -> Result<Value, RequestError> {
-        self.json(method, format!("{}{DASHBOARD}{path}", self.api), body)
-            .await
-    }
-
-    /// Calls a route that both APIs have: the Integration API with a key, else the Dashboard API.
-    ///
-    /// # Errors
-    /// The node is unreachable or refused the request.
-    pub async fn call_shared(
-        &self,
-        method: Method,
-        path: &str,
-        body: Option<Value>,
-    ) -> Result<Value, RequestError> {
-        self.json(method, self.shared_url(path), body).await
-    }
-
-    /// Sends a POST request to the operations API.
-    ///
-    /// # Errors
-    /// The node is unreachable or refused the request.
-    pub async fn operations(&self, path: &str, body: Value) -> Result<Value, RequestError> {
-        self.change(path, Method::POST, body).await
-    }
-
-    /// Sends a request with a body to the operations API.
-    ///
-    /// # Errors
-    /// The node is unreachable or refused the request.
-    pub async fn change(
-        &self,
-        path: &str,
-        method: Method,
-        body: Value,
-    ) -> Result<Value, RequestError> {
-        self.json(method, format!("{}{path}", self.operations), Some(body))
-            .await
-    }
-
-    /// Sends a GET request to the operations API.
-    ///
-    /// # Errors
-    /// The node is unreachable or refused the request.
-    pub async fn get_operations(&self, path: &str) -> Result<Value, RequestError> {
-        self.json(Method::GET, format!("{}{path}", self.operations), None)
-            .await
-    }
-
     /// Returns the health checks of the node, whether it is ready or not.
     ///
     /// # Errors
     /// The node is unreachable, or this is not the address of its operations API.
-    pub async fn readiness(&self) -> Result<Value, RequestError> {
-        let url = format!("{}/readyz", self.operations);
-        let response = self
-            .send(Method::GET, &url, "application/json", Bytes::new())
-            .await?;
-        let mut answer = Answer::read(&url, response).await?;
-        if answer.body["data"]["ready"].is_boolean() {
-            return Ok(answer.body["data"].take());
-        }
-        answer.success(&url)
-    }
-
-    /// Posts a list of recipients or a part of it, with the content type `kind`.
-    ///
-    /// # Errors
-    /// The node is unreachable or refused the request.
-    pub async fn upload(&self, path: &str, kind: &str, rows: Bytes) -> Result<Value, RequestError> {
-        let url = self.shared_url(path);
-        let response = self.send(Method::POST, &url, kind, rows).await?;
-        Answer::read(&url, response).await?.success(&url)
-    }
-
-    /// Posts a file while it is being read. `bytes` is its approximate size.
-    ///
-    /// # Errors
-    /// The file cannot be read, or the node is unreachable or refused the request.
-    pub async fn upload_file(
-        &self,
-        path: &str,
-        file: FileBody,
-        bytes: u64,
-    ) -> Result<Value, RequestError> {
-        let url = self.shared_url(path);
-        let (kind, file) = (Some("application/octet-stream"), Either::Right(file));
-        let response = self.send_body(Method::POST, &url, kind, file, bytes);
-        Answer::read(&url, response.await?).await?.success(&url)
-    }
-
-    /// Downloads a file and passes its parts to `write` as they arrive.
-    ///
-    /// # Errors
-    /// The node is unreachable or refused the request, or `write` failed.
-    pub async fn download(
-        &self,
-        path: &str,
-        mut write: impl FnMut(&[u8]) -> std::io::Result<()>,
-    ) -> Result<()> {
-        let url = self.shared_url(path);
-        let response = self
-            .send(Method::GET, &url, "application/json", Bytes::new())
-            .await?;
-        if !response.status().is_success() {
-            Answer::read(&url, response).await?.success(&url)?;
-            return Ok(());
-        }
-        let mut body = response.into_body();
-        while let Some(frame) = body.frame().await {
-            if let Ok(data) = frame
-                .with_context(|| format!("the download of {url} was interrupted"))?
-                .into_data()
-            {
-                write(&data)?;
-            }
-        }
-        Ok(())
-    }
-
-    fn shared_url(&self, path: &str) -> String {
-        let root = match self.auth {
-            ClientAuth::Nobody | ClientAuth::Operator(_) => DASHBOARD,
-            ClientAuth::Key(_) => INTEGRATION,
+    pub async fn readiness(&self) -> Result<Reply<Readiness>, RequestError> {
+        let response = self.deliver(Readyz::call().into()).await?;
+        let reply = match response.status() {
+            StatusCode::OK | StatusCode::SERVICE_UNAVAILABLE => Reply::read(response).await,
+            _ => Err(ReplyError::read(response).await),
         };
-        format!("{}{root}{path}", self.api)
+        reply.map_err(|error| self.explain(Readyz::INFO, Readyz::INFO.path, error))
     }
 
-    async fn json(
-        &self,
-        method: Method,
-        url: String,
-        body: Option<Value>,
-    ) -> Result<Value, RequestError> {
-        let body = body.map(|value| value.to_string()).unwrap_or_default();
-        let response = self
-            .send(method, &url, "application/json", body.into())
-            .await?;
-        Answer::read(&url, response).await?.success(&url)
-    }
-
-    async fn send(
-        &self,
-        method: Method,
-        url: &str,
-        kind: &str,
-        body: Bytes,
-    ) -> Result<Response<Incoming>, RequestError> {
-        let kind = (!body.is_empty()).then_some(kind);
-        let bytes = body.len() as u64;
-        let body = Either::Left(Full::new(body));
-        self.send_body(method, url, kind, body, bytes).await
-    }
-
-    /// Sends a request. `bytes` is the approximate size of the body, which determines the time
-    /// limit.
-    async fn send_body(
-        &self,
-        method: Method,
-        url: &str,
-        kind: Option<&str>,
-        body: RequestBody,
-        bytes: u64,
-    ) -> Result<Response<Incoming>, RequestError> {
-        let not_zajil = || RequestError::NotZajil {
-            url: url.to_owned(),
+    /// A route that both APIs have is called in the Integration API with a key, else in the
+    /// Dashboard API.
+    pub fn url(&self, route: &RouteInfo, target: &str) -> String {
+        let (address, root) = match (route.access.roots(), &self.auth) {
+            ([""], _) => (&self.operations, ""),
+            ([only], _) => (&self.api, *only),
+            (_, ClientAuth::Key(_)) => (&self.api, INTEGRATION),
+            _ => (&self.api, DASHBOARD),
         };
-        // Both APIs may have the same address, for example behind a proxy.
-        let is_api = [DASHBOARD, INTEGRATION]
-            .iter()
-            .any(|root| url.starts_with(&format!("{}{root}/", self.api)));
-        // Operator commands can take long, for example a backup, and so can the copying of rows.
-        let copies_rows = ["/retry", "/retry/preview", "/audience"]
-            .iter()
-            .any(|end| url.ends_with(end));
-        let slow = (method == Method::POST && (!is_api || copies_rows)) || url.contains("/export?");
-        let upload_time = Duration::from_secs(bytes / UPLOAD_RATE);
+        format!("{address}{root}{target}")
+    }
+
+    /// The limit of an upload follows from its size, so that one that hangs can be repeated soon.
+    fn time_limit(&self, request: &Outgoing) -> Duration {
+        let content_type = request.content_type.as_deref();
+        let is_upload = content_type.is_some_and(|content_type| content_type != Content::JSON);
+        if request.route.class == RouteClass::NoTimeout && !is_upload {
+            return LONG_TIMEOUT;
+        }
+        let bytes = request.body.size_hint().upper().unwrap_or(0);
+        self.request_timeout + Duration::from_secs(bytes / UPLOAD_RATE)
+    }
+
+    fn http_request(&self, outgoing: Outgoing) -> Result<Request<Body>, RequestError> {
+        let url = self.url(outgoing.route, &outgoing.target);
         let mut request = Request::builder()
-            .method(method)
-            .uri(url)
+            .method(outgoing.route.method.clone())
+            .uri(&url)
             .header(ACCEPT, "*/*");
-        if let Some(kind) = kind {
-            request = request.header(CONTENT_TYPE, kind);
+        if let Some(content_type) = outgoing.content_type {
+            request = request.header(CONTENT_TYPE, content_type);
         }
         request = match &self.auth {
             ClientAuth::Nobody => request,
@@ -343,20 +199,21 @@ impl Client {
         if let Some(account) = &self.account {
             request = request.header(ACCOUNT, account);
         }
-        let request = request.body(body).map_err(|_| not_zajil())?;
-        let at = request
-            .uri()
-            .authority()
-            .map(ToString::to_string)
-            .unwrap_or_default();
-        let time_limit = if slow {
-            OPERATOR_TIMEOUT
-        } else {
-            self.request_timeout + upload_time
-        };
-        let answered = tokio::time::timeout(time_limit, self.http.request(request)).await;
-        match answered {
-            Ok(Ok(response)) => Ok(response),
+        let request = request.body(outgoing.body);
+        request.map_err(|_| RequestError::NotZajil { url })
+    }
+}
+
+impl Client for NodeClient {
+    type Error = RequestError;
+
+    async fn deliver(&self, outgoing: Outgoing) -> Result<Response<Body>, RequestError> {
+        let time_limit = self.time_limit(&outgoing);
+        let request = self.http_request(outgoing)?;
+        let at = request.uri().authority().map(ToString::to_string);
+        let at = at.unwrap_or_default();
+        match tokio::time::timeout(time_limit, self.http.request(request)).await {
+            Ok(Ok(response)) => Ok(response.map(Body::new)),
             Ok(Err(source)) if source.is_connect() => Err(match tls::explain(&source) {
                 Some(reason) => RequestError::Tls { at, reason },
                 None => RequestError::Unreachable { at, source },
@@ -365,6 +222,17 @@ impl Client {
             Err(_) => Err(RequestError::ResponseLost { at }),
         }
     }
+
+    fn explain(&self, route: &'static RouteInfo, target: &str, error: ReplyError) -> RequestError {
+        RequestError::of(error, self.url(route, target))
+    }
+}
+
+/// Splits a list, for commands that print only some of its entries.
+pub fn entries<T>(list: Reply<Vec<T>>) -> impl Iterator<Item = Entry<T>> {
+    let json: Vec<Value> = serde_json::from_value(list.json()).unwrap_or_default();
+    let pairs = list.data.into_iter().zip(json);
+    pairs.map(|(data, json)| Entry { data, json })
 }
 
 /// Returns the error for a request that ended without a response from the address `at`.
@@ -374,26 +242,5 @@ fn unfinished(error: hyper_util::client::legacy::Error, at: String) -> RequestEr
     match causes.find_map(|cause| cause.downcast_ref::<FileError>()) {
         Some(file) => RequestError::File(file.clone()),
         None => RequestError::ResponseLost { at },
-    }
-}
-
-/// Percent-encodes a text for a path or a query.
-pub fn encoded(text: &str) -> String {
-    let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-._~".contains(&byte);
-    let one = |byte| match byte {
-        byte if plain(byte) => char::from(byte).to_string(),
-        byte => format!("%{byte:02X}"),
-    };
-    text.bytes().map(one).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn names_are_percent_encoded() {
-        assert_eq!(encoded("my-instance"), "my-instance");
-        assert_eq!(encoded("مكتب & co"), "%D9%85%D9%83%D8%AA%D8%A8%20%26%20co");
     }
 }

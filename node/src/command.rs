@@ -8,10 +8,12 @@ use std::time::Duration;
 use anyhow::Result;
 use clap::{Args, Parser, Subcommand};
 use tokio::runtime::Builder;
+use zajil_contract::stats::Counts;
+use zajil_contract::words::Status;
 use zajil_model::time::Timestamp;
 
 use crate::cli::{Cli, Command, Settings};
-use crate::client::{Client, KeyOption, NodeOptions, RequestError};
+use crate::client::{KeyOption, NodeClient, NodeOptions, RequestError};
 use crate::config::units;
 use crate::exit::{self, Failure};
 use crate::output;
@@ -47,9 +49,6 @@ pub mod template;
 pub mod user;
 pub mod version;
 pub mod webhook;
-
-/// Message statuses that are not final.
-const UNSETTLED: [&str; 3] = ["scheduled", "pending", "processing"];
 
 /// Subcommands that need the operator token, and the node that they call.
 #[derive(Args, Debug)]
@@ -131,7 +130,7 @@ fn execute(cli: Cli) -> Result<ExitCode> {
 /// Returns the exit code of a command. Prints its error to standard error.
 fn finish(done: Result<ExitCode>, json: bool) -> ExitCode {
     done.unwrap_or_else(|error| {
-        let closed = |it: &std::io::Error| it.kind() == ErrorKind::BrokenPipe;
+        let closed = |error: &std::io::Error| error.kind() == ErrorKind::BrokenPipe;
         if error.downcast_ref().is_some_and(closed) {
             // The reader closed the pipe, as in `zajil message list | head -1`.
             return ExitCode::SUCCESS;
@@ -169,6 +168,11 @@ fn explain_instances(error: RequestError, field: &str, option: &str) -> anyhow::
     }
 }
 
+/// Returns the number of messages whose status is not final.
+fn unsettled(counts: &Counts) -> u64 {
+    counts.of(&Status::Scheduled) + counts.of(&Status::Pending) + counts.of(&Status::Processing)
+}
+
 fn id(text: &str) -> Result<u64, String> {
     let message = "an id is a whole number, such as 417295023104";
     text.parse().map_err(|_| message.to_owned())
@@ -186,14 +190,20 @@ fn utc_day(time: Timestamp) -> Result<String> {
     Ok(time.strftime("%Y-%m-%d").to_string())
 }
 
-fn connect(settings: &Settings, target: &NodeOptions) -> Result<Client> {
-    Client::open(&settings.read_for_client()?, target)
+fn connect(settings: &Settings, target: &NodeOptions) -> Result<NodeClient> {
+    NodeClient::open(&settings.read_for_client()?, target)
 }
 
 fn connect_with_key(
     settings: &Settings,
     target: &NodeOptions,
     access: KeyOption,
-) -> Result<Client> {
-    Client::open_with_key(&settings.read_for_client()?, target, access.key)
+) -> Result<NodeClient> {
+    NodeClient::open_with_key(&settings.read_for_client()?, target, access.key)
+}
+
+/// Reads a response for a test, which leaves out its optional fields.
+#[cfg(test)]
+fn sample<T: serde::de::DeserializeOwned>(json: serde_json::Value) -> T {
+    serde_json::from_value(json).unwrap()
 }

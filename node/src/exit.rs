@@ -5,6 +5,7 @@ use std::ffi::OsString;
 use std::process::ExitCode;
 
 use serde_json::{Map, Value, json};
+use zajil_contract::words::ErrorCode;
 
 use crate::client::{NoNode, RequestError};
 use crate::config::{ConfigError, ConfigErrors};
@@ -59,8 +60,10 @@ impl From<Failure> for ExitCode {
 
 /// Whether a command line asks for JSON. Also works if it cannot be parsed.
 pub fn wants_json(arguments: &[OsString]) -> bool {
-    let mut options = arguments.iter().take_while(|it| it.as_os_str() != "--");
-    options.any(|it| it.as_os_str() == "--json")
+    let mut options = arguments
+        .iter()
+        .take_while(|argument| argument.as_os_str() != "--");
+    options.any(|argument| argument.as_os_str() == "--json")
 }
 
 /// Describes a command line that cannot be parsed, without the usage help that clap adds.
@@ -78,16 +81,11 @@ pub fn to_json(error: &anyhow::Error) -> Value {
         "message": message(error),
         "error_code": code(error),
     });
-    if let Some(RequestError::Refused {
-        errors,
-        retry_after,
-        ..
-    }) = error.downcast_ref::<RequestError>()
-    {
-        if let Some(errors) = errors {
-            body["errors"] = Value::clone(errors);
+    if let Some(refusal) = error.downcast_ref().and_then(RequestError::refusal) {
+        if let Some(errors) = &refusal.failure.errors {
+            body["errors"] = json!(errors);
         }
-        if let Some(wait) = retry_after {
+        if let Some(wait) = refusal.retry_after {
             body["retry_after"] = wait.as_secs().into();
         }
     }
@@ -122,20 +120,20 @@ fn joined(causes: impl Iterator<Item = String>) -> String {
 }
 
 fn cause(error: &(dyn Error + 'static)) -> String {
-    match error.downcast_ref::<RequestError>() {
-        Some(RequestError::Refused { message, .. }) => message.clone(),
-        _ => error.to_string(),
+    match error.downcast_ref().and_then(RequestError::refusal) {
+        Some(refusal) => refusal.failure.message.clone(),
+        None => error.to_string(),
     }
 }
 
-fn code(error: &anyhow::Error) -> &str {
+fn code(error: &anyhow::Error) -> ErrorCode {
     if let Some(error) = error.downcast_ref::<RequestError>() {
         return error.code();
     }
     match Failure::of(error) {
-        Failure::Usage => "usage",
-        Failure::Unavailable => "unavailable",
-        Failure::Other | Failure::NotFound | Failure::Refused => "failed",
+        Failure::Usage => "usage".into(),
+        Failure::Unavailable => ErrorCode::Unavailable,
+        Failure::Other | Failure::NotFound | Failure::Refused => "failed".into(),
     }
 }
 
@@ -162,20 +160,12 @@ mod tests {
     use std::time::Duration;
 
     use anyhow::Context;
-    use http::StatusCode;
 
     use super::*;
 
     fn refused(status: u16, code: &str) -> anyhow::Error {
-        let error = RequestError::Refused {
-            status: StatusCode::from_u16(status).unwrap(),
-            code: code.to_owned(),
-            message: "No.".to_owned(),
-            text: "No. (validation)".to_owned(),
-            errors: Some(Box::new(json!({ "content": ["It is missing."] }))),
-            retry_after: (status == 503).then_some(Duration::from_secs(2)),
-        };
-        error.into()
+        let retry_after = (status == 503).then_some(Duration::from_secs(2));
+        RequestError::sample(status, code.into(), retry_after).into()
     }
 
     #[test]
@@ -212,7 +202,7 @@ mod tests {
             "success": false,
             "message": "cannot upload: No.",
             "error_code": "unavailable",
-            "errors": { "content": ["It is missing."] },
+            "errors": { "instances.0": ["It is unknown."] },
             "retry_after": 2,
         });
         assert_eq!(to_json(&error), expected);

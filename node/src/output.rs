@@ -4,34 +4,55 @@ use std::io::{self, Write};
 
 use console::{Alignment, measure_text_width, pad_str};
 use serde_json::{Value, json};
-use zajil_model::time::{Clock, Timestamp};
+use zajil_client::Reply;
 
-use crate::clock::SystemClock;
+mod value;
 
-/// Title of a column, and the JSON pointer to its values.
-pub type Column = (&'static str, &'static str);
+pub use value::{pace, shown, shown_time};
 
-/// Prints rows as an aligned table or as JSON.
+/// Title of a column, and the function that formats its value. See [`shown`].
+pub type Column<T> = (&'static str, fn(&T) -> String);
+
+/// Title and formatted value of a line in a record.
+pub type Field = (&'static str, String);
+
+/// Prints a list as an aligned table or as JSON.
 ///
 /// # Errors
 /// Standard output is closed.
-pub fn print_table(rows: &Value, columns: &[Column], json: bool) -> io::Result<()> {
-    if json {
-        return print_json(rows);
-    }
-    let rows = rows.as_array().map(Vec::as_slice).unwrap_or_default();
-    print(&table(rows, columns))
+pub fn print_table<T>(list: &Reply<Vec<T>>, columns: &[Column<T>], json: bool) -> io::Result<()> {
+    print_reply(list, json, |rows| table(rows, columns))
 }
 
 /// Prints one object as JSON, or with a line for each column that has a value.
 ///
 /// # Errors
 /// Standard output is closed.
-pub fn print_record(thing: &Value, columns: &[Column], json: bool) -> io::Result<()> {
+pub fn print_record<T>(reply: &Reply<T>, columns: &[Column<T>], json: bool) -> io::Result<()> {
+    print_reply(reply, json, |thing| record(thing, columns))
+}
+
+/// Prints a response as the node has sent it, or its description for people.
+///
+/// # Errors
+/// Standard output is closed.
+pub fn print_reply<T>(
+    reply: &Reply<T>,
+    json: bool,
+    describe: impl FnOnce(&T) -> String,
+) -> io::Result<()> {
     if json {
-        return print_json(thing);
+        return print_json(&reply.json());
     }
-    print(&record(thing, columns))
+    print(&describe(&reply.data))
+}
+
+/// Prints a result that the command has put together, as JSON or as a text for people.
+///
+/// # Errors
+/// Standard output is closed.
+pub fn print_either(value: &Value, text: &str, json: bool) -> io::Result<()> {
+    if json { print_json(value) } else { print(text) }
 }
 
 /// Prints that something is done, for requests without data in the response.
@@ -39,10 +60,11 @@ pub fn print_record(thing: &Value, columns: &[Column], json: bool) -> io::Result
 /// # Errors
 /// Standard output is closed.
 pub fn print_done(sentence: &str, json: bool) -> io::Result<()> {
-    if json {
-        return print_json(&json!({ "message": sentence }));
-    }
-    print(&format!("{sentence}\n"))
+    print_either(
+        &json!({ "message": sentence }),
+        &format!("{sentence}\n"),
+        json,
+    )
 }
 
 /// Prints a value as JSON with line breaks.
@@ -53,22 +75,37 @@ pub fn print_json(value: &Value) -> io::Result<()> {
     print(&safe_json(&format!("{value:#}\n")))
 }
 
+/// Returns a list in a response as the node has sent it, for JSON that has this list alone or more
+/// of it.
+pub fn items<T>(reply: &Reply<T>, list: &str) -> Vec<Value> {
+    serde_json::from_value(reply.json()[list].take()).unwrap_or_default()
+}
+
+/// Adds the members of one JSON object to another. They replace those with the same name.
+pub fn merged(mut object: Value, more: Value) -> Value {
+    if let (Value::Object(members), Value::Object(more)) = (&mut object, more) {
+        members.extend(more);
+    }
+    object
+}
+
 /// Formats one object with a line for each column that has a value.
-pub fn record(thing: &Value, columns: &[Column]) -> String {
-    let width = columns
-        .iter()
-        .map(|(title, _)| title.len())
-        .max()
-        .unwrap_or(0);
-    let line = |(title, at): &Column| {
-        let value = format_value(thing, at);
-        if value.is_empty() {
-            value
-        } else {
-            format!("{title:<width$}  {value}\n")
-        }
-    };
-    columns.iter().map(line).collect()
+pub fn record<T>(thing: &T, columns: &[Column<T>]) -> String {
+    aligned(&fields(thing, columns))
+}
+
+pub fn fields<T>(thing: &T, columns: &[Column<T>]) -> Vec<Field> {
+    Vec::from_iter(columns.iter().map(|(title, value)| (*title, value(thing))))
+}
+
+/// Formats a line for each field that has a value.
+pub fn aligned(fields: &[Field]) -> String {
+    let width = fields.iter().map(|(title, _)| title.len()).max();
+    let width = width.unwrap_or(0);
+    let present = fields.iter().filter(|(_, value)| !value.is_empty());
+    present
+        .map(|(title, value)| format!("{title:<width$}  {value}\n"))
+        .collect()
 }
 
 /// Prints a text. Unlike `print!`, does not panic if the reader has closed the pipe.
@@ -87,9 +124,8 @@ pub fn print_line(line: &str) {
 }
 
 /// Prints the warnings of a response to standard error.
-pub fn warnings(answer: &Value) {
-    let warnings = answer["warnings"].as_array().into_iter().flatten();
-    warnings.filter_map(Value::as_str).for_each(warning);
+pub fn warnings<T>(reply: &Reply<T>) {
+    reply.warnings.iter().for_each(|text| warning(text));
 }
 
 pub fn warning(text: &str) {
@@ -129,110 +165,20 @@ fn replace_controls(text: &str, escape: impl Fn(char) -> String) -> String {
     shown
 }
 
-/// Formats a value for people: no quotes, commas between members, only counts above zero, and
-/// nothing for `null`.
-pub fn format_value(thing: &Value, at: &str) -> String {
-    match thing.pointer(at) {
-        None | Some(Value::Null) => String::new(),
-        Some(value @ Value::String(text)) => {
-            let is_time = ["_at", "/at", "until", "since", "/time"]
-                .iter()
-                .any(|end| at.ends_with(end));
-            let time = is_time.then(|| relative_time(value, SystemClock::new().now()));
-            time.flatten().unwrap_or_else(|| escaped(text))
-        }
-        Some(Value::Number(number)) if number.is_f64() => {
-            rounded(number.as_f64().unwrap_or_default()).to_string()
-        }
-        Some(Value::Array(items)) => items
-            .iter()
-            .map(|item| format_value(item, ""))
-            .collect::<Vec<_>>()
-            .join(", "),
-        Some(Value::Object(members)) if members.contains_key("per") => {
-            // A rate. JSON may contain its count as 12.0.
-            let count = thing
-                .pointer(&format!("{at}/count"))
-                .and_then(Value::as_f64);
-            format!(
-                "{}/{}",
-                count.unwrap_or_default(),
-                format_value(thing, &format!("{at}/per"))
-            )
-        }
-        Some(Value::Object(members)) if members.values().all(Value::is_u64) => {
-            let some = members.iter().filter(|(_, count)| **count != 0);
-            let texts: Vec<_> = some
-                .map(|(name, count)| format!("{name} {count}"))
-                .collect();
-            if texts.is_empty() {
-                "none".to_owned()
-            } else {
-                texts.join(", ")
-            }
-        }
-        Some(Value::Object(members)) => {
-            let present = members.iter().filter(|(_, value)| !value.is_null());
-            let texts = present.map(|(name, value)| format!("{name} {}", format_value(value, "")));
-            texts.collect::<Vec<_>>().join(", ")
-        }
-        Some(other) => other.to_string(),
-    }
-}
-
-/// Formats a time of the API for people, with its distance from now.
-pub fn relative_time(time: &Value, now: Timestamp) -> Option<String> {
-    let time: jiff::Timestamp = time.as_str()?.parse().ok()?;
-    let (text, time) = (
-        time.strftime("%Y-%m-%d %H:%M:%S UTC"),
-        Timestamp::from_micros(time.as_microsecond()),
-    );
-    let distance = match time.since(now).max(now.since(time)).as_secs() {
-        0 => return Some(format!("{text} (now)")),
-        seconds @ ..120 => format!("{seconds} s"),
-        seconds @ ..7_200 => format!("{} min", (seconds + 30) / 60),
-        seconds @ ..259_200 => format!("{} h", (seconds + 1_800) / 3_600),
-        seconds => format!("{} days", (seconds + 43_200) / 86_400),
-    };
-    Some(if time > now {
-        format!("{text} (in {distance})")
-    } else {
-        format!("{text} ({distance} ago)")
-    })
-}
-
-/// Formats a rate in the unit in which it is at least one.
-pub fn pace(per_second: f64) -> String {
-    let (rate, unit) = match per_second {
-        rate if rate >= 1.0 || rate <= 0.0 => (rate, "s"),
-        rate if rate * 60.0 >= 1.0 => (rate * 60.0, "min"),
-        rate => (rate * 3_600.0, "h"),
-    };
-    format!("{}/{unit}", (rate * 10.0).round() / 10.0)
-}
-
-fn rounded(number: f64) -> f64 {
-    let factor = if number < 1.0 { 10_000.0 } else { 10.0 };
-    (number * factor).round() / factor
-}
-
 /// Formats rows as an aligned table.
-pub fn table(rows: &[Value], columns: &[Column]) -> String {
+pub fn table<T>(rows: &[T], columns: &[Column<T>]) -> String {
     let titles = columns
         .iter()
         .map(|(title, _)| (*title).to_owned())
         .collect();
-    let cells = rows.iter().map(|row| {
-        columns
-            .iter()
-            .map(|(_, at)| format_value(row, at))
-            .collect()
-    });
+    let cells = rows
+        .iter()
+        .map(|row| columns.iter().map(|(_, value)| value(row)).collect());
     let lines: Vec<Vec<String>> = std::iter::once(titles).chain(cells).collect();
     let width = |i: usize| {
         lines
             .iter()
-            .map(|it| measure_text_width(&it[i]))
+            .map(|line| measure_text_width(&line[i]))
             .max()
             .unwrap_or(0)
     };
@@ -253,27 +199,14 @@ pub fn table(rows: &[Value], columns: &[Column]) -> String {
 mod tests {
     use super::*;
 
-    #[test]
-    fn rates_and_counts_are_easy_to_read() {
-        let thing = json!({
-            "pacing": {"rate": {"count": 12.0, "per": "minute"}, "burst": 1, "daily_cap": null},
-            "by_status": {"read": 3, "failed": 0, "sent": 1},
-            "depth": {"high": 0, "normal": 0},
-        });
+    type Row = (u64, Option<&'static str>);
 
-        assert_eq!(format_value(&thing, "/pacing"), "burst 1, rate 12/minute");
-        assert_eq!(format_value(&thing, "/by_status"), "read 3, sent 1");
-        assert_eq!(format_value(&thing, "/depth"), "none");
-    }
+    const ID: Column<Row> = ("id", |row| shown(&row.0));
+    const NAME: Column<Row> = ("name", |row| shown(&row.1));
 
     #[test]
     fn columns_are_as_wide_as_their_longest_value() {
-        let rows = json!([{"id": 1, "name": "a long name"}, {"id": 12345, "name": null}]);
-
-        let text = table(
-            rows.as_array().unwrap(),
-            &[("id", "/id"), ("name", "/name")],
-        );
+        let text = table(&[(1, Some("a long name")), (12_345, None)], &[ID, NAME]);
 
         assert_eq!(text, "id     name\n1      a long name\n12345\n");
     }
@@ -293,12 +226,7 @@ mod tests {
 
     #[test]
     fn wide_characters_take_two_columns() {
-        let rows = json!([{"name": "東京", "id": 1}, {"name": "shop", "id": 2}]);
-
-        let text = table(
-            rows.as_array().unwrap(),
-            &[("name", "/name"), ("id", "/id")],
-        );
+        let text = table(&[(1, Some("東京")), (2, Some("shop"))], &[NAME, ID]);
 
         assert_eq!(text, "name  id\n東京  1\nshop  2\n");
     }

@@ -6,7 +6,7 @@ use std::task::{Context, Poll};
 use std::thread;
 
 use bytes::Bytes;
-use hyper::body::{Body, Frame};
+use hyper::body::{Body, Frame, SizeHint};
 use tokio::sync::mpsc;
 
 /// Size of the parts in which the file is read. The request starts when the first part has been
@@ -17,6 +17,7 @@ const PART_BYTES: u64 = 1 << 20;
 /// while it waits for data from a pipe.
 #[derive(Debug)]
 pub struct FileBody {
+    limit: u64,
     first: Option<Bytes>,
     parts: mpsc::Receiver<Result<Bytes, FileError>>,
 }
@@ -44,7 +45,11 @@ impl FileBody {
         });
         reader.map_err(|error| FileError(format!("cannot start a thread: {error}")))?;
         let first = parts.recv().await.transpose()?;
-        Ok(Self { first, parts })
+        Ok(Self {
+            limit,
+            first,
+            parts,
+        })
     }
 }
 
@@ -61,6 +66,12 @@ impl Body for FileBody {
             None => self.parts.poll_recv(cx),
         };
         part.map_ok(Frame::data)
+    }
+
+    fn size_hint(&self) -> SizeHint {
+        let mut hint = SizeHint::new();
+        hint.set_upper(self.limit);
+        hint
     }
 }
 

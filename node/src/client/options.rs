@@ -93,15 +93,15 @@ pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String
             .map(|url| url.trim_end_matches('/').to_owned())
             .or(local_url)
     };
-    let api = url(named[0], local.map(|it| it.api));
-    let operations = url(named[1], local.map(|it| it.operations));
+    let api = url(named[0], local.map(|node| node.api));
+    let operations = url(named[1], local.map(|node| node.operations));
     // Many commands need only one of the two addresses, so one is enough.
     let (api, operations) = match (api, operations) {
         (None, None)
             if config
                 .data_dir
                 .read_dir()
-                .is_err_and(|it| it.kind() == ErrorKind::PermissionDenied) =>
+                .is_err_and(|error| error.kind() == ErrorKind::PermissionDenied) =>
         {
             let folder = config.data_dir.display();
             return Err(UsageError(format!(

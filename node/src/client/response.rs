@@ -1,24 +1,19 @@
-//! Responses of a node, and the errors of requests.
+//! Errors of requests to a node, and their texts for people.
 
-use std::time::Duration;
-
-use http::header::RETRY_AFTER;
-use http::{Response, StatusCode};
-use http_body_util::BodyExt;
-use hyper::body::Incoming;
-use serde_json::Value;
+use http::StatusCode;
+use zajil_client::{Refusal, ReplyError};
+use zajil_contract::envelope;
+use zajil_contract::validate::FieldErrors;
+use zajil_contract::words::ErrorCode;
 
 use super::FileError;
 use crate::exit::Failure;
 
-/// Maximum size of a response. A page of 200 messages with the longest text is below 4 MiB.
-const MAX_RESPONSE_BYTES: usize = 16 << 20;
-
 /// Name of the account header in the validation errors of the API.
 const ACCOUNT_FIELD: &str = "X-Account";
 
-/// `error_code` of requests whose outcome is unknown: the node may have carried them out.
-const OUTCOME_UNKNOWN: &str = "outcome_unknown";
+/// `error_code` of errors for which the HTTP API has none.
+const FAILED: &str = "failed";
 
 #[derive(Debug, thiserror::Error)]
 pub enum RequestError {
@@ -29,23 +24,23 @@ pub enum RequestError {
     },
     #[error("{text}")]
     Refused {
-        status: StatusCode,
-        /// `error_code` of the response.
-        code: String,
-        /// `message` of the response. It repeats the first validation error.
-        message: String,
+        refusal: Box<Refusal>,
         /// Description for people, with every validation error once.
         text: String,
-        /// Validation errors as in the response.
-        errors: Option<Box<Value>>,
-        /// Value of the `Retry-After` header.
-        retry_after: Option<Duration>,
     },
     /// The connection broke or the request timed out. The node may have carried out the request.
     #[error("no response from {at}; the request may have been carried out")]
     ResponseLost { at: String },
     #[error("{url} is not a Zajil node")]
     NotZajil { url: String },
+    #[error(
+        "cannot read the response from {url}: {cause}; the request may have been carried out. Use \
+         the version of zajil that the node runs"
+    )]
+    Unreadable {
+        url: String,
+        cause: serde_json::Error,
+    },
     #[error("no secure connection to {at}: {reason}")]
     Tls { at: String, reason: String },
     #[error(
@@ -60,44 +55,81 @@ pub enum RequestError {
 
 impl RequestError {
     /// Returns the `error_code` of the HTTP API that describes the error.
-    pub fn code(&self) -> &str {
+    pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Unreachable { .. } => "unavailable",
-            Self::Refused { code, .. } => code,
-            Self::ResponseLost { .. } => OUTCOME_UNKNOWN,
-            Self::NotZajil { .. }
-            | Self::Tls { .. }
-            | Self::TooLargeForProxy { .. }
-            | Self::File(_) => "failed",
+            Self::Unreachable { .. } => ErrorCode::Unavailable,
+            Self::Refused { refusal, .. } => refusal.failure.error_code.clone(),
+            Self::ResponseLost { .. } => ErrorCode::OutcomeUnknown,
+            _ => FAILED.into(),
+        }
+    }
+
+    pub fn refusal(&self) -> Option<&Refusal> {
+        match self {
+            Self::Refused { refusal, .. } => Some(refusal),
+            _ => None,
         }
     }
 
     /// Whether the node refused a field, or a part of it.
     pub fn refuses(&self, field: &str) -> bool {
-        let Self::Refused { errors, .. } = self else {
-            return false;
-        };
-        let errors = errors.as_deref().and_then(Value::as_object);
-        let mut paths = errors.into_iter().flat_map(|errors| errors.keys());
+        let errors = self
+            .refusal()
+            .and_then(|refusal| refusal.failure.errors.as_ref());
+        let mut paths = errors.into_iter().flat_map(FieldErrors::keys);
         paths.any(|path| path.split('.').next() == Some(field))
     }
 
     pub fn failure(&self) -> Failure {
-        // Do not return `Unavailable`: it invites scripts to repeat the command, and a repeated
-        // command could send a message twice.
-        if self.code() == OUTCOME_UNKNOWN {
-            return Failure::Other;
-        }
         match self {
+            // Do not return `Unavailable`: it invites scripts to repeat the command, and a repeated
+            // command could send a message twice.
+            _ if self.code() == ErrorCode::OutcomeUnknown => Failure::Other,
             Self::Unreachable { .. } => Failure::Unavailable,
-            Self::Refused { status, .. } => failure_of(*status),
-            Self::ResponseLost { .. }
-            | Self::NotZajil { .. }
-            | Self::Tls { .. }
-            | Self::TooLargeForProxy { .. }
-            | Self::File(_) => Failure::Other,
+            Self::Refused { refusal, .. } => failure_of(refusal.status),
+            _ => Failure::Other,
         }
     }
+
+    pub(super) fn of(error: ReplyError, url: String) -> Self {
+        match error {
+            ReplyError::Refused(refusal) => Self::refused(refusal, &url),
+            ReplyError::Interrupted => Self::ResponseLost { at: url },
+            ReplyError::Foreign { status, cause } if !cause.is_data() => foreign(status, url),
+            ReplyError::Foreign { status, cause } if status.is_success() => {
+                Self::Unreadable { url, cause }
+            }
+            // A gateway has refused the request with JSON of its own.
+            ReplyError::Foreign { status, .. } => Self::refused(bare_refusal(status), &url),
+        }
+    }
+
+    fn refused(refusal: Box<Refusal>, url: &str) -> Self {
+        let mut text = with_options(&describe(&refusal.failure));
+        if refusal.status == StatusCode::NOT_FOUND {
+            text.push_str(&format!("\n  {url}"));
+        }
+        let errors = refusal.failure.errors.as_ref();
+        if errors.is_some_and(|errors| errors.contains_key(ACCOUNT_FIELD)) {
+            text.push_str("\n  choose one with --account, by id or name");
+        }
+        Self::Refused { refusal, text }
+    }
+}
+
+fn bare_refusal(status: StatusCode) -> Box<Refusal> {
+    let failure = envelope::Failure {
+        success: false,
+        message: status.to_string(),
+        error_code: FAILED.into(),
+        errors: None,
+        expected_row: None,
+    };
+    Box::new(Refusal {
+        status,
+        failure,
+        retry_after: None,
+    })
 }
 
 fn failure_of(status: StatusCode) -> Failure {
@@ -108,68 +140,6 @@ fn failure_of(status: StatusCode) -> Failure {
         | StatusCode::SERVICE_UNAVAILABLE => Failure::Unavailable,
         status if status.is_client_error() => Failure::Refused,
         _ => Failure::Other,
-    }
-}
-
-/// Response of a node, successful or not.
-pub(super) struct Answer {
-    status: StatusCode,
-    retry_after: Option<Duration>,
-    pub(super) body: Value,
-}
-
-impl Answer {
-    pub(super) async fn read(
-        url: &str,
-        response: Response<Incoming>,
-    ) -> Result<Self, RequestError> {
-        let status = response.status();
-        let retry_after = response
-            .headers()
-            .get(RETRY_AFTER)
-            .and_then(|value| value.to_str().ok()?.parse().ok())
-            .map(Duration::from_secs);
-        let limited = http_body_util::Limited::new(response.into_body(), MAX_RESPONSE_BYTES);
-        let body = limited
-            .collect()
-            .await
-            .map_err(|_| RequestError::ResponseLost { at: url.to_owned() })?;
-        let body = serde_json::from_slice(&body.to_bytes())
-            .map_err(|_| foreign(status, url.to_owned()))?;
-        Ok(Self {
-            status,
-            retry_after,
-            body,
-        })
-    }
-
-    /// Returns the body of a successful response.
-    pub(super) fn success(self, url: &str) -> Result<Value, RequestError> {
-        let Self {
-            status,
-            retry_after,
-            body,
-        } = self;
-        if status.is_success() {
-            return Ok(body);
-        }
-        let text = |name: &str| body[name].as_str().unwrap_or_default().to_owned();
-        let (message, code, errors) = (text("message"), text("error_code"), &body["errors"]);
-        let mut text = with_options(&describe(&message, &code, errors));
-        if status == StatusCode::NOT_FOUND {
-            text.push_str(&format!("\n  {url}"));
-        }
-        if errors.get(ACCOUNT_FIELD).is_some() {
-            text.push_str("\n  choose one with --account, by id or name");
-        }
-        Err(RequestError::Refused {
-            status,
-            code,
-            message,
-            text,
-            errors: (!errors.is_null()).then(|| Box::new(errors.clone())),
-            retry_after,
-        })
     }
 }
 
@@ -204,8 +174,9 @@ pub fn with_options(text: &str) -> String {
         .fold(text.replace("set country", "set --country"), named)
 }
 
-fn describe(message: &str, code: &str, errors: &Value) -> String {
-    match &sentences(errors)[..] {
+fn describe(failure: &envelope::Failure) -> String {
+    let (message, code) = (&failure.message, &failure.error_code);
+    match &failure.errors.as_ref().map(sentences).unwrap_or_default()[..] {
         [] => format!("{message} ({code})"),
         [only] => format!("{only} ({code})"),
         all => {
@@ -217,16 +188,15 @@ fn describe(message: &str, code: &str, errors: &Value) -> String {
 
 /// Returns the texts of the validation errors. If a text does not contain the name of its field,
 /// puts the path of the field before the text.
-fn sentences(errors: &Value) -> Vec<String> {
+fn sentences(errors: &FieldErrors) -> Vec<String> {
     let mut sentences = Vec::new();
-    for (path, texts) in errors.as_object().into_iter().flatten() {
+    for (path, texts) in errors {
         let names = [path.to_lowercase(), path.to_lowercase().replace('_', " ")];
-        let texts = texts.as_array().into_iter().flatten();
-        for sentence in texts.filter_map(Value::as_str) {
+        for sentence in texts {
             let lower = sentence.to_lowercase();
             let is_named = names.iter().any(|name| lower.contains(name.as_str()));
             sentences.push(if is_named {
-                sentence.to_owned()
+                sentence.clone()
             } else {
                 format!("{path}: {sentence}")
             });
@@ -237,47 +207,70 @@ fn sentences(errors: &Value) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
+    use std::time::Duration;
 
     use super::*;
 
+    impl RequestError {
+        /// Returns a refusal with the message "No." and one validation error.
+        pub(crate) fn sample(status: u16, code: ErrorCode, retry_after: Option<Duration>) -> Self {
+            let mut refusal = bare_refusal(StatusCode::from_u16(status).unwrap());
+            refusal.failure = failure(code, &[("instances.0", "It is unknown.")]);
+            refusal.retry_after = retry_after;
+            Self::refused(refusal, "http://node")
+        }
+    }
+
+    fn failure(error_code: ErrorCode, errors: &[(&str, &str)]) -> envelope::Failure {
+        let errors = errors
+            .iter()
+            .map(|(path, text)| ((*path).to_owned(), vec![(*text).to_owned()]));
+        envelope::Failure {
+            success: false,
+            message: "No.".to_owned(),
+            error_code,
+            errors: Some(errors.collect()),
+            expected_row: None,
+        }
+    }
+
     #[test]
     fn every_validation_error_is_shown_once() {
-        let url = "The url field is required.";
-        let one = json!({ "url": [url] });
-        let two = json!({ "messages.3.content": ["The content field is required."], "url": [url] });
+        let url = ("url", "The url field is required.");
+        let content = ("messages.3.content", "The content field is required.");
+        let described = |errors: &[_]| describe(&failure(ErrorCode::Validation, errors));
 
+        assert_eq!(described(&[]), "No. (validation)");
+        assert_eq!(described(&[url]), "The url field is required. (validation)");
         assert_eq!(
-            describe(url, "validation", &one),
-            "The url field is required. (validation)"
-        );
-        assert_eq!(
-            describe(
-                "The content field is required. (and 1 more error)",
-                "validation",
-                &two
-            ),
+            described(&[content, url]),
             "the request has 2 errors (validation):\n  \
              messages.3.content: The content field is required.\n  \
              The url field is required."
-        );
-        assert_eq!(
-            describe("Not found.", "not_found", &Value::Null),
-            "Not found. (not_found)"
         );
     }
 
     #[test]
     fn refused_list_is_recognized_by_its_items() {
-        let error = RequestError::Refused {
-            status: StatusCode::UNPROCESSABLE_ENTITY,
-            code: "validation".to_owned(),
-            message: String::new(),
-            text: String::new(),
-            errors: Some(Box::new(json!({ "instances.0": ["It is unknown."] }))),
-            retry_after: None,
-        };
+        let error = RequestError::sample(422, ErrorCode::Validation, None);
 
         assert!(error.refuses("instances") && !error.refuses("instance"));
+    }
+
+    #[test]
+    fn foreign_json_keeps_the_meaning_of_its_status() {
+        let error = |status| {
+            let cause = serde_json::from_str::<envelope::Failure>("{}").unwrap_err();
+            RequestError::of(ReplyError::Foreign { status, cause }, String::new())
+        };
+
+        assert_eq!(
+            error(StatusCode::TOO_MANY_REQUESTS).failure(),
+            Failure::Unavailable
+        );
+        assert!(matches!(
+            error(StatusCode::OK),
+            RequestError::Unreadable { .. }
+        ));
     }
 }

@@ -2,26 +2,33 @@
 
 use anyhow::Result;
 use clap::{Subcommand, ValueEnum};
-use http::Method;
-use serde_json::json;
+use zajil_contract::operations::{
+    AccountChange, AccountDetail, ChangeAccount, CreateAccount, ListAccounts, NewAccount,
+    SuspendAccount, Suspension,
+};
+use zajil_contract::words::{self, OptOutScope};
 
 use super::{OperatorArgs, connect};
 use crate::cli::Settings;
-use crate::client::Client;
-use crate::output::{self, Column};
+use crate::client::{Client, NodeClient};
+use crate::output::{self, Column, shown};
 
 mod campaigns;
 
-const COLUMNS: [Column; 9] = [
-    ("account", "/id"),
-    ("name", "/name"),
-    ("on ambiguous", "/on_ambiguous"),
-    ("stop words", "/stop_words"),
-    ("country", "/country"),
-    ("ambiguous words stop", "/ambiguous_words_stop"),
-    ("opt-out confirmation", "/opt_out_confirmation"),
-    ("suspended", "/suspended"),
-    ("max key limit", "/max_rate_limit"),
+const COLUMNS: &[Column<AccountDetail>] = &[
+    ("account", |account| shown(&account.id)),
+    ("name", |account| shown(&account.name)),
+    ("on ambiguous", |account| shown(&account.on_ambiguous)),
+    ("stop words", |account| shown(&account.stop_words)),
+    ("country", |account| shown(&account.country)),
+    ("ambiguous words stop", |account| {
+        shown(&account.ambiguous_words_stop)
+    }),
+    ("opt-out confirmation", |account| {
+        shown(&account.opt_out_confirmation)
+    }),
+    ("suspended", |account| shown(&account.suspended)),
+    ("max key limit", |account| shown(&account.max_rate_limit)),
 ];
 
 const OTHER_SETTINGS: [&str; 8] = [
@@ -81,7 +88,7 @@ pub enum AccountAction {
         #[arg(long, value_name = "WORDS")]
         stop_words: Option<String>,
         /// What replies such as "cancel" stop, which may be meant for an order.
-        #[arg(long, value_parser = ["all", "marketing"], value_name = "SCOPE")]
+        #[arg(long, value_parser = OptOutScope::WORDS.to_vec(), value_name = "SCOPE")]
         ambiguous_words_stop: Option<String>,
         /// Text that a person gets once, after a reply that opts them out. An empty text clears it.
         #[arg(long, value_name = "TEXT")]
@@ -108,52 +115,51 @@ pub enum OnAmbiguous {
 }
 
 impl OnAmbiguous {
-    const fn as_str(self) -> &'static str {
+    const fn word(self) -> words::OnAmbiguous {
         match self {
-            Self::Unknown => "unknown",
-            Self::Resend => "resend",
+            Self::Unknown => words::OnAmbiguous::Unknown,
+            Self::Resend => words::OnAmbiguous::Resend,
         }
     }
 }
 
-fn words(text: &str) -> Vec<&str> {
+fn split_words(text: &str) -> Vec<&str> {
     let words = text.split([',', '،']).map(str::trim);
     words.filter(|word| !word.is_empty()).collect()
 }
 
-async fn suspend(client: &Client, account: &str, suspended: bool, json: bool) -> Result<()> {
-    let answer = client
-        .operations(
-            "/accounts/suspension",
-            json!({ "account_id": account, "suspended": suspended }),
-        )
-        .await?;
-    output::warnings(&answer);
-    Ok(output::print_record(&answer["data"], &COLUMNS, json)?)
+async fn suspend(client: &NodeClient, account: &str, suspended: bool, json: bool) -> Result<()> {
+    let body = Suspension::fields()
+        .account_id(account)
+        .suspended(suspended);
+    let reply = client.call(SuspendAccount::call(body)).await?;
+    output::warnings(&reply);
+    Ok(output::print_record(&reply, COLUMNS, json)?)
 }
 
 pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let json = args.target.json;
-    let (method, body) = match args.action {
+    let reply = match args.action {
         AccountAction::Show { account } => {
             return campaigns::show(&client, account.as_deref(), json).await;
         }
         AccountAction::Suspend { account } => return suspend(&client, &account, true, json).await,
         AccountAction::Resume { account } => return suspend(&client, &account, false, json).await,
         AccountAction::List => {
-            let answer = client.get_operations("/accounts").await?;
-            output::print_table(&answer["data"], &COLUMNS, json)?;
-            return Ok(());
+            let accounts = client.call(ListAccounts::call()).await?;
+            return Ok(output::print_table(&accounts, COLUMNS, json)?);
         }
         AccountAction::Create {
             name,
             on_ambiguous,
             country,
         } => {
-            let on_ambiguous = on_ambiguous.map(OnAmbiguous::as_str);
-            let body = json!({ "name": name, "on_ambiguous": on_ambiguous, "country": country });
-            (Method::POST, body)
+            let body = NewAccount::fields()
+                .name(name)
+                .on_ambiguous(on_ambiguous.map(OnAmbiguous::word))
+                .country(country);
+            client.call(CreateAccount::call(body)).await?
         }
         AccountAction::Set {
             account,
@@ -165,37 +171,32 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             max_key_limit,
             campaigns,
         } => {
-            let has_others = on_ambiguous.is_some()
-                || max_key_limit.is_some()
-                || [
-                    &stop_words,
-                    &ambiguous_words_stop,
-                    &opt_out_confirmation,
-                    &country,
-                ]
-                .iter()
-                .any(|it| it.is_some());
-            let words = stop_words.as_deref().map(words);
-            let body = json!({
-                "account_id": account,
-                "on_ambiguous": on_ambiguous.map(OnAmbiguous::as_str),
-                "stop_words": words,
-                "max_rate_limit": max_key_limit,
-                "ambiguous_words_stop": ambiguous_words_stop,
-                "opt_out_confirmation": opt_out_confirmation,
-                "country": country,
-            });
+            let change = AccountChange::fields()
+                .given(on_ambiguous, |change, choice| {
+                    change.on_ambiguous(choice.word())
+                })
+                .given(stop_words, |change, text| {
+                    change.stop_words(split_words(&text))
+                })
+                .given(max_key_limit, |change, limit| change.max_rate_limit(limit))
+                .given(ambiguous_words_stop, |change, scope| {
+                    change.ambiguous_words_stop(scope)
+                })
+                .given(opt_out_confirmation, |change, text| {
+                    change.opt_out_confirmation(text)
+                })
+                .given(country, |change, country| change.country(country));
+            let has_others = !change.is_empty();
+            let change = ChangeAccount::call(change.account_id(&account));
             if campaigns.are_given() {
                 campaigns.apply(&client, account.as_deref()).await?;
                 if has_others {
-                    client.change("/accounts", Method::PATCH, body).await?;
+                    client.call(change).await?;
                 }
                 return campaigns::show(&client, account.as_deref(), json).await;
             }
-            (Method::PATCH, body)
+            client.call(change).await?
         }
     };
-    let answer = client.change("/accounts", method, body).await?;
-    output::print_record(&answer["data"], &COLUMNS, json)?;
-    Ok(())
+    Ok(output::print_record(&reply, COLUMNS, json)?)
 }

@@ -2,20 +2,21 @@
 
 use anyhow::Result;
 use clap::Args;
+use zajil_contract::audit::{AuditLine, ListAudit};
 
 use crate::cli::Settings;
-use crate::client::NodeOptions;
+use crate::client::{Client, NodeOptions};
 use crate::command::connect;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown, shown_time};
 
-const COLUMNS: [Column; 7] = [
-    ("time", "/at"),
-    ("action", "/action"),
-    ("subject", "/subject"),
-    ("actor", "/actor"),
-    ("name", "/actor_name"),
-    ("address", "/address"),
-    ("detail", "/detail"),
+const COLUMNS: &[Column<AuditLine>] = &[
+    ("time", |line| shown_time(line.at)),
+    ("action", |line| shown(&line.action)),
+    ("subject", |line| shown(&line.subject)),
+    ("actor", |line| shown(&line.actor)),
+    ("name", |line| shown(&line.actor_name)),
+    ("address", |line| shown(&line.address)),
+    ("detail", |line| shown(&line.detail)),
 ];
 
 /// Options of `zajil audit`.
@@ -46,16 +47,15 @@ pub struct AuditArgs {
 
 pub async fn run(settings: &Settings, args: AuditArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
-    let filters = [
-        ("action", args.action),
-        ("actor", args.actor),
-        ("subject", args.subject),
-        ("from", args.from),
-        ("to", args.to),
-    ];
-    let lines = client.list("/audit", &filters, args.limit).await?;
-    output::print_table(&lines, &COLUMNS, args.target.json)?;
-    if !lines[args.limit as usize - 1].is_null() {
+    let call = ListAudit::call()
+        .action(args.action)
+        .actor(args.actor)
+        .subject(args.subject)
+        .from(args.from)
+        .to(args.to);
+    let lines = client.list(call, args.limit as usize).await?;
+    output::print_table(&lines, COLUMNS, args.target.json)?;
+    if lines.data.len() >= args.limit as usize {
         output::warning("there may be older entries: raise --limit");
     }
     Ok(())

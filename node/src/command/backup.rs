@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use serde_json::json;
+use zajil_contract::operations::{CreateBackup, NewBackup};
 
 use super::connect;
 use crate::cli::Settings;
-use crate::client::NodeOptions;
+use crate::client::{Client, NodeOptions};
 use crate::{input, output};
 
 /// Write a consistent copy of a running node's data to a new file on the node's machine.
@@ -27,8 +27,11 @@ pub async fn run(settings: &Settings, args: BackupArgs) -> Result<()> {
     // The node creates the file, and its working directory may differ from that of this command.
     let file =
         std::path::absolute(&args.file).context("cannot resolve the path of the backup file")?;
+    let name = file
+        .to_str()
+        .context("the path of the backup file must be UTF-8")?;
     client
-        .operations("/backup", json!({ "file": file }))
+        .call(CreateBackup::call(NewBackup::fields().file(name)))
         .await?;
     let done = format!("backed up to {}", file.display());
     output::print_done(&done, args.target.json)?;

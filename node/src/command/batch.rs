@@ -4,19 +4,22 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Subcommand;
-use http::Method;
-use serde_json::Value;
+use zajil_contract::batches::{
+    BatchDetail, BatchSummary, CancelBatch, GetBatch, GetBatchRefusals, GetBatchReport,
+    ListBatches, PauseBatch, ResumeBatch, StartBatch,
+};
+use zajil_contract::route::{Call, JsonRoute};
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
-use crate::client::{Client, RequestError, encoded};
-use crate::output::{self, Column};
+use crate::client::{Client, NodeClient};
+use crate::output::{self, Column, shown, shown_time};
 
 mod audience;
 mod auto_pause;
 mod confirm;
-mod hours;
+pub(super) mod hours;
 mod preview;
 mod progress;
 mod results;
@@ -26,22 +29,32 @@ mod screen;
 mod send;
 mod set;
 mod test_send;
+mod upload;
 
 /// One page of the API.
-const LISTED: u32 = 50;
+const LISTED: usize = 50;
 
 /// Number of batches whose counts a list shows. Each takes a request from the quota of a key.
 const COUNTED: usize = 10;
 
-const LIST_COLUMNS: [Column; 7] = [
-    ("id", "/id"),
-    ("name", "/name"),
-    ("state", "/state"),
-    ("sealed", "/sealed"),
-    ("created", "/created_at"),
-    ("rows", "/taken"),
-    ("messages", "/by_status"),
+const LIST_COLUMNS: &[Column<Listed>] = &[
+    ("id", |row| shown(&row.batch.id)),
+    ("name", |row| shown(&row.batch.name)),
+    ("state", |row| shown(&row.batch.state)),
+    ("sealed", |row| shown(&row.batch.sealed)),
+    ("created", |row| shown_time(row.batch.created_at)),
+    ("rows", |row| {
+        shown(&row.detail.as_ref().map(|detail| detail.taken))
+    }),
+    ("messages", |row| {
+        shown(&row.detail.as_ref().map(|detail| &detail.by_status))
+    }),
 ];
+
+struct Listed {
+    batch: BatchSummary,
+    detail: Option<BatchDetail>,
+}
 
 /// Subcommands of `zajil batch`.
 #[derive(Debug, Subcommand)]
@@ -118,31 +131,17 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
     match args.action {
-        BatchAction::Send(args) => return send::send(&client, *args, json).await,
-        BatchAction::List => {
-            let mut batches = client.list("/batches", &[], LISTED).await?;
-            for batch in batches
-                .as_array_mut()
-                .filter(|_| !json)
-                .into_iter()
-                .flatten()
-                .take(COUNTED)
-            {
-                if let Ok(whole) = read(&client, batch["id"].as_u64().unwrap_or_default()).await {
-                    *batch = whole;
-                }
-            }
-            output::print_table(&batches, &LIST_COLUMNS, json)?;
-        }
-        BatchAction::Show { id, follow: true } => progress::follow(&client, id, json).await?,
-        BatchAction::Show { id, .. } => screen::print(&read(&client, id).await?, json)?,
-        BatchAction::Start { id } => run_action(&client, id, "start", json).await?,
-        BatchAction::Set(args) => set::run(&client, *args, json).await?,
-        BatchAction::Test(args) => test_send::run(&client, args, json).await?,
-        BatchAction::Retry(args) => retry::run(&client, args, json).await?,
-        BatchAction::Pause { id } => run_action(&client, id, "pause", json).await?,
-        BatchAction::Resume { id } => run_action(&client, id, "resume", json).await?,
-        BatchAction::Cancel { id } => run_action(&client, id, "cancel", json).await?,
+        BatchAction::Send(args) => send::send(&client, *args, json).await,
+        BatchAction::List => list(&client, json).await,
+        BatchAction::Show { id, follow: true } => progress::follow(&client, id, json).await,
+        BatchAction::Show { id, .. } => show(&client, GetBatch::call(id), json).await,
+        BatchAction::Start { id } => show(&client, StartBatch::call(id), json).await,
+        BatchAction::Set(args) => set::run(&client, *args, json).await,
+        BatchAction::Test(args) => test_send::run(&client, args, json).await,
+        BatchAction::Retry(args) => retry::run(&client, args, json).await,
+        BatchAction::Pause { id } => show(&client, PauseBatch::call(id), json).await,
+        BatchAction::Resume { id } => show(&client, ResumeBatch::call(id), json).await,
+        BatchAction::Cancel { id } => show(&client, CancelBatch::call(id), json).await,
         BatchAction::Report {
             id,
             file,
@@ -150,33 +149,44 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             status,
             excel,
         } => {
-            let name = if refused { "refused.csv" } else { "report.csv" };
-            let format = excel.then(|| "format=excel".to_owned());
-            let status = status.map(|status| format!("status={}", encoded(&status)));
-            let query: Vec<_> = format.into_iter().chain(status).collect();
-            let path = format!("/batches/{id}/{name}?{}", query.join("&"));
-            download(&client, &path, file.as_deref(), Readers::Anybody).await?;
+            let (format, file) = (excel.then_some("excel"), file.as_deref());
+            if refused {
+                let call = GetBatchRefusals::call(id).format(format);
+                download(&client, call, file, Readers::Anybody).await
+            } else {
+                let call = GetBatchReport::call(id).format(format).status(status);
+                download(&client, call, file, Readers::Anybody).await
+            }
         }
     }
-    Ok(())
 }
 
-/// Returns a batch as the node describes it.
-async fn read(client: &Client, id: u64) -> Result<Value, RequestError> {
-    let path = format!("/batches/{id}");
-    let mut answer = client.call_shared(Method::GET, &path, None).await?;
-    Ok(answer["data"].take())
+async fn list(client: &NodeClient, json: bool) -> Result<()> {
+    let batches = client.list(ListBatches::call(), LISTED).await?;
+    if json {
+        return Ok(output::print_json(&batches.json())?);
+    }
+    let rows = batches.data.into_iter().map(|batch| Listed {
+        batch,
+        detail: None,
+    });
+    let mut rows = Vec::from_iter(rows);
+    for row in rows.iter_mut().take(COUNTED) {
+        if let Ok(reply) = client.call(GetBatch::call(row.batch.id)).await {
+            row.batch = reply.data.batch.clone();
+            row.detail = Some(reply.data);
+        }
+    }
+    Ok(output::print(&output::table(&rows, LIST_COLUMNS))?)
 }
 
-/// Sends an action, such as `pause`. Returns the whole response.
-async fn post(client: &Client, id: u64, verb: &str) -> Result<Value, RequestError> {
-    let path = format!("/batches/{id}/{verb}");
-    client.call_shared(Method::POST, &path, None).await
-}
-
-async fn run_action(client: &Client, id: u64, verb: &str, json: bool) -> Result<()> {
-    let answer = post(client, id, verb).await?;
-    output::warnings(&answer);
-    screen::print(&answer["data"], json)?;
-    Ok(())
+/// Calls a route, and prints the batch that it returns.
+async fn show<R: JsonRoute<Data = BatchDetail>>(
+    client: &NodeClient,
+    call: Call<R>,
+    json: bool,
+) -> Result<()> {
+    let batch = client.call(call).await?;
+    output::warnings(&batch);
+    Ok(output::print_reply(&batch, json, screen::text)?)
 }

@@ -2,23 +2,27 @@
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
-use http::Method;
-use serde_json::{Map, Value};
+use zajil_contract::contacts::{
+    Contact, ContactChange, CreateContact, DeleteContact, GetContact, ImportContacts, ListContacts,
+    NewContact, UpdateContact,
+};
+use zajil_contract::route;
 
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
-use crate::output::{self, Column};
+use crate::client::Client;
+use crate::output::{self, Column, shown, shown_time};
 
 pub(super) mod group;
 
-const COLUMNS: [Column; 6] = [
-    ("id", "/id"),
-    ("number", "/phone_number"),
-    ("name", "/name"),
-    ("label", "/label"),
-    ("group", "/group_id"),
-    ("created", "/created_at"),
+const COLUMNS: &[Column<Contact>] = &[
+    ("id", |contact| shown(&contact.id)),
+    ("number", |contact| shown(&contact.phone_number)),
+    ("name", |contact| shown(&contact.name)),
+    ("label", |contact| shown(&contact.label)),
+    ("group", |contact| shown(&contact.group_id)),
+    ("created", |contact| shown_time(contact.created_at)),
 ];
 
 /// Subcommands of `zajil contact`.
@@ -108,84 +112,69 @@ pub struct Fields {
 }
 
 impl Fields {
-    /// Returns the body of a request. It contains only the given fields, because `null` would clear
-    /// a field.
-    fn body(self, number: Option<String>, group: Option<i64>) -> Value {
-        let fields = [
-            ("phone_number", number.map(Value::from)),
-            ("name", self.name.map(Value::from)),
-            ("label", self.label.map(Value::from)),
-            ("group_id", group.map(Value::from)),
-            ("country", self.country.map(Value::from)),
-        ];
-        let fields = fields.into_iter();
-        let present = fields.filter_map(|(name, value)| Some((name.to_owned(), value?)));
-        Value::Object(present.collect::<Map<String, Value>>())
+    /// Returns only the given fields, because `null` would clear a field.
+    fn change(self, number: Option<String>, group: Option<i64>) -> route::Fields<ContactChange> {
+        ContactChange::fields()
+            .given(number, |body, number| body.phone_number(number))
+            .given(self.name, |body, name| body.name(name))
+            .given(self.label, |body, label| body.label(label))
+            .given(group, |body, id| body.group_id(id))
+            .given(self.country, |body, country| body.country(country))
     }
 }
 
 pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result<()> {
     let client = connect_with_key(settings, &args.target, args.access)?;
     let json = args.target.json;
-    let (method, path, body) = match args.action {
+    let contact = match args.action {
         ContactAction::List {
             search,
             group,
             limit,
         } => {
-            let group = group::find(&client, group.as_deref())
-                .await?
-                .map(|id| id.to_string());
-            let filters = [("search", search), ("group_id", group)];
-            let contacts = client.list("/contacts", &filters, limit).await?;
-            output::print_table(&contacts, &COLUMNS, json)?;
-            return Ok(());
+            let group = group::find(&client, group.as_deref()).await?;
+            let call = ListContacts::call().search(search).group_id(group);
+            let contacts = client.list(call, limit as usize).await?;
+            return Ok(output::print_table(&contacts, COLUMNS, json)?);
         }
         ContactAction::Import {
             list,
             group,
             country,
         } => {
-            let group = group::find(&client, group.as_deref())
-                .await?
-                .map(|id| id.to_string());
-            let query = [
-                ("group_id", group.as_deref()),
-                ("country", country.as_deref()),
-            ];
-            return list
-                .import(&client, ("/contacts/import", &query), json)
-                .await;
+            let group = group::find(&client, group.as_deref()).await?;
+            let call = ImportContacts::call().group_id(group).country(country);
+            return list.import(&client, call, json).await;
         }
         ContactAction::Remove { id } => {
-            let path = format!("/contacts/{id}");
-            client.call_shared(Method::DELETE, &path, None).await?;
+            client.call(DeleteContact::call(id)).await?;
             output::print_done(&format!("contact {id} is removed"), json)?;
             return Ok(());
         }
         ContactAction::Group(action) => return group::run(&client, action, json).await,
-        ContactAction::Show { id } => (Method::GET, format!("/contacts/{id}"), None),
+        ContactAction::Show { id } => client.call(GetContact::call(id)).await?,
         ContactAction::Add { number, fields } => {
             let group = group::find(&client, fields.group.as_deref()).await?;
-            let body = fields.body(Some(number), group);
-            (Method::POST, "/contacts".to_owned(), Some(body))
+            let body = NewContact::fields()
+                .phone_number(number)
+                .name(fields.name)
+                .label(fields.label)
+                .group_id(group)
+                .country(fields.country);
+            client.call(CreateContact::call(body)).await?
         }
         ContactAction::Set { id, number, fields } => {
             let group = group::find(&client, fields.group.as_deref()).await?;
-            let body = fields.body(number, group);
-            (Method::PATCH, format!("/contacts/{id}"), Some(body))
+            let body = fields.change(number, group);
+            client.call(UpdateContact::call(id, body)).await?
         }
     };
-    let answer = client.call_shared(method, &path, body).await?;
-    output::warnings(&answer);
-    output::print_record(&answer["data"], &COLUMNS, json)?;
-    Ok(())
+    output::warnings(&contact);
+    Ok(output::print_record(&contact, COLUMNS, json)?)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     #[test]
@@ -197,6 +186,6 @@ mod tests {
             country: None,
         };
 
-        assert_eq!(fields.body(None, None), json!({ "name": "Sara" }));
+        assert_eq!(fields.change(None, None).into_json(), r#"{"name":"Sara"}"#);
     }
 }

@@ -6,8 +6,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::{Context, Result};
+use http_body_util::BodyExt;
+use zajil_contract::route::{Call, Route};
 
-use crate::client::Client;
+use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::escaped_lines;
 
@@ -18,11 +20,11 @@ pub(super) enum Readers {
     Owner = 0o600,
 }
 
-/// Downloads a path of the API. Without a file, or for `-`, writes to standard output. An
+/// Downloads the response to a call. Without a file, or for `-`, writes to standard output. An
 /// incomplete file is deleted.
-pub(super) async fn download(
-    client: &Client,
-    path: &str,
+pub(super) async fn download<R: Route>(
+    client: &NodeClient,
+    call: Call<R>,
     file: Option<&Path>,
     readers: Readers,
 ) -> Result<()> {
@@ -36,7 +38,7 @@ pub(super) async fn download(
                 output.write_all(part)
             }
         };
-        client.download(path, write).await?;
+        receive(client, call, write).await?;
         return Ok(output.flush()?);
     };
     let created = File::options()
@@ -45,7 +47,7 @@ pub(super) async fn download(
         .mode(readers as u32)
         .open(file);
     let mut output = created.with_context(|| format!("cannot create {}", file.display()))?;
-    let downloaded = client.download(path, |part| output.write_all(part)).await;
+    let downloaded = receive(client, call, |part| output.write_all(part)).await;
     if downloaded.is_err() {
         // Return the error of the download, even if the deletion fails, too.
         fs::remove_file(file).ok();
@@ -53,10 +55,30 @@ pub(super) async fn download(
     downloaded
 }
 
+/// Passes the parts of the response to `write` as they arrive.
+async fn receive<R: Route>(
+    client: &NodeClient,
+    call: Call<R>,
+    mut write: impl FnMut(&[u8]) -> io::Result<()>,
+) -> Result<()> {
+    let url = client.url(R::INFO, &call.clone().into_parts().0);
+    let mut body = client.download(call).await?.into_body();
+    while let Some(frame) = body.frame().await {
+        let frame = frame.with_context(|| format!("the download of {url} was interrupted"))?;
+        if let Some(part) = frame.data_ref() {
+            write(part)?;
+        }
+    }
+    Ok(())
+}
+
 /// Escapes the control characters of a part. `rest` keeps a character that the next part completes.
 fn for_terminal(rest: &mut Vec<u8>, part: &[u8]) -> String {
     rest.extend_from_slice(part);
-    let cut = rest.utf8_chunks().last().map_or(0, |it| it.invalid().len());
+    let cut = rest
+        .utf8_chunks()
+        .last()
+        .map_or(0, |chunk| chunk.invalid().len());
     let whole: Vec<u8> = rest.drain(..rest.len() - cut).collect();
     escaped_lines(&String::from_utf8_lossy(&whole).replace("\r\n", "\n"))
 }

@@ -2,15 +2,18 @@
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
-use http::Method;
-use serde_json::{Value, json};
+use zajil_contract::instances::{
+    ConnectInstance, CreateInstance, DeleteInstance, DisconnectInstance, GetInstance,
+    InstanceChange, InstanceDetail, InstanceSummary, ListInstances, PacingFields, PauseInstance,
+    PurgeInstance, Rate, RegisterInstance, Registration, ResumeInstance, UpdateInstance,
+};
+use zajil_contract::route::{Call, JsonRoute};
 
-use super::rate::{self, Rate};
-use super::{connect, secrets};
+use super::{connect, rate, secrets};
 use crate::cli::Settings;
-use crate::client::{Client, NodeOptions, encoded};
+use crate::client::{Client, NodeClient, NodeOptions};
 use crate::exit::UsageError;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown, shown_time};
 use linked_phone::PhoneAction;
 
 mod check;
@@ -20,14 +23,14 @@ mod linked_phone;
 mod pair;
 mod screen;
 
-const LIST_COLUMNS: [Column; 7] = [
-    ("id", "/id"),
-    ("name", "/instance_name"),
-    ("session", "/connection_status"),
-    ("number", "/phone_number"),
-    ("created", "/created_at"),
-    ("problems", "/problems"),
-    ("warnings", "/warning_kinds"),
+const LIST_COLUMNS: &[Column<InstanceSummary>] = &[
+    ("id", |instance| shown(&instance.id)),
+    ("name", |instance| shown(&instance.instance_name)),
+    ("session", |instance| shown(&instance.connection_status)),
+    ("number", |instance| shown(&instance.phone_number)),
+    ("created", |instance| shown_time(instance.created_at)),
+    ("problems", |instance| shown(&instance.problems)),
+    ("warnings", |instance| shown(&instance.warning_kinds)),
 ];
 
 /// Create and manage instances.
@@ -158,9 +161,9 @@ impl InstanceAction {
     }
 }
 
-fn client(settings: &Settings, args: &InstanceArgs) -> Result<Client> {
+fn client(settings: &Settings, args: &InstanceArgs) -> Result<NodeClient> {
     if args.action.is_shared() {
-        return Client::open_with_token_or_key(
+        return NodeClient::open_with_token_or_key(
             &settings.read_for_client()?,
             &args.target,
             args.key.clone(),
@@ -174,98 +177,75 @@ fn client(settings: &Settings, args: &InstanceArgs) -> Result<Client> {
 }
 
 pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
-    let client = client(settings, &args)?;
-    let json = args.target.json;
+    let (client, json) = (&client(settings, &args)?, args.target.json);
     match args.action {
         InstanceAction::Create(create) => {
-            let body = Some(create::request(create)?);
-            let answer = client
-                .call_dashboard(Method::POST, "/instances", body)
-                .await?;
-            output::warnings(&answer);
-            screen::print(&answer["data"], json)?;
+            show(client, CreateInstance::call(create::request(create)?), json).await
         }
         InstanceAction::List => {
-            let answer = client.call_shared(Method::GET, "/instances", None).await?;
-            output::print_table(&answer["data"], &LIST_COLUMNS, json)?;
+            let instances = client.call(ListInstances::call()).await?;
+            Ok(output::print_table(&instances, LIST_COLUMNS, json)?)
         }
-        InstanceAction::Show { instance } => {
-            let answer = client
-                .call_shared(Method::GET, &path_of(&instance), None)
-                .await?;
-            screen::print(&answer["data"], json)?;
-        }
-        InstanceAction::Check { instance } => {
-            check::run(&client, &path_of(&instance), json).await?
-        }
+        InstanceAction::Show { instance } => show(client, GetInstance::call(instance), json).await,
+        InstanceAction::Check { instance } => check::run(client, &instance, json).await,
         InstanceAction::Register { instance, pin } => {
-            let body = json!({ "pin": secrets::read_one("--pin", "PIN", &pin)? });
-            let path = format!("{}/register", path_of(&instance));
-            client
-                .call_dashboard(Method::POST, &path, Some(body))
-                .await?;
-            output::print_done(&format!("the number of {instance} is registered"), json)?;
+            let body = Registration::fields().pin(secrets::read_one("--pin", "PIN", &pin)?);
+            client.call(RegisterInstance::call(&instance, body)).await?;
+            let done = format!("the number of {instance} is registered");
+            Ok(output::print_done(&done, json)?)
         }
         InstanceAction::Secrets { instance, secrets } => {
-            let body = json!({ "secrets": secrets::read("--secret", secrets)? });
-            change(&client, &instance, body, json).await?
+            let body = InstanceChange::fields().secrets(secrets::read("--secret", secrets)?);
+            show(client, UpdateInstance::call(instance, body), json).await
         }
         InstanceAction::Options { instance, options } => {
-            let current = client
-                .call_dashboard(Method::GET, &path_of(&instance), None)
-                .await?;
-            let body = json!({ "transport_settings": fields::changed(&current["data"], options)? });
-            change(&client, &instance, body, json).await?
+            let current = client.call(GetInstance::call(&instance)).await?.data;
+            let settings = fields::changed(current, options)?;
+            let body = InstanceChange::fields().transport_settings(settings);
+            show(client, UpdateInstance::call(instance, body), json).await
         }
-        InstanceAction::Phone(action) => linked_phone::run(&client, action, json).await?,
+        InstanceAction::Phone(action) => linked_phone::run(client, action, json).await,
         InstanceAction::Pace {
             instance,
             rate,
             singles_percent,
         } => {
-            let rate = rate.map(Rate::to_json);
-            let body = json!({ "pacing": { "rate": rate, "singles_percent": singles_percent } });
-            change(&client, &instance, body, json).await?
+            let pacing = PacingFields::fields()
+                .rate(rate)
+                .singles_percent(singles_percent);
+            let body = InstanceChange::fields().pacing(pacing);
+            show(client, UpdateInstance::call(instance, body), json).await
         }
-        InstanceAction::Pause { instance } => run_action(&client, &instance, "pause", json).await?,
+        InstanceAction::Pause { instance } => {
+            show(client, PauseInstance::call(instance), json).await
+        }
         InstanceAction::Resume { instance } => {
-            run_action(&client, &instance, "resume", json).await?
+            show(client, ResumeInstance::call(instance), json).await
         }
         InstanceAction::Connect { instance } => {
-            run_action(&client, &instance, "connect", json).await?
+            show(client, ConnectInstance::call(instance), json).await
         }
         InstanceAction::Disconnect { instance } => {
-            run_action(&client, &instance, "disconnect", json).await?
+            show(client, DisconnectInstance::call(instance), json).await
         }
-        InstanceAction::Purge { instance } => run_action(&client, &instance, "purge", json).await?,
+        InstanceAction::Purge { instance } => {
+            show(client, PurgeInstance::call(instance), json).await
+        }
         InstanceAction::Delete { instance } => {
-            client
-                .call_dashboard(Method::DELETE, &path_of(&instance), None)
-                .await?;
-            output::print_done(&format!("instance {instance} is deleted"), json)?;
+            client.call(DeleteInstance::call(&instance)).await?;
+            let done = format!("instance {instance} is deleted");
+            Ok(output::print_done(&done, json)?)
         }
     }
-    Ok(())
 }
 
-async fn change(client: &Client, instance: &str, body: Value, json: bool) -> Result<()> {
-    let answer = client
-        .call_dashboard(Method::PATCH, &path_of(instance), Some(body))
-        .await?;
-    output::warnings(&answer);
-    screen::print(&answer["data"], json)?;
-    Ok(())
-}
-
-async fn run_action(client: &Client, instance: &str, verb: &str, json: bool) -> Result<()> {
-    let path = format!("{}/{verb}", path_of(instance));
-    let answer = client.call_shared(Method::POST, &path, None).await?;
-    output::warnings(&answer);
-    screen::print(&answer["data"], json)?;
-    Ok(())
-}
-
-/// Returns the path of an instance, given by id or name.
-fn path_of(instance: &str) -> String {
-    format!("/instances/{}", encoded(instance))
+/// Calls a route, and prints the instance that it returns.
+async fn show<R: JsonRoute<Data = InstanceDetail>>(
+    client: &NodeClient,
+    call: Call<R>,
+    json: bool,
+) -> Result<()> {
+    let instance = client.call(call).await?;
+    output::warnings(&instance);
+    Ok(output::print_reply(&instance, json, screen::text)?)
 }

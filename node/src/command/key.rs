@@ -4,31 +4,29 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Subcommand;
-use http::Method;
-use serde_json::json;
+use zajil_contract::keys::{
+    CreateApiKey, ListApiKeys, NewApiKey, RevokeApiKey, RotateApiKey, Rotation, ShownKey,
+};
+use zajil_contract::words::Permission;
 
 use super::{OperatorArgs, connect, duration, explain_instances, id};
 use crate::cli::Settings;
-use crate::output::{self, Column};
+use crate::client::Client;
+use crate::output::{self, Column, shown, shown_time};
 
-const PERMISSIONS: [&str; 6] = [
-    "send_message",
-    "read_messages",
-    "manage_instances",
-    "manage_contacts",
-    "manage_templates",
-    "manage_webhooks",
+const SECRET: &[Column<ShownKey>] = &[
+    ("key id", |key| shown(&key.id)),
+    ("name", |key| shown(&key.name)),
+    ("key", |key| shown(&key.key)),
 ];
 
-const SECRET: [Column; 3] = [("key id", "/id"), ("name", "/name"), ("key", "/key")];
-
-const LIST_COLUMNS: [Column; 6] = [
-    ("id", "/id"),
-    ("name", "/name"),
-    ("permissions", "/permissions"),
-    ("an hour", "/rate_limit"),
-    ("expires", "/expires_at"),
-    ("last used", "/last_used_at"),
+const LIST_COLUMNS: &[Column<ShownKey>] = &[
+    ("id", |key| shown(&key.id)),
+    ("name", |key| shown(&key.name)),
+    ("permissions", |key| shown(&key.permissions)),
+    ("an hour", |key| shown(&key.rate_limit)),
+    ("expires", |key| shown_time(key.expires_at)),
+    ("last used", |key| shown_time(key.last_used_at)),
 ];
 
 /// Subcommands of `zajil key`.
@@ -40,7 +38,7 @@ pub enum KeyAction {
         #[arg(long)]
         name: String,
         /// Permissions of the API key [default: all].
-        #[arg(long, value_delimiter = ',', value_parser = PERMISSIONS, value_name = "PERMISSION,…")]
+        #[arg(long, value_delimiter = ',', value_parser = Permission::WORDS.to_vec(), value_name = "PERMISSION,…")]
         permissions: Vec<String>,
         /// Maximum number of requests per hour [default: 1000, or a lower cap of the account].
         #[arg(long)]
@@ -86,39 +84,37 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
             allowed_ips,
             allowed_instances,
         } => {
-            let all = || PERMISSIONS.map(str::to_owned).to_vec();
-            let body = json!({
-                "name": name,
-                "permissions": if permissions.is_empty() { all() } else { permissions },
-                "rate_limit": limit,
-                "expires_at": expires_at,
-                "allowed_ips": (!allowed_ips.is_empty()).then_some(allowed_ips),
-                "allowed_instances": (!allowed_instances.is_empty()).then_some(allowed_instances),
-            });
-            let answer = client.call_dashboard(Method::POST, "/api-keys", Some(body));
-            let answer = answer.await.map_err(|error| {
-                explain_instances(error, "allowed_instances", "--allowed-instances")
-            })?;
-            output::print_record(&answer["data"], &SECRET, json)?;
+            let unless_empty = |list: Vec<String>| (!list.is_empty()).then_some(list);
+            let body = NewApiKey::fields()
+                .name(name)
+                .permissions(Permission::WORDS)
+                .given(unless_empty(permissions), |body, chosen| {
+                    body.permissions(chosen)
+                })
+                .rate_limit(limit)
+                .expires_at(expires_at)
+                .allowed_ips(unless_empty(allowed_ips))
+                .allowed_instances(unless_empty(allowed_instances));
+            let key = client
+                .call(CreateApiKey::call(body))
+                .await
+                .map_err(|error| {
+                    explain_instances(error, "allowed_instances", "--allowed-instances")
+                })?;
+            output::print_record(&key, SECRET, json)?;
         }
         KeyAction::List => {
-            let answer = client
-                .call_dashboard(Method::GET, "/api-keys", None)
-                .await?;
-            output::print_table(&answer["data"], &LIST_COLUMNS, json)?;
+            let keys = client.call(ListApiKeys::call()).await?;
+            output::print_table(&keys, LIST_COLUMNS, json)?;
         }
         KeyAction::Revoke { id } => {
-            let path = format!("/api-keys/{id}");
-            client.call_dashboard(Method::DELETE, &path, None).await?;
+            client.call(RevokeApiKey::call(id)).await?;
             output::print_done(&format!("key {id} is revoked"), json)?;
         }
         KeyAction::Rotate { id, overlap } => {
-            let path = format!("/api-keys/{id}/rotate");
-            let body = json!({ "overlap_s": overlap.as_secs() });
-            let answer = client
-                .call_dashboard(Method::POST, &path, Some(body))
-                .await?;
-            output::print_record(&answer["data"], &SECRET, json)?;
+            let body = Rotation::fields().overlap_s(overlap.as_secs());
+            let key = client.call(RotateApiKey::call(id, body)).await?;
+            output::print_record(&key, SECRET, json)?;
         }
     }
     Ok(())

@@ -85,7 +85,9 @@ impl RecipientFile {
     }
 
     pub(super) fn print_warnings(&mut self) {
-        self.warnings.drain(..).for_each(|it| output::warning(&it));
+        self.warnings
+            .drain(..)
+            .for_each(|text| output::warning(&text));
     }
 
     /// Returns the next block, or `None` at the end of the list.

@@ -2,13 +2,14 @@
 
 use anyhow::Result;
 use clap::Args;
-use http::Method;
-use serde_json::json;
+use zajil_contract::operations::{GetLogLevel, LogLevel, NewLevel, SetLogLevel};
 
 use crate::cli::Settings;
-use crate::client::NodeOptions;
+use crate::client::{Client, NodeOptions};
 use crate::command::connect;
-use crate::output::{self};
+use crate::output::{self, Column, shown};
+
+const COLUMNS: &[Column<LogLevel>] = &[("level", |log| shown(&log.level))];
 
 /// Options of `zajil log-level`.
 #[derive(Args, Debug)]
@@ -22,17 +23,12 @@ pub struct LogLevelArgs {
 
 pub async fn run(settings: &Settings, args: LogLevelArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
-    let answer = match args.level {
+    let level = match args.level {
         Some(level) => {
-            client
-                .change("/log-level", Method::PUT, json!({ "level": level }))
-                .await?
+            let body = NewLevel::fields().level(level);
+            client.call(SetLogLevel::call(body)).await?
         }
-        None => client.get_operations("/log-level").await?,
+        None => client.call(GetLogLevel::call()).await?,
     };
-    Ok(output::print_record(
-        &answer["data"],
-        &[("level", "/level")],
-        args.target.json,
-    )?)
+    Ok(output::print_record(&level, COLUMNS, args.target.json)?)
 }

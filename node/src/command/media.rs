@@ -4,22 +4,23 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Subcommand;
-use http::Method;
+use zajil_contract::media::{DeleteMedia, GetMedia, GetMediaContent, Media};
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
-use crate::output::{self, Column};
+use crate::client::Client;
+use crate::output::{self, Column, shown, shown_time};
 
 pub(super) mod choice;
 
-const COLUMNS: [Column; 6] = [
-    ("id", "/id"),
-    ("type", "/mime_type"),
-    ("bytes", "/size"),
-    ("name", "/filename"),
-    ("SHA-256", "/sha256"),
-    ("expires", "/expires_at"),
+const COLUMNS: &[Column<Media>] = &[
+    ("id", |file| shown(&file.id)),
+    ("type", |file| shown(&file.mime_type)),
+    ("bytes", |file| shown(&file.size)),
+    ("name", |file| shown(&file.filename)),
+    ("SHA-256", |file| shown(&file.sha256)),
+    ("expires", |file| shown_time(file.expires_at)),
 ];
 
 /// Subcommands of `zajil media`.
@@ -61,20 +62,18 @@ pub async fn run(settings: &Settings, args: SharedArgs<MediaAction>) -> Result<(
     match args.action {
         MediaAction::Upload { file, name } => {
             let stored = choice::upload(&client, &file, name.as_deref()).await?;
-            output::print_record(&stored, &COLUMNS, json)?;
+            output::print_record(&stored, COLUMNS, json)?;
         }
         MediaAction::Show { id } => {
-            let path = format!("/media/{id}");
-            let answer = client.call_shared(Method::GET, &path, None).await?;
-            output::print_record(&answer["data"], &COLUMNS, json)?;
+            let stored = client.call(GetMedia::call(id)).await?;
+            output::print_record(&stored, COLUMNS, json)?;
         }
         MediaAction::Download { id, file } => {
-            let path = format!("/media/{id}/content");
-            download(&client, &path, file.as_deref(), Readers::Anybody).await?;
+            let call = GetMediaContent::call(id);
+            download(&client, call, file.as_deref(), Readers::Anybody).await?;
         }
         MediaAction::Delete { id } => {
-            let path = format!("/media/{id}");
-            client.call_shared(Method::DELETE, &path, None).await?;
+            client.call(DeleteMedia::call(id)).await?;
             output::print_done(&format!("file {id} is deleted"), json)?;
         }
     }

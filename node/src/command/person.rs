@@ -1,45 +1,48 @@
 //! `zajil person`: shows, exports or erases the data of one person.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
-use http::Method;
-use jiff::{SignedDuration, Timestamp};
-use serde_json::Value;
+use serde_json::{Value, json};
+use zajil_contract::opt_outs::Suppression;
+use zajil_contract::page::MAX_PER_PAGE;
+use zajil_contract::people::{
+    ErasePerson, Erasure, ExportPerson, GetPerson, PersonDetail, PersonMessage, ReplyWindow,
+};
+use zajil_contract::route::Call;
+use zajil_contract::time::ApiTime;
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key};
 use crate::cli::Settings;
-use crate::client::{Client, encoded};
+use crate::client::{Client, NodeClient};
 use crate::input;
-use crate::output::{self, Column};
-
-/// Maximum number of messages in a response.
-const PAGE: usize = 200;
+use crate::output::{self, Column, shown, shown_time};
 
 /// Delay from which a reply is shown with the time of its writing. That has only whole seconds, so
 /// a quick answer would seem to come before its question.
-const LATE: SignedDuration = SignedDuration::from_secs(5);
+const LATE: Duration = Duration::from_secs(5);
 
-const MESSAGE_COLUMNS: [Column; 7] = [
-    ("id", "/id"),
-    ("time", "/time"),
-    ("direction", "/direction"),
-    ("instance", "/instance/name"),
-    ("status", "/status"),
-    ("type", "/message_type"),
-    ("content", "/content"),
+const MESSAGE_COLUMNS: &[Column<PersonMessage>] = &[
+    ("id", |message| shown(&message.id)),
+    ("time", |message| shown_time(time_of(message))),
+    ("direction", |message| shown(&message.direction)),
+    ("instance", |message| shown(&message.instance.name)),
+    ("status", |message| shown(&message.status)),
+    ("type", |message| shown(&message.message_type)),
+    ("content", |message| shown(&message.content)),
 ];
 
-const ERASED: [Column; 7] = [
-    ("erased", "/erased_at"),
-    ("messages to them", "/outbound"),
-    ("cancelled", "/cancelled"),
-    ("messages from them", "/inbound"),
-    ("contacts", "/contacts"),
-    ("opted out", "/opted_out"),
-    ("not confirmed", "/missing"),
+const ERASED: &[Column<Erasure>] = &[
+    ("erased", |erasure| shown_time(erasure.erased_at)),
+    ("messages to them", |erasure| shown(&erasure.outbound)),
+    ("cancelled", |erasure| shown(&erasure.cancelled)),
+    ("messages from them", |erasure| shown(&erasure.inbound)),
+    ("contacts", |erasure| shown(&erasure.contacts)),
+    ("opted out", |erasure| shown(&erasure.opted_out)),
+    ("not confirmed", |erasure| shown(&erasure.missing)),
 ];
 
 /// Subcommands of `zajil person`.
@@ -82,21 +85,6 @@ pub struct Person {
     pub country: Option<String>,
 }
 
-impl Person {
-    /// Further parameters can be appended.
-    pub(super) fn path(&self, route: &str) -> String {
-        let country = self
-            .country
-            .as_ref()
-            .map(|it| format!("country={}&", encoded(it)));
-        format!(
-            "/people/{}{route}?{}",
-            encoded(&self.address),
-            country.unwrap_or_default()
-        )
-    }
-}
-
 pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<()> {
     let (client, json) = (
         connect_with_key(settings, &args.target, args.access)?,
@@ -104,21 +92,13 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
     );
     match args.action {
         PersonAction::Show { person, limit } => {
-            let person = read(&client, &person.path(""), limit as usize).await?;
-            if json {
-                output::print_json(&person)?;
-            } else {
-                output::print(&describe(&person))?;
-            }
+            let call = GetPerson::call(person.address).country(person.country);
+            let (person, value) = read(&client, call, limit as usize).await?;
+            output::print_either(&value, &describe(person), json)?;
         }
         PersonAction::Export { person, file } => {
-            download(
-                &client,
-                &person.path("/export"),
-                file.as_deref(),
-                Readers::Owner,
-            )
-            .await?
+            let call = ExportPerson::call(person.address).country(person.country);
+            download(&client, call, file.as_deref(), Readers::Owner).await?;
         }
         PersonAction::Erase { person, yes } => {
             let question = format!("Erase {}? This cannot be undone.", person.address);
@@ -126,11 +106,10 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
                 yes || json || !input::has_person() || input::confirm(&question)?,
                 "nothing was erased"
             );
-            let answer = client
-                .call_shared(Method::DELETE, &person.path(""), None)
-                .await?;
-            output::print_record(&answer["data"], &ERASED, json)?;
-            if answer["data"]["opted_out"] == false && !json {
+            let call = ErasePerson::call(person.address).country(person.country);
+            let erasure = client.call(call).await?;
+            output::print_record(&erasure, ERASED, json)?;
+            if !erasure.data.opted_out && !json {
                 output::warning(
                     "new messages reach this person, unless you run `zajil suppression add`",
                 );
@@ -140,103 +119,120 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
     Ok(())
 }
 
-/// Returns the person with up to `limit` messages.
-async fn read(client: &Client, path: &str, limit: usize) -> Result<Value> {
-    let (mut messages, mut cursor) = (Vec::new(), String::new());
+/// Returns the person with up to `limit` messages, also as JSON.
+async fn read(
+    client: &NodeClient,
+    call: Call<GetPerson>,
+    limit: usize,
+) -> Result<(PersonDetail, Value)> {
+    let (mut messages, mut values, mut cursor) = (Vec::new(), Vec::new(), None::<String>);
     loop {
-        let per_page = PAGE.min(limit - messages.len());
-        let path = format!("{path}per_page={per_page}{cursor}");
-        let mut person = client.call_shared(Method::GET, &path, None).await?["data"].take();
-        messages.extend(items(&person["messages"]).iter().cloned());
-        match person["next_cursor"].as_str() {
-            Some(next) if messages.len() < limit => cursor = format!("&cursor={}", encoded(next)),
-            _ => {
-                person["messages"] = messages.into();
-                return Ok(person);
-            }
+        let wanted = (limit - messages.len()).min(MAX_PER_PAGE as usize);
+        let mut page = client
+            .call(call.clone().per_page(wanted).cursor(cursor))
+            .await?;
+        messages.append(&mut page.data.messages);
+        values.extend(output::items(&page, "messages"));
+        cursor = page.data.next_cursor.take();
+        if cursor.is_none() || messages.len() >= limit {
+            let value = output::merged(page.json(), json!({ "messages": values }));
+            return Ok((
+                PersonDetail {
+                    messages,
+                    ..page.data
+                },
+                value,
+            ));
         }
     }
 }
 
-fn describe(person: &Value) -> String {
-    let text = output::format_value;
-    let opt_out = |entry: &Value| {
-        let (scope, source) = (text(entry, "/scope"), text(entry, "/source"));
-        format!("{scope}, by {source} at {}", text(entry, "/created_at"))
+fn describe(person: PersonDetail) -> String {
+    let opt_out = |entry: &Suppression| {
+        let (scope, source) = (shown(&entry.scope), shown(&entry.source));
+        format!("{scope}, by {source} at {}", shown_time(entry.created_at))
     };
-    let window = |window: &Value| {
-        let until = text(window, "/open_until");
-        format!("{} until {until}", text(window, "/instance/name"))
+    let window = |window: &ReplyWindow| {
+        let until = shown_time(window.open_until);
+        format!("{} until {until}", shown(&window.instance.name))
     };
     let joined = |texts: Vec<String>| Some(texts.join("; ")).filter(|all| !all.is_empty());
-    let opt_outs = joined(items(&person["opt_outs"]).iter().map(opt_out).collect());
-    let windows = joined(items(&person["windows"]).iter().map(window).collect());
-    let oldest_first = by_time(items(&person["messages"]));
-    let messages = match oldest_first.len() {
-        0 => "no messages\n".to_owned(),
-        _ => output::table(&oldest_first, &MESSAGE_COLUMNS),
+    let opt_outs = joined(person.opt_outs.iter().map(opt_out).collect());
+    let windows = joined(person.windows.iter().map(window).collect());
+    let messages = match &oldest_first(person.messages)[..] {
+        [] => "no messages\n".to_owned(),
+        messages => output::table(messages, MESSAGE_COLUMNS),
     };
     format!(
         "addresses  {}\nopted out  {}\nwindow     {}\n\n{messages}",
-        text(person, "/addresses"),
+        shown(&person.addresses),
         opt_outs.as_deref().unwrap_or("no"),
         windows.as_deref().unwrap_or("closed"),
     )
 }
 
-/// Sorts messages by the time at which they were written, because a reply may have arrived late.
-fn by_time(newest_first: &[Value]) -> Vec<Value> {
-    let mut messages: Vec<_> = newest_first.iter().rev().cloned().collect();
-    for message in &mut messages {
-        let time = |name: &str| message[name].as_str()?.parse::<Timestamp>().ok();
-        let times = time("written_at").zip(time("created_at"));
-        let is_late =
-            times.is_some_and(|(written, arrived)| arrived.duration_since(written) > LATE);
-        message["time"] = message[if is_late { "written_at" } else { "created_at" }].clone();
-    }
-    messages.sort_by(|one, other| one["time"].as_str().cmp(&other["time"].as_str()));
+/// The API returns the newest message first.
+fn oldest_first(mut messages: Vec<PersonMessage>) -> Vec<PersonMessage> {
+    messages.reverse();
+    messages.sort_by_key(time_of);
     messages
 }
 
-fn items(list: &Value) -> &[Value] {
-    list.as_array().map(Vec::as_slice).unwrap_or_default()
+/// Returns the time of a message. For a reply that has arrived late, that is when it was written.
+fn time_of(message: &PersonMessage) -> ApiTime {
+    let is_late = |written: &ApiTime| message.created_at.0.since(written.0) > LATE;
+    message
+        .written_at
+        .filter(is_late)
+        .unwrap_or(message.created_at)
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
+    use crate::command::sample;
+
+    fn at(time: &str) -> String {
+        format!("2027-01-15T{time}Z")
+    }
+
+    fn message(id: u64, content: &str, created: &str, written: Option<&str>) -> PersonMessage {
+        sample(json!({
+            "id": id, "direction": "inbound", "instance": { "id": 1, "name": "shop" },
+            "message_type": "text", "content": content, "created_at": at(created),
+            "written_at": written.map(at),
+        }))
+    }
 
     #[test]
     fn conversation_is_shown_in_order_and_as_plain_text() {
-        let person = json!({
+        let noon = "12:00:00";
+        let person = sample(json!({
             "addresses": ["+966501234567", "SA.1"],
-            "opt_outs": [{"scope": "all", "source": "reply", "created_at": "noon"}],
+            "opt_outs": [
+                {"phone_number": "SA.1", "scope": "all", "source": "reply", "created_at": at(noon)},
+            ],
             "windows": [],
-            "messages": [{"id": 2, "content": "\u{1b}[31mSTOP\n"}, {"id": 1, "content": "Hello"}],
-        });
+            "messages": [message(2, "\u{1b}[31mSTOP\n", noon, None), message(1, "Hello", noon, None)],
+        }));
 
-        let shown = describe(&person);
+        let shown = describe(person);
 
-        let head =
-            "addresses  +966501234567, SA.1\nopted out  all, by reply at noon\nwindow     closed";
+        let head = "addresses  +966501234567, SA.1\nopted out  all, by reply at 2027-01-15 12:00";
         assert!(shown.starts_with(head), "{shown}");
+        assert!(shown.contains("\nwindow     closed\n"), "{shown}");
         assert!(shown.find("Hello").unwrap() < shown.find("\\u{1b}[31mSTOP\\n").unwrap());
     }
 
     #[test]
     fn late_reply_has_its_place_by_the_time_of_writing() {
-        let at = |time: &str| format!("2027-01-15T{time}Z");
-        let newest_first = [
-            json!({"id": 1, "created_at": at("12:00:09.0"), "written_at": at("10:00:00.0")}),
-            json!({"id": 3, "created_at": at("12:00:00.9"), "written_at": at("12:00:00.0")}),
-            json!({"id": 2, "created_at": at("12:00:00.1"), "written_at": null}),
-        ];
+        let sorted = oldest_first(vec![
+            message(1, "", "12:00:09.0", Some("10:00:00.0")),
+            message(3, "", "12:00:00.9", Some("12:00:00.0")),
+            message(2, "", "12:00:00.1", None),
+        ]);
 
-        let sorted = by_time(&newest_first);
-
-        assert!(sorted.iter().map(|one| &one["id"]).eq(&[1, 2, 3]));
-        assert_eq!(sorted[0]["time"], at("10:00:00.0"));
+        assert!(sorted.iter().map(|message| message.id).eq([1, 2, 3]));
+        assert_eq!(time_of(&sorted[0]).to_string(), at("10:00:00.000000"));
     }
 }

@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use clap::Args;
-use serde_json::Value;
 use tokio::time::{sleep, timeout};
+use zajil_client::Reply;
+use zajil_contract::operations::Readiness;
 
 use super::duration;
 use crate::cli::Settings;
-use crate::client::{Client, NodeOptions};
+use crate::client::{NodeClient, NodeOptions};
 use crate::config::Config;
-use crate::output::{self, format_value};
+use crate::output::{self, shown};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -38,7 +39,7 @@ pub async fn run(settings: &Settings, args: ReadyArgs) -> Result<()> {
     // If the time passes before the node is ready, `checked` contains the last error.
     timeout(args.wait.unwrap_or_default(), retries).await.ok();
     match checked {
-        Ok(readiness) if args.target.json => output::print_json(&readiness)?,
+        Ok(readiness) if args.target.json => output::print_json(&readiness.json())?,
         Ok(_) => output::print("ready\n")?,
         // Convert the error to text. Its type would select another exit code, but health checks
         // need 1.
@@ -48,20 +49,19 @@ pub async fn run(settings: &Settings, args: ReadyArgs) -> Result<()> {
 }
 
 /// Returns the checks of a node that is ready.
-async fn check(config: &Config, target: &NodeOptions) -> Result<Value> {
-    let readiness = Client::open_public(config, target)?.readiness().await?;
-    if readiness["ready"] != true {
-        bail!(failures(&readiness["checks"]).join("; "));
+async fn check(config: &Config, target: &NodeOptions) -> Result<Reply<Readiness>> {
+    let readiness = NodeClient::open_public(config, target)?.readiness().await?;
+    if !readiness.data.ready {
+        bail!(failures(&readiness.data).join("; "));
     }
     Ok(readiness)
 }
 
 /// Describes the checks that failed.
-pub(super) fn failures(checks: &Value) -> Vec<String> {
-    let checks = checks.as_object().into_iter().flatten();
-    let failed = checks.filter(|(_, check)| check["ok"] == false);
+pub(super) fn failures(readiness: &Readiness) -> Vec<String> {
+    let failed = readiness.checks.iter().filter(|(_, check)| !check.ok);
     failed
-        .map(|(name, check)| format!("{name}: {}", format_value(check, "/detail")))
+        .map(|(name, check)| format!("{name}: {}", shown(&check.detail)))
         .collect()
 }
 
@@ -70,6 +70,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::command::sample;
 
     #[test]
     fn only_failed_checks_are_described() {
@@ -78,6 +79,8 @@ mod tests {
             "held": { "ok": true, "detail": "no" },
         });
 
-        assert_eq!(failures(&checks), ["store: read only: the disk is full"]);
+        let readiness = sample(json!({ "ready": false, "checks": checks, "durability": "" }));
+
+        assert_eq!(failures(&readiness), ["store: read only: the disk is full"]);
     }
 }

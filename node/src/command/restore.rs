@@ -6,8 +6,10 @@ use std::sync::Arc;
 
 use anyhow::{Result, bail, ensure};
 use clap::{Args, Subcommand};
-use serde_json::{Value, json};
+use serde_json::json;
 use zajil_actors::runtime::shard_router::StoredOwnership;
+use zajil_contract::operations::{PreviewRestore, Release, ReleaseRestore};
+use zajil_contract::time::ApiTime;
 use zajil_model::time::Clock;
 use zajil_storage::transfer::restore_marks;
 use zajil_storage::{Store, embedded};
@@ -15,11 +17,12 @@ use zajil_storage::{Store, embedded};
 use super::export::{check_nodes_stopped, open_folder};
 use super::{connect, run_client};
 use crate::cli::Settings;
-use crate::client::NodeOptions;
+use crate::client::{Client, NodeOptions};
 use crate::clock::SystemClock;
-use crate::exit::{self, Failure};
+use crate::exit;
+use crate::output::{self, shown, shown_time};
 use crate::runtime::build_runtime;
-use crate::{input, left_out, output, telemetry};
+use crate::{input, left_out, telemetry};
 
 mod carry_over;
 
@@ -99,10 +102,7 @@ fn restore(settings: &Settings, file: &Path) -> Result<ExitCode> {
         "restored into {}\n{ON_HOLD}",
         config.data_dir.display()
     ));
-    output::print_line(&what_is_missing(
-        &json!(backup_at.map(|at| at.to_string())),
-        &[],
-    ));
+    output::print_line(&what_is_missing(backup_at.map(ApiTime), &[]));
     Ok(ExitCode::SUCCESS)
 }
 
@@ -122,7 +122,7 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
         store.write(restore_marks(clock.now())).await?;
         store.close().await?;
         output::print_line(&format!("the store is marked as restored\n{ON_HOLD}"));
-        output::print_line(&what_is_missing(&Value::Null, &[]));
+        output::print_line(&what_is_missing(None, &[]));
         Ok(())
     })
 }
@@ -135,62 +135,56 @@ async fn release(
     yes: bool,
 ) -> Result<()> {
     let client = connect(settings, &target)?;
-    let mut state = match client.operations("/restore/preview", json!({})).await {
-        // A node of version 0.2 has no preview.
-        Err(error) if error.failure() == Failure::NotFound && !dry_run => json!({}),
-        answer => answer?["data"].take(),
-    };
-    let is_held = state["held"] == true;
+    let preview = client.call(PreviewRestore::call()).await?;
+    let (state, is_held) = (&preview.data, preview.data.held);
     let [complete, incomplete] = [true, false].map(|wanted| {
-        let sources = state["carried_over"].as_object().into_iter().flatten();
-        Vec::from_iter(sources.filter(|it| *it.1 == wanted).map(|it| it.0.as_str()))
+        let sources = state
+            .carried_over
+            .iter()
+            .filter(|(_, is_complete)| **is_complete == wanted);
+        Vec::from_iter(sources.map(|(name, _)| name.as_str()))
     });
     if is_held && !target.json {
-        eprintln!("{}", what_is_missing(&state["backup_at"], &complete));
+        eprintln!("{}", what_is_missing(state.backup_at, &complete));
     }
     ensure!(
         !is_held || yes || incomplete.is_empty() || complete.contains(&"folder"),
         "the carry-over of the {} is incomplete: repeat it, or release without it with --yes",
         incomplete.join(" and ")
     );
+    let (mut result, mut settled) = (preview.json(), None);
+    let waiting = (dry_run || resend).then_some(&state.waiting);
     if !dry_run {
-        let [messages, people] = ["messages", "people"].map(|it| &state["waiting"][it]);
-        let is_asked =
-            resend && !yes && !target.json && people.as_u64() > Some(0) && input::has_person();
+        let (messages, people) = (state.waiting.messages, state.waiting.people);
+        let is_asked = resend && !yes && !target.json && people > 0 && input::has_person();
         let question =
             format!("Send {messages} messages to {people} people? Some may have them already.");
         ensure!(
             !is_asked || input::confirm(&question)?,
             "nothing was released"
         );
-        let answer = client
-            .operations("/restore/release", json!({ "resend": resend }))
-            .await?;
-        (state["settled"], state["resend"], state["held"]) = (
-            answer["data"]["settled"].clone(),
-            resend.into(),
-            false.into(),
-        );
-        if !resend {
-            state["waiting"].take();
-        }
+        let body = Release::fields().resend(resend);
+        settled = Some(client.call(ReleaseRestore::call(body)).await?.data.settled);
+        let now =
+            json!({ "settled": settled, "resend": resend, "held": false, "waiting": waiting });
+        result = output::merged(result, now);
     }
-    let columns = [
-        ("settled", "/settled"),
-        ("to send", "/waiting/messages"),
-        ("people", "/waiting/people"),
-        ("on hold", "/held"),
-    ];
-    Ok(output::print_record(&state, &columns, target.json)?)
+    let text = output::aligned(&[
+        ("settled", shown(&settled)),
+        ("to send", shown(&waiting.map(|waiting| waiting.messages))),
+        ("people", shown(&waiting.map(|waiting| waiting.people))),
+        ("on hold", shown(&(is_held && dry_run))),
+    ]);
+    Ok(output::print_either(&result, &text, target.json)?)
 }
 
-fn what_is_missing(backup_at: &Value, carried_over: &[&str]) -> String {
+fn what_is_missing(backup_at: Option<ApiTime>, carried_over: &[&str]) -> String {
     let later = match carried_over {
         [] => "It lacks later opt-outs and erasures: `zajil restore carry-over` repeats them."
             .to_owned(),
         sources => format!("Carried over: {}.", sources.join(", ")),
     };
-    let time = output::relative_time(backup_at, SystemClock::new().now());
+    let time = backup_at.map(shown_time);
     let time = time.as_deref().unwrap_or("a time that it does not name");
     format!(
         "The backup is of {time}.\n\

@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use clap::Args;
 use serde::Serialize;
-use serde_json::Value;
+use serde_json::{Value, json};
+use zajil_contract::webhooks::ShownEndpoint;
+use zajil_contract::words::ConnectionStatus;
 use zajil_model::time::Clock;
 
 use super::{connect, utc_day};
@@ -15,6 +17,7 @@ use crate::clock::SystemClock;
 use crate::output;
 
 mod collect;
+mod problems;
 mod screen;
 mod webhooks;
 
@@ -45,21 +48,30 @@ struct Overview {
     instances: Vec<InstanceLine>,
     /// Number of instances that are not shown.
     others: usize,
-    /// Webhooks that do not accept their events. Each has the fields of the API, and the name of
-    /// its account.
-    webhooks: Vec<Value>,
+    /// Webhooks that do not accept their events.
+    webhooks: Vec<WebhookLine>,
     /// Number of such webhooks that are not shown.
     other_webhooks: usize,
     problems: Vec<String>,
 }
 
-#[derive(Debug, Default, Serialize)]
+#[derive(Debug, Serialize)]
+struct WebhookLine {
+    account: String,
+    #[serde(skip)]
+    webhook: ShownEndpoint,
+    /// The webhook as the node has sent it.
+    #[serde(flatten)]
+    json: Value,
+}
+
+#[derive(Debug, Serialize)]
 struct InstanceLine {
     account_id: u64,
     account: String,
     id: u64,
     name: String,
-    session: String,
+    session: ConnectionStatus,
     waiting: u64,
     /// Messages that were passed to the channel, which has not confirmed or refused them yet.
     in_flight: Option<u64>,
@@ -72,10 +84,10 @@ pub async fn run(settings: &Settings, args: StatusArgs) -> Result<()> {
     let client = connect(settings, &args.target)?;
     let today = utc_day(SystemClock::new().now())?;
     let overview = collect::overview(&client, args.target.account.as_deref(), &today).await?;
-    if args.target.json {
-        output::print_json(&serde_json::to_value(&overview)?)?;
-    } else {
-        output::print(&screen::text(&overview)?)?;
-    }
-    Ok(())
+    let text = screen::text(&overview);
+    Ok(output::print_either(
+        &json!(overview),
+        &text,
+        args.target.json,
+    )?)
 }

@@ -2,23 +2,26 @@
 
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
-use http::Method;
-use serde_json::{Value, json};
+use zajil_contract::opt_outs::{
+    CreateSuppression, DeleteSuppression, ImportSuppressions, ListSuppressions, NewSuppression,
+    Suppression,
+};
+use zajil_contract::words::OptOutScope;
 
 use super::list_file::HiddenRows;
 use super::list_file::import::ImportFile;
 use super::{SharedArgs, connect_with_key};
 use crate::cli::Settings;
-use crate::client::{Client, encoded};
+use crate::client::{Client, NodeClient};
 use crate::input;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown, shown_time};
 
-const COLUMNS: [Column; 5] = [
-    ("recipient", "/phone_number"),
-    ("scope", "/scope"),
-    ("reason", "/reason"),
-    ("source", "/source"),
-    ("created", "/created_at"),
+const COLUMNS: &[Column<Suppression>] = &[
+    ("recipient", |opt_out| shown(&opt_out.phone_number)),
+    ("scope", |opt_out| shown(&opt_out.scope)),
+    ("reason", |opt_out| shown(&opt_out.reason)),
+    ("source", |opt_out| shown(&opt_out.source)),
+    ("created", |opt_out| shown_time(opt_out.created_at)),
 ];
 
 /// Subcommands of `zajil suppression`.
@@ -67,7 +70,7 @@ pub enum SuppressionAction {
 #[derive(Args, Debug)]
 pub struct OptOut {
     /// Messages that the recipients opt out of.
-    #[arg(long, default_value = "all", value_parser = ["all", "marketing"])]
+    #[arg(long, default_value = "all", value_parser = OptOutScope::WORDS.to_vec())]
     pub scope: String,
     /// Reason, for your records.
     #[arg(long)]
@@ -82,61 +85,62 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
     let json = args.target.json;
     match args.action {
         SuppressionAction::List { limit } => {
-            let entries = client.list("/suppressions", &[], limit).await?;
-            output::print_table(&entries, &COLUMNS, json)?;
+            let entries = client
+                .list(ListSuppressions::call(), limit as usize)
+                .await?;
+            output::print_table(&entries, COLUMNS, json)?;
         }
         SuppressionAction::Add {
             recipients,
             options,
-        } => {
-            let entries = add(&client, input::lines(recipients)?, &options).await?;
-            output::print_table(&entries, &COLUMNS, json)?;
-        }
+        } => add(&client, input::lines(recipients)?, &options, json).await?,
         SuppressionAction::Import { mut list, options } => {
-            let query = [
-                ("scope", Some(options.scope.as_str())),
-                ("reason", options.reason.as_deref()),
-                ("country", options.country.as_deref()),
-            ];
+            let call = ImportSuppressions::call()
+                .scope(options.scope)
+                .reason(options.reason)
+                .country(options.country);
             // A filter that somebody forgot must not lose opt-outs.
             list.hidden_rows.get_or_insert(HiddenRows::Include);
-            list.import(&client, ("/suppressions/import", &query), json)
-                .await?;
+            list.import(&client, call, json).await?;
         }
         SuppressionAction::Remove { recipient, country } => {
-            let mut path = format!("/suppressions/{}", encoded(&recipient));
-            if let Some(country) = country {
-                path = format!("{path}?country={}", encoded(&country));
-            }
-            client.call_shared(Method::DELETE, &path, None).await?;
+            let call = DeleteSuppression::call(&recipient).country(country);
+            client.call(call).await?;
             output::print_done(&format!("the opt-out of {recipient} is removed"), json)?;
         }
     }
     Ok(())
 }
 
-async fn add(client: &Client, recipients: Vec<String>, options: &OptOut) -> Result<Value> {
-    let mut entries = Vec::new();
+async fn add(
+    client: &NodeClient,
+    recipients: Vec<String>,
+    options: &OptOut,
+    json: bool,
+) -> Result<()> {
+    let (mut opt_outs, mut values) = (Vec::new(), Vec::new());
     for recipient in recipients {
-        let body = json!({
-            "phone_number": recipient,
-            "scope": options.scope,
-            "reason": options.reason,
-            "country": options.country,
-        });
-        let answer = client.call_shared(Method::POST, "/suppressions", Some(body));
-        let mut answer = answer.await.with_context(|| {
-            let done = entries.len();
-            format!("stopped at {recipient}, after {done} opt-outs")
-        })?;
-        output::warnings(&answer);
-        let missing = output::format_value(&answer, "/data/missing");
+        let body = NewSuppression::fields()
+            .phone_number(&recipient)
+            .scope(&options.scope)
+            .reason(&options.reason)
+            .country(&options.country);
+        let reply = client
+            .call(CreateSuppression::call(body))
+            .await
+            .with_context(|| {
+                format!("stopped at {recipient}, after {} opt-outs", opt_outs.len())
+            })?;
+        output::warnings(&reply);
+        let missing = shown(&reply.data.missing);
         if !missing.is_empty() {
             output::warning(&format!(
                 "{missing} may still send one message to {recipient}"
             ));
         }
-        entries.push(answer["data"].take());
+        values.push(reply.json());
+        opt_outs.push(reply.data);
     }
-    Ok(entries.into())
+    let text = output::table(&opt_outs, COLUMNS);
+    Ok(output::print_either(&values.into(), &text, json)?)
 }

@@ -2,30 +2,32 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use http::Method;
-use serde_json::json;
+use zajil_contract::templates::{
+    CreateTemplate, GetTemplate, ListTemplates, NewTemplate, Template,
+};
 
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
+use crate::client::Client;
 use crate::input;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown, shown_time};
 
 mod channel;
 mod content;
 
-const LIST_COLUMNS: [Column; 4] = [
-    ("id", "/id"),
-    ("name", "/name"),
-    ("variables", "/variables"),
-    ("created", "/created_at"),
+const LIST_COLUMNS: &[Column<Template>] = &[
+    ("id", |template| shown(&template.id)),
+    ("name", |template| shown(&template.name)),
+    ("variables", |template| shown(&template.variables)),
+    ("created", |template| shown_time(template.created_at)),
 ];
 
-const DETAIL_COLUMNS: [Column; 5] = [
-    ("id", "/id"),
-    ("name", "/name"),
-    ("variables", "/variables"),
-    ("created", "/created_at"),
-    ("content", "/content"),
+const DETAIL_COLUMNS: &[Column<Template>] = &[
+    ("id", |template| shown(&template.id)),
+    ("name", |template| shown(&template.name)),
+    ("variables", |template| shown(&template.variables)),
+    ("created", |template| shown_time(template.created_at)),
+    ("content", |template| shown(&template.content)),
 ];
 
 /// Subcommands of `zajil template`.
@@ -60,20 +62,19 @@ pub async fn run(settings: &Settings, args: SharedArgs<TemplateAction>) -> Resul
     let json = args.target.json;
     match args.action {
         TemplateAction::List { limit } => {
-            let templates = client.list("/templates", &[], limit).await?;
-            output::print_table(&templates, &LIST_COLUMNS, json)?;
+            let templates = client.list(ListTemplates::call(), limit as usize).await?;
+            output::print_table(&templates, LIST_COLUMNS, json)?;
         }
         TemplateAction::Show { id } => {
-            let path = format!("/templates/{id}");
-            let answer = client.call_shared(Method::GET, &path, None).await?;
-            output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
+            let template = client.call(GetTemplate::call(id)).await?;
+            output::print_record(&template, DETAIL_COLUMNS, json)?;
         }
         TemplateAction::Add { name, content } => {
-            let body = json!({ "name": name, "content": input::text(content)? });
-            let answer = client
-                .call_shared(Method::POST, "/templates", Some(body))
-                .await?;
-            output::print_record(&answer["data"], &DETAIL_COLUMNS, json)?;
+            let body = NewTemplate::fields()
+                .name(name)
+                .content(input::text(content)?);
+            let template = client.call(CreateTemplate::call(body)).await?;
+            output::print_record(&template, DETAIL_COLUMNS, json)?;
         }
         TemplateAction::Channel(args) => channel::run(&client, *args, json).await?,
     }

@@ -5,36 +5,36 @@ use std::io::{self, IsTerminal, Read};
 use anyhow::{Result, ensure};
 use clap::Subcommand;
 use console::Term;
-use http::Method;
-use serde_json::{Value, json};
+use serde_json::json;
+use zajil_contract::operations::{CreateAccountUser, ListAllUsers, NewAccountUser};
+use zajil_contract::route::Fields;
+use zajil_contract::users::{AccountUser, DeleteUser, ListUsers, UpdateUser, UserChange};
+use zajil_contract::words::Role;
 
 use super::{OperatorArgs, connect};
 use crate::cli::Settings;
-use crate::client::{Client, NodeOptions, encoded};
-use crate::output::{self, Column};
+use crate::client::{Client, NodeClient};
+use crate::output::{self, Column, shown, shown_time};
 use crate::secret;
 
-const LIST_COLUMNS: [Column; 8] = [
-    ("id", "/id"),
-    ("email", "/email"),
-    ("name", "/name"),
-    ("account", "/account_id"),
-    ("role", "/role"),
-    ("operator", "/operator"),
-    ("disabled", "/disabled"),
-    ("created", "/created_at"),
+const LIST_COLUMNS: &[Column<AccountUser>] = &[
+    ("id", |user| shown(&user.id)),
+    ("email", |user| shown(&user.email)),
+    ("name", |user| shown(&user.name)),
+    ("account", |user| shown(&user.account_id)),
+    ("role", |user| shown(&user.role)),
+    ("operator", |user| shown(&user.operator)),
+    ("disabled", |user| shown(&user.disabled)),
+    ("created", |user| shown_time(user.created_at)),
 ];
 
-const COLUMNS: [Column; 6] = [
-    ("user", "/id"),
-    ("email", "/email"),
-    ("role", "/role"),
-    ("operator", "/operator"),
-    ("disabled", "/disabled"),
-    ("password", "/password"),
+const COLUMNS: &[Column<AccountUser>] = &[
+    ("user", |user| shown(&user.id)),
+    ("email", |user| shown(&user.email)),
+    ("role", |user| shown(&user.role)),
+    ("operator", |user| shown(&user.operator)),
+    ("disabled", |user| shown(&user.disabled)),
 ];
-
-const ROLES: [&str; 3] = ["admin", "sender", "viewer"];
 
 /// Subcommands of `zajil user`.
 #[derive(Debug, Subcommand)]
@@ -49,7 +49,7 @@ pub enum UserAction {
         #[arg(long)]
         name: Option<String>,
         /// A viewer reads, a sender also sends, an admin manages the account [default: admin].
-        #[arg(long, value_parser = ROLES)]
+        #[arg(long, value_parser = Role::WORDS.to_vec())]
         role: Option<String>,
         /// Read the password from standard input.
         #[arg(long)]
@@ -62,7 +62,7 @@ pub enum UserAction {
         /// Email address or id of the user.
         user: String,
         /// New role.
-        #[arg(long, value_parser = ROLES, required_unless_present_any = ["name", "operator"])]
+        #[arg(long, value_parser = Role::WORDS.to_vec(), required_unless_present_any = ["name", "operator"])]
         role: Option<String>,
         /// Whether the user may see the cluster in the console.
         #[arg(long, value_name = "true|false")]
@@ -109,82 +109,77 @@ pub async fn run(settings: &Settings, args: OperatorArgs<UserAction>) -> Result<
         made_up = typed.is_empty().then(secret::password);
         Ok(made_up.clone().unwrap_or(typed))
     };
-    let change = async |user: &str, body| call(&client, Method::PATCH, user, Some(body)).await;
-    let mut answer = match args.action {
+    let change = async |user: &str, body: Fields<UserChange>| {
+        let call = UpdateUser::call(id_of(&client, user).await?, body);
+        anyhow::Ok(client.call(call).await?)
+    };
+    let user = match args.action {
         UserAction::Create {
             email,
             name,
             role,
             password_stdin,
         } => {
-            let body = json!({
-                "name": name.as_deref().or_else(|| email.split('@').next()),
-                "email": email,
-                "password": password(password_stdin)?,
-                "role": role,
-                "account_id": target.account,
-            });
-            client.operations("/users", body).await?
+            let body = NewAccountUser::fields()
+                .name(name.as_deref().or_else(|| email.split('@').next()))
+                .email(&email)
+                .password(password(password_stdin)?)
+                .role(role)
+                .account_id(&target.account);
+            client.call(CreateAccountUser::call(body)).await?
         }
-        UserAction::List => return list(&client, target).await,
+        UserAction::List => {
+            let call = ListAllUsers::call().account_id(&target.account);
+            let users = client.call(call).await?;
+            return Ok(output::print_table(&users, LIST_COLUMNS, target.json)?);
+        }
         UserAction::Set {
             user,
             role,
             operator,
             name,
         } => {
-            change(
-                &user,
-                json!({ "role": role, "name": name, "operator": operator }),
-            )
-            .await?
+            let body = UserChange::fields()
+                .role(role)
+                .name(name)
+                .operator(operator);
+            change(&user, body).await?
         }
         UserAction::Password {
             user,
             password_stdin,
-        } => change(&user, json!({ "password": password(password_stdin)? })).await?,
-        UserAction::Disable { user } => change(&user, json!({ "disabled": true })).await?,
-        UserAction::Enable { user } => change(&user, json!({ "disabled": false })).await?,
+        } => {
+            let body = UserChange::fields().password(password(password_stdin)?);
+            change(&user, body).await?
+        }
+        UserAction::Disable { user } => change(&user, UserChange::fields().disabled(true)).await?,
+        UserAction::Enable { user } => change(&user, UserChange::fields().disabled(false)).await?,
         UserAction::Remove { user } => {
-            output::warnings(&call(&client, Method::DELETE, &user, None).await?);
-            return Ok(output::print_done(
-                &format!("user {user} is removed"),
-                target.json,
-            )?);
+            let call = DeleteUser::call(id_of(&client, &user).await?);
+            output::warnings(&client.call(call).await?);
+            output::print_done(&format!("user {user} is removed"), target.json)?;
+            return Ok(());
         }
     };
-    output::warnings(&answer);
+    output::warnings(&user);
+    let (mut value, mut fields) = (user.json(), output::fields(&user.data, COLUMNS));
     if let Some(password) = made_up {
-        answer["data"]["password"] = password.into();
+        value = output::merged(value, json!({ "password": password }));
+        fields.push(("password", password));
     }
-    Ok(output::print_record(
-        &answer["data"],
-        &COLUMNS,
+    Ok(output::print_either(
+        &value,
+        &output::aligned(&fields),
         target.json,
     )?)
 }
 
-async fn call(client: &Client, method: Method, user: &str, body: Option<Value>) -> Result<Value> {
-    let all = client.call_dashboard(Method::GET, "/users", None).await?;
-    let found = all["data"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .find(|it| it["email"] == user.trim().to_lowercase());
-    let id = found.map_or_else(|| encoded(user), |it| it["id"].to_string());
-    Ok(client
-        .call_dashboard(method, &format!("/users/{id}"), body)
-        .await?)
-}
-
-async fn list(client: &Client, target: &NodeOptions) -> Result<()> {
-    let path = match &target.account {
-        Some(account) => format!("/users?account_id={}", encoded(account)),
-        None => "/users".to_owned(),
-    };
-    let answer = client.get_operations(&path).await?;
-    output::print_table(&answer["data"], &LIST_COLUMNS, target.json)?;
-    Ok(())
+/// Returns the id of the user with this email address. Any other text is taken as an id.
+async fn id_of(client: &NodeClient, named: &str) -> Result<String> {
+    let users = client.call(ListUsers::call()).await?.data;
+    let email = named.trim().to_lowercase();
+    let found = users.iter().find(|user| user.email == email);
+    Ok(found.map_or_else(|| named.to_owned(), |user| user.id.to_string()))
 }
 
 fn read_password() -> Result<String> {

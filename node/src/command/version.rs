@@ -17,12 +17,16 @@ pub struct VersionArgs {
 }
 
 pub fn run(args: &VersionArgs) -> Result<ExitCode> {
-    let version = json!({
-        "version": env!("CARGO_PKG_VERSION"),
-        // Set by `build.rs`.
-        "commit": env!("ZAJIL_COMMIT"),
-    });
-    let columns = [("version", "/version"), ("commit", "/commit")];
-    output::print_record(&version, &columns, args.json)?;
+    // `build.rs` sets the commit.
+    let (version, commit) = (env!("CARGO_PKG_VERSION"), env!("ZAJIL_COMMIT"));
+    let text = output::aligned(&[
+        ("version", version.to_owned()),
+        ("commit", commit.to_owned()),
+    ]);
+    output::print_either(
+        &json!({ "version": version, "commit": commit }),
+        &text,
+        args.json,
+    )?;
     Ok(ExitCode::SUCCESS)
 }

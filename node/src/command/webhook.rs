@@ -1,15 +1,17 @@
 //! `zajil webhook`: creates and manages webhooks, and shows what was sent to them.
 
-use std::io;
-
 use anyhow::{Context, Result};
 use clap::Subcommand;
-use http::Method;
-use serde_json::Value;
+use zajil_client::Reply;
+use zajil_contract::page::MAX_PER_PAGE;
+use zajil_contract::webhooks::{
+    DeleteWebhook, GetWebhook, ListWebhooks, RotateWebhookSecret, ShownEndpoint,
+};
 
 use super::{SharedArgs, connect_with_key, id};
 use crate::cli::Settings;
-use crate::output::{self, Column};
+use crate::client::{Client, NodeClient, RequestError};
+use crate::output::{self, Column, shown, shown_time};
 
 mod create;
 mod deliveries;
@@ -19,40 +21,59 @@ pub(super) mod screen;
 mod test;
 mod update;
 
-const LIST_COLUMNS: [Column; 7] = [
-    ("id", "/id"),
-    ("URL", "/url"),
-    ("enabled", "/enabled"),
-    ("failing since", "/failing_since"),
-    ("undelivered", "/undelivered"),
-    ("behind", "/behind"),
-    ("last failure", "/last_failure"),
+const LIST_COLUMNS: &[Column<ShownEndpoint>] = &[
+    ("id", |webhook| shown(&webhook.id)),
+    ("URL", |webhook| shown(&webhook.url)),
+    ("enabled", |webhook| shown(&webhook.enabled)),
+    ("failing since", |webhook| shown_time(webhook.failing_since)),
+    ("undelivered", screen::undelivered),
+    ("behind", |webhook| {
+        shown(&screen::behind(webhook.behind_seconds))
+    }),
+    ("last failure", screen::last_failure),
 ];
 
-const SECRET: [Column; 2] = [("webhook", "/id"), ("secret", "/secret")];
+const SECRET: &[Column<ShownEndpoint>] = &[
+    ("webhook", |webhook| shown(&webhook.id)),
+    ("secret", |webhook| shown(&webhook.secret)),
+];
 
-const DETAIL_COLUMNS: [Column; 21] = [
-    ("id", "/id"),
-    ("URL", "/url"),
-    ("enabled", "/enabled"),
-    ("disabled because", "/disabled_reason"),
-    ("events", "/events"),
-    ("instances", "/instances"),
-    ("statuses", "/statuses"),
-    ("events per post", "/events_per_post"),
-    ("accepts redirects", "/accept_redirects"),
-    ("headers", "/headers"),
-    ("failing since", "/failing_since"),
-    ("undelivered", "/undelivered"),
-    ("oldest undelivered", "/oldest_undelivered_at"),
-    ("behind", "/behind"),
-    ("concurrent posts", "/concurrency"),
-    ("may have missed", "/last_gap"),
-    ("waiting", "/waiting"),
-    ("last failure", "/last_failure"),
-    ("next attempt", "/next_attempt_at"),
-    ("created", "/created_at"),
-    ("secret", "/secret"),
+const DETAIL_COLUMNS: &[Column<ShownEndpoint>] = &[
+    ("id", |webhook| shown(&webhook.id)),
+    ("URL", |webhook| shown(&webhook.url)),
+    ("enabled", |webhook| shown(&webhook.enabled)),
+    ("disabled because", |webhook| {
+        shown(&webhook.disabled_reason)
+    }),
+    ("events", |webhook| shown(&webhook.events)),
+    ("instances", |webhook| shown(&webhook.instances)),
+    ("statuses", |webhook| shown(&webhook.statuses)),
+    ("events per post", |webhook| shown(&webhook.events_per_post)),
+    ("accepts redirects", |webhook| {
+        shown(&webhook.accept_redirects)
+    }),
+    ("headers", |webhook| shown(&webhook.headers)),
+    ("failing since", |webhook| shown_time(webhook.failing_since)),
+    ("undelivered", screen::undelivered),
+    ("oldest undelivered", |webhook| {
+        shown_time(webhook.oldest_undelivered_at)
+    }),
+    ("behind", |webhook| {
+        shown(&screen::behind(webhook.behind_seconds))
+    }),
+    ("concurrent posts", |webhook| shown(&webhook.concurrency)),
+    ("may have missed", |webhook| {
+        shown(&webhook.last_gap.as_ref().map(screen::gap))
+    }),
+    ("waiting", |webhook| shown(&webhook.waiting)),
+    ("last failure", |webhook| {
+        screen::answer(webhook.last_failure.as_ref(), screen::ON_A_LINE)
+    }),
+    ("next attempt", |webhook| {
+        shown_time(webhook.next_attempt_at)
+    }),
+    ("created", |webhook| shown_time(webhook.created_at)),
+    ("secret", |webhook| shown(&webhook.secret)),
 ];
 
 /// Subcommands of `zajil webhook`.
@@ -97,26 +118,11 @@ pub enum WebhookAction {
     Deliveries(deliveries::DeliveriesArgs),
 }
 
-fn print(webhook: &Value, json: bool) -> io::Result<()> {
-    if json {
-        output::print_json(webhook)
-    } else {
-        output::print_record(&screen::record(webhook), &DETAIL_COLUMNS, false)
-    }
-}
-
-/// Prints rows as JSON, or as a table. `shown` converts each row for the table.
-fn print_all(
-    rows: &Value,
-    columns: &[Column],
-    json: bool,
-    shown: fn(&Value) -> Value,
-) -> io::Result<()> {
-    if json {
-        return output::print_json(rows);
-    }
-    let rows: Value = rows.as_array().into_iter().flatten().map(shown).collect();
-    output::print_table(&rows, columns, false)
+/// Returns the webhooks of the account. It has fewer than fit on a page.
+pub(super) async fn all(client: &NodeClient) -> Result<Reply<Vec<ShownEndpoint>>, RequestError> {
+    client
+        .list(ListWebhooks::call(), MAX_PER_PAGE as usize)
+        .await
 }
 
 pub async fn run(settings: &Settings, args: SharedArgs<WebhookAction>) -> Result<()> {
@@ -131,25 +137,19 @@ pub async fn run(settings: &Settings, args: SharedArgs<WebhookAction>) -> Result
     let json = args.target.json;
     match args.action {
         WebhookAction::Create(args) => create::run(&client, args, json).await?,
-        WebhookAction::List => {
-            let answer = client.call_shared(Method::GET, "/webhooks", None).await?;
-            print_all(&answer["data"]["data"], &LIST_COLUMNS, json, screen::row)?;
-        }
+        WebhookAction::List => output::print_table(&all(&client).await?, LIST_COLUMNS, json)?,
         WebhookAction::Show { id } => {
-            let path = format!("/webhooks/{id}");
-            let answer = client.call_shared(Method::GET, &path, None).await?;
-            print(&answer["data"], json)?;
+            let webhook = client.call(GetWebhook::call(id)).await?;
+            output::print_record(&webhook, DETAIL_COLUMNS, json)?;
         }
         WebhookAction::Update(args) => update::run(&client, args, json).await?,
         WebhookAction::Delete { id } => {
-            let path = format!("/webhooks/{id}");
-            client.call_shared(Method::DELETE, &path, None).await?;
+            client.call(DeleteWebhook::call(id)).await?;
             output::print_done(&format!("webhook {id} is deleted"), json)?;
         }
         WebhookAction::RotateSecret { id } => {
-            let path = format!("/webhooks/{id}/rotate-secret");
-            let answer = client.call_shared(Method::POST, &path, None).await?;
-            output::print_record(&answer["data"], &SECRET, json)?;
+            let webhook = client.call(RotateWebhookSecret::call(id)).await?;
+            output::print_record(&webhook, SECRET, json)?;
         }
         WebhookAction::Test(args) => test::run(&client, args, json).await?,
         WebhookAction::Resend(args) => resend::run(&client, args, json).await?,

@@ -1,27 +1,36 @@
 //! The rules for new batches and the prices in `zajil account`.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use clap::Args;
-use http::Method;
-use serde_json::{Value, json};
+use zajil_contract::accounts::{
+    AccountSettings, AccountSettingsChange, GetAccount, Price, Prices, UpdateAccount,
+};
+use zajil_contract::operations::{AccountDetail, ListAccounts};
+use zajil_contract::route::Fields;
 use zajil_model::results::PriceCategory;
 
-use crate::client::Client;
-use crate::command::batch::rules::{self, NONE, RuleOptions};
+use crate::client::{Client, Entry, NodeClient, entries};
+use crate::command::batch::hours;
+use crate::command::batch::rules::{NONE, RuleOptions};
+use crate::command::rate;
 use crate::exit::UsageError;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown};
 
-const RULES: [Column; 4] = [
-    ("hours", "/sending_hours"),
-    ("rate", "/rate"),
-    ("auto pause", "/auto_pause"),
-    ("currency", "/prices/currency"),
+const RULES: &[Column<AccountSettings>] = &[
+    ("hours", |account| {
+        hours::describe(account.sending_hours.as_ref())
+    }),
+    ("rate", |account| rate::describe(account.rate.as_ref())),
+    ("auto pause", |account| shown(&account.auto_pause)),
+    ("currency", |account| {
+        shown(&account.prices.as_ref().map(|prices| &prices.currency))
+    }),
 ];
 
-const PRICES: [Column; 3] = [
-    ("category", "/category"),
-    ("country", "/country"),
-    ("price", "/price"),
+const PRICES: &[Column<Price>] = &[
+    ("category", |price| shown(&price.category)),
+    ("country", |price| shown(&price.country)),
+    ("price", |price| shown(&price.price)),
 ];
 
 /// Settings for campaigns.
@@ -36,92 +45,83 @@ pub struct CampaignOptions {
     /// What you pay for a message, such as marketing:SA=0.05, or marketing=0.06 for all other
     /// countries. The price `none` removes it. Can be repeated.
     #[arg(long = "price", value_name = "CATEGORY[:COUNTRY]=PRICE", value_parser = price)]
-    pub prices: Vec<Value>,
+    pub prices: Vec<Price>,
 }
 
 impl CampaignOptions {
     pub(super) fn are_given(&self) -> bool {
-        !self.prices.is_empty() || !self.rules.fields().is_empty()
+        !self.prices.is_empty() || !self.rule_changes().is_empty()
     }
 
-    pub(super) async fn apply(&self, client: &Client, named: Option<&str>) -> Result<()> {
-        let (client, account) = read(client, named).await?;
-        let mut body = self.rules.fields();
+    pub(super) async fn apply(&self, client: &NodeClient, named: Option<&str>) -> Result<()> {
+        let client = client.for_account(find(client, named).await?.data.id);
+        let mut body = self.rule_changes();
         if !self.prices.is_empty() {
-            body.insert("prices".to_owned(), self.prices_beside(&account["prices"])?);
+            let earlier = client.call(GetAccount::call()).await?.data.prices;
+            body = body.prices(self.prices_beside(earlier)?);
         }
-        client
-            .call_dashboard(Method::PATCH, "/account", Some(body.into()))
-            .await?;
+        client.call(UpdateAccount::call(body)).await?;
         Ok(())
     }
 
-    fn prices_beside(&self, earlier: &Value) -> Result<Value> {
-        let currency = self.currency.as_ref().map_or_else(
-            || earlier["currency"].clone(),
-            |it| json!(it.to_uppercase()),
-        );
-        ensure!(
-            !currency.is_null(),
-            UsageError("the first prices need --currency".to_owned())
-        );
-        let kept = earlier["rates"]
-            .as_array()
-            .filter(|_| currency == earlier["currency"]);
-        let mut rates = kept.cloned().unwrap_or_default();
+    fn rule_changes(&self) -> Fields<AccountSettingsChange> {
+        AccountSettingsChange::fields()
+            .given(self.rules.sending_hours(), |body, hours| {
+                body.sending_hours(hours)
+            })
+            .given(self.rules.rate.as_ref(), |body, rate| body.rate(rate))
+            .given(self.rules.auto_pause.as_ref(), |body, rules| {
+                body.auto_pause(rules)
+            })
+    }
+
+    fn prices_beside(&self, earlier: Option<Prices>) -> Result<Option<Prices>, UsageError> {
+        let currency = self.currency.as_deref().map(str::to_uppercase);
+        let mut prices = match (earlier, currency) {
+            (Some(earlier), None) => earlier,
+            (Some(earlier), Some(currency)) if currency == earlier.currency => earlier,
+            (_, Some(currency)) => Prices {
+                currency,
+                rates: Vec::new(),
+            },
+            (None, None) => return Err(UsageError("the first prices need --currency".to_owned())),
+        };
         for new in &self.prices {
-            rates.retain(|it| {
-                (&it["category"], &it["country"]) != (&new["category"], &new["country"])
-            });
-            rates.extend((new["price"] != NONE).then(|| new.clone()));
+            let rates = &mut prices.rates;
+            rates.retain(|old| (&old.category, &old.country) != (&new.category, &new.country));
+            rates.extend((new.price != NONE).then(|| new.clone()));
         }
-        Ok(if rates.is_empty() {
-            Value::Null
-        } else {
-            json!({ "currency": currency, "rates": rates })
-        })
+        Ok(Some(prices).filter(|prices| !prices.rates.is_empty()))
     }
 }
 
-pub(super) async fn show(client: &Client, named: Option<&str>, json: bool) -> Result<()> {
-    let (_, mut account) = read(client, named).await?;
-    if json {
-        return Ok(output::print_json(&account)?);
+pub(super) async fn show(client: &NodeClient, named: Option<&str>, json: bool) -> Result<()> {
+    let account = find(client, named).await?;
+    let client = client.for_account(account.data.id);
+    let settings = client.call(GetAccount::call()).await?;
+    let mut fields = output::fields(&account.data, super::COLUMNS);
+    fields.extend(output::fields(&settings.data, RULES));
+    let mut text = output::aligned(&fields);
+    if let Some(prices) = &settings.data.prices {
+        text += &format!("\n{}", output::table(&prices.rates, PRICES));
     }
-    rules::describe_hours(&mut account);
-    output::print_record(&account, &[&super::COLUMNS[..], &RULES].concat(), false)?;
-    if let Some(rates) = account["prices"]["rates"].as_array() {
-        output::print(&format!("\n{}", output::table(rates, &PRICES)))?;
-    }
-    Ok(())
+    let both = output::merged(account.json, settings.json());
+    Ok(output::print_either(&both, &text, json)?)
 }
 
-/// Returns a client that acts for an account, and all settings of the account.
-async fn read(client: &Client, named: Option<&str>) -> Result<(Client, Value)> {
-    let answer = client.get_operations("/accounts").await?;
-    let all = answer["data"]
-        .as_array()
-        .map(Vec::as_slice)
-        .unwrap_or_default();
-    let is_meant = |it: &&Value| {
-        named.map_or(all.len() == 1, |named| {
-            it["name"] == named || it["id"].as_u64() == named.parse().ok()
+async fn find(client: &NodeClient, named: Option<&str>) -> Result<Entry<AccountDetail>> {
+    let accounts = client.call(ListAccounts::call()).await?;
+    let is_only = accounts.data.len() == 1;
+    let is_meant = |account: &AccountDetail| {
+        named.map_or(is_only, |named| {
+            account.name == named || named.parse() == Ok(account.id)
         })
     };
-    let mut account = all
-        .iter()
-        .find(is_meant)
-        .context("name one of the accounts in `zajil account list`")?
-        .clone();
-    let client = client.for_account(account["id"].as_u64().unwrap_or_default());
-    let settings = client.call_dashboard(Method::GET, "/account", None).await?;
-    for (name, value) in settings["data"].as_object().into_iter().flatten() {
-        account[name] = value.clone();
-    }
-    Ok((client, account))
+    let found = entries(accounts).find(|account| is_meant(&account.data));
+    found.context("name one of the accounts in `zajil account list`")
 }
 
-fn price(text: &str) -> Result<Value, String> {
+fn price(text: &str) -> Result<Price, String> {
     let wrong = || {
         format!(
             "must be like marketing:SA=0.05, with one of {}",
@@ -131,7 +131,13 @@ fn price(text: &str) -> Result<Value, String> {
     let (key, price) = text.split_once('=').ok_or_else(wrong)?;
     let (category, country) = key
         .split_once(':')
-        .map_or((key, None), |(it, to)| (it, Some(to.to_uppercase())));
-    let category = PriceCategory::parse(category).ok_or_else(wrong)?.label();
-    Ok(json!({ "category": category, "country": country, "price": price }))
+        .map_or((key, None), |(category, country)| {
+            (category, Some(country.to_uppercase()))
+        });
+    let category = PriceCategory::parse(category).ok_or_else(wrong)?.into();
+    Ok(Price {
+        category,
+        country,
+        price: price.to_owned(),
+    })
 }

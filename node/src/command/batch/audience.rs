@@ -3,39 +3,32 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use http::Method;
-use serde_json::{Value, json};
+use zajil_contract::batches::{AddBatchAudience, Audience, GetBatch};
+use zajil_contract::lists::RefusedRowBody;
 
-use super::read;
-use super::screen::items;
-use super::send::SHOWN_REFUSALS;
-use crate::client::Client;
+use super::upload::SHOWN_REFUSALS;
+use crate::client::{Client, NodeClient};
 use crate::output;
 use crate::progress::Progress;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns the first refused rows.
-pub(super) async fn copy(client: &Client, id: u64, group: i64) -> Result<Vec<Value>> {
-    let (path, body) = (
-        format!("/batches/{id}/audience"),
-        json!({ "group_id": group }),
-    );
-    let mut copying = Box::pin(client.call_shared(Method::POST, &path, Some(body)));
+pub(super) async fn copy(client: &NodeClient, id: u64, group: i64) -> Result<Vec<RefusedRowBody>> {
+    let call = AddBatchAudience::call(id, Audience::fields().group_id(group));
+    let mut copying = Box::pin(client.call(call));
     let mut progress = Progress::new(None, "contacts copied");
-    let answer = loop {
-        if let Ok(answer) = tokio::time::timeout(POLL_INTERVAL, &mut copying).await {
-            break answer?;
+    let mut copied = loop {
+        if let Ok(copied) = tokio::time::timeout(POLL_INTERVAL, &mut copying).await {
+            break copied?;
         }
-        if let Ok(batch) = read(client, id).await {
-            progress.set(batch["rows_received"].as_u64().unwrap_or(0), "");
+        if let Ok(batch) = client.call(GetBatch::call(id)).await {
+            progress.set(batch.data.rows_received, "");
         }
     };
-    progress.set(answer["data"]["rows_received"].as_u64().unwrap_or(0), "");
+    progress.set(copied.data.rows_received, "");
     progress.finish();
-    output::warnings(&answer);
-    Ok(items(&answer["data"]["first_refusals"])
-        .take(SHOWN_REFUSALS)
-        .cloned()
-        .collect())
+    output::warnings(&copied);
+    copied.data.first_refusals.truncate(SHOWN_REFUSALS);
+    Ok(copied.data.first_refusals)
 }

@@ -1,24 +1,26 @@
 //! Shows a large batch to the person at the terminal, and asks before it is started.
 
 use anyhow::Result;
-use serde_json::Value;
+use zajil_contract::batches::{BatchDetail, NewBatch};
+use zajil_contract::route::Fields;
 
 use super::send::SendArgs;
 use super::{preview, screen};
-use crate::client::Client;
-use crate::input;
+use crate::client::NodeClient;
+use crate::{input, output};
 
 /// Number of messages from which a mistake is costly.
 const ASK_FROM: u64 = 100;
 
 /// `request` has created the batch. A script is never asked: it has no terminal, or wants JSON.
 pub(super) async fn is_wanted(
-    client: &Client,
+    client: &NodeClient,
     args: &SendArgs,
-    (request, batch): (Option<&Value>, &Value),
+    request: Option<Fields<NewBatch>>,
+    batch: &BatchDetail,
     json: bool,
 ) -> Result<bool> {
-    let rows = batch["taken"].as_u64().unwrap_or(0);
+    let rows = batch.taken;
     if args.yes || json || !input::has_person() || rows < ASK_FROM {
         return Ok(true);
     }
@@ -32,9 +34,9 @@ pub(super) async fn is_wanted(
         Some((file, request)) => preview::fetch(client, file, args, request).await.ok(),
         None => None,
     };
-    match preview {
-        Some(preview) => preview::print(preview)?,
-        None => screen::print(batch, false)?,
-    }
+    output::print(&match preview {
+        Some(preview) => preview::text(&preview.data),
+        None => screen::text(batch),
+    })?;
     input::confirm(&format!("\nSend {rows} messages?"))
 }

@@ -4,54 +4,60 @@ use std::io::Read;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use serde_json::{Value, json};
-use zajil_model::time::Clock;
+use zajil_client::Reply;
+use zajil_contract::batches::{NewBatch, Preview, PreviewBatch, Sample};
+use zajil_contract::lists::RefusedRowBody;
+use zajil_contract::route::Fields;
+use zajil_contract::words;
 
-use super::results;
 use super::send::{self, SendArgs};
-use crate::client::Client;
-use crate::clock::SystemClock;
+use super::{results, upload};
+use crate::client::{Client, NodeClient};
 use crate::command::explain_instances;
 use crate::command::list_file::HiddenRows;
 use crate::input::{name, open};
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown};
 
 /// Maximum size of a list in bytes: the node accepts forms of up to 64 MiB.
 const MAX_LIST: u64 = 63 << 20;
 
-const LIST: [Column; 10] = [
-    ("format", "/format"),
-    ("encoding", "/encoding"),
-    ("separator", "/delimiter"),
-    ("worksheet", "/worksheet"),
-    ("columns", "/columns"),
-    ("phone numbers", "/recipient_column"),
-    ("because", "/recipient_column_reason"),
-    ("rows", "/rows"),
-    ("hidden", "/hidden"),
-    ("counts", "/counts"),
+const LIST: &[Column<Preview>] = &[
+    ("format", |preview| shown(&preview.format)),
+    ("encoding", |preview| shown(&preview.encoding)),
+    ("separator", |preview| match preview.delimiter {
+        Some('\t') => "tab".to_owned(),
+        other => shown(&other),
+    }),
+    ("worksheet", |preview| shown(&preview.worksheet)),
+    ("columns", |preview| shown(&preview.columns)),
+    ("phone numbers", |preview| shown(&preview.recipient_column)),
+    ("because", |preview| shown(&preview.recipient_column_reason)),
+    ("rows", |preview| shown(&preview.rows)),
+    ("hidden", |preview| shown(&preview.hidden)),
+    ("counts", |preview| shown(&preview.counts)),
 ];
 
 /// Uploads the list, which the node does not store, and prints the preview.
-pub(super) async fn show(client: &Client, file: &Path, args: &SendArgs, json: bool) -> Result<()> {
+pub(super) async fn show(
+    client: &NodeClient,
+    file: &Path,
+    args: &SendArgs,
+    json: bool,
+) -> Result<()> {
     let media = send::choose_media(client, args).await?;
-    let preview = fetch(client, file, args, &send::request(args, media.as_ref())).await;
+    let preview = fetch(client, file, args, send::request(args, media.as_ref())).await;
     if let Some(media) = media {
         media.discard(client).await?;
     }
-    if json {
-        Ok(output::print_json(&preview?)?)
-    } else {
-        print(preview?)
-    }
+    Ok(output::print_reply(&preview?, json, text)?)
 }
 
 pub(super) async fn fetch(
-    client: &Client,
+    client: &NodeClient,
     path: &Path,
     args: &SendArgs,
-    batch: &Value,
-) -> Result<Value> {
+    batch: Fields<NewBatch>,
+) -> Result<Reply<Preview>> {
     let file = name(path);
     let mut list = Vec::new();
     let read = open(path)?.take(MAX_LIST + 1).read_to_end(&mut list);
@@ -63,35 +69,31 @@ pub(super) async fn fetch(
     );
     let worksheet = args.worksheet.clone().unwrap_or_default();
     let hidden_rows = match args.hidden_rows {
-        HiddenRows::Skip => "skip",
-        HiddenRows::Include => "include",
+        HiddenRows::Skip => words::HiddenRows::Skip,
+        HiddenRows::Include => words::HiddenRows::Include,
     };
-    let batch = batch.to_string();
+    let batch = batch.into_json();
     let boundary = format!("zajil-{:032x}", rand::random::<u128>());
     let fields = [
         ("batch", batch.as_bytes()),
         ("worksheet", worksheet.as_bytes()),
-        ("hidden_rows", hidden_rows.as_bytes()),
+        ("hidden_rows", hidden_rows.as_str().as_bytes()),
         ("file", list.as_slice()),
     ];
     let kind = format!("multipart/form-data; boundary={boundary}");
     let body = form(&boundary, &fields).into();
-    let answer = client.upload("/batches/preview", &kind, body).await;
-    let mut answer = answer.map_err(|error| explain_instances(error, "instances", "--instance"))?;
-    output::warnings(&answer);
-    Ok(answer["data"].take())
+    let preview = client.upload(PreviewBatch::call(), &kind, body).await;
+    let preview = preview.map_err(|error| explain_instances(error, "instances", "--instance"))?;
+    output::warnings(&preview);
+    Ok(preview)
 }
 
-pub(super) fn print(mut preview: Value) -> Result<()> {
-    if preview["delimiter"] == "\t" {
-        preview["delimiter"] = json!("tab");
-    }
-    output::print_record(&preview, &LIST, false)?;
-    output::print(&rows(&preview))?;
-    for paragraph in results::paragraphs(&preview, SystemClock::new().now()) {
-        output::print(&format!("\n{paragraph}"))?;
-    }
-    Ok(())
+pub(super) fn text(preview: &Preview) -> String {
+    let list = output::record(preview, LIST) + &rows(&preview.samples, &preview.refused);
+    let mut paragraphs = vec![list];
+    paragraphs.extend(results::zones(&preview.time_zones, false));
+    paragraphs.extend(preview.cost.as_ref().and_then(results::cost));
+    paragraphs.join("\n")
 }
 
 fn form(boundary: &str, fields: &[(&str, &[u8])]) -> Vec<u8> {
@@ -108,14 +110,16 @@ fn form(boundary: &str, fields: &[(&str, &[u8])]) -> Vec<u8> {
 }
 
 /// Formats the first messages and the rows that would be refused.
-fn rows(preview: &Value) -> String {
-    let sample = |sample: &Value| {
-        let [to, message] = ["/recipient", "/text"].map(|at| output::format_value(sample, at));
-        format!("\nTo {to}:\n{message}\n")
+fn rows(samples: &[Sample], refused: &[RefusedRowBody]) -> String {
+    let sample = |sample: &Sample| {
+        format!(
+            "\nTo {}:\n{}\n",
+            shown(&sample.recipient),
+            shown(&sample.text)
+        )
     };
-    let samples = preview["samples"].as_array().into_iter().flatten();
-    let mut text: String = samples.map(sample).collect();
-    let refused = send::refusals(preview["refused"].as_array().map_or(&[], Vec::as_slice));
+    let mut text: String = samples.iter().map(sample).collect();
+    let refused = upload::refusals(refused);
     if !refused.is_empty() {
         text.push_str(&format!("\nRows that would be refused:\n{refused}"));
     }
@@ -124,18 +128,20 @@ fn rows(preview: &Value) -> String {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::command::sample;
 
     #[test]
     fn preview_shows_messages_and_refusals() {
-        let preview = json!({
-            "samples": [{"row": 0, "recipient": "+966501234567", "text": "Hi Sara"}],
-            "refused": [{"row": 1, "line": 3, "errors": {"recipient": ["It is too short."]}}],
-        });
+        let message = sample(json!({"row": 0, "recipient": "+966501234567", "text": "Hi Sara"}));
+        let refused =
+            sample(json!({"row": 1, "line": 3, "errors": {"recipient": ["It is too short."]}}));
 
         let expected = "\nTo +966501234567:\nHi Sara\n\nRows that would be refused:\n  \
                         It is too short.\n    line 3\n";
-        assert_eq!(rows(&preview), expected);
+        assert_eq!(rows(&[message], &[refused]), expected);
     }
 
     #[test]

@@ -1,82 +1,65 @@
 //! Paragraphs for people about the zones, the replies and the cost of a batch or a preview.
 
-use serde_json::{Value, json};
-use zajil_model::time::Timestamp;
+use zajil_contract::batches::{BatchDetail, Cost, CostItem, TimeZoneRows};
 
-use super::screen::items;
-use crate::output::{self, Column, format_value};
+use crate::output::{self, Column, shown, shown_time};
 
 /// Lines of a table. `--json` has all.
 const SHOWN: usize = 12;
 
-const ZONES: [Column; 3] = [
-    ("time zone", "/time_zone"),
-    ("rows to send", "/rows"),
-    ("open", "/opens_at"),
+const ZONES: &[Column<Zone>] = &[
+    ("time zone", |zone| shown(&zone.rows.time_zone)),
+    ("rows to send", |zone| shown(&zone.rows.rows)),
+    ("open", |zone| zone.opens()),
 ];
 
-const COST: [Column; 5] = [
-    ("category", "/category"),
-    ("country", "/country"),
-    ("billable", "/count"),
-    ("price", "/price"),
-    ("estimate", "/estimate"),
+const COST: &[Column<CostItem>] = &[
+    ("category", |item| shown(&item.category)),
+    ("country", |item| shown(&item.country)),
+    ("billable", |item| shown(&item.count)),
+    ("price", |item| shown(&item.price)),
+    ("estimate", |item| shown(&item.estimate)),
 ];
 
-pub(super) fn paragraphs(batch: &Value, now: Timestamp) -> impl Iterator<Item = String> {
-    [zones(batch, now), replies(batch), cost(&batch["cost"])]
-        .into_iter()
-        .flatten()
+struct Zone {
+    rows: TimeZoneRows,
+    is_running: bool,
 }
 
-fn zones(batch: &Value, now: Timestamp) -> Option<String> {
-    let at_once = if batch["state"] == "running" {
-        "now"
-    } else {
-        "at the start"
-    };
-    let mut zones = batch["time_zones"].as_array()?.clone();
-    for zone in &mut zones {
-        zone["opens_at"] = json!(
-            output::relative_time(&zone["opens_at"], now)
-                .as_deref()
-                .unwrap_or(at_once)
-        );
+impl Zone {
+    fn opens(&self) -> String {
+        match self.rows.opens_at {
+            Some(time) => shown_time(time),
+            None if self.is_running => "now".to_owned(),
+            None => "at the start".to_owned(),
+        }
     }
-    table(&zones, &ZONES)
 }
 
-fn replies(batch: &Value) -> Option<String> {
-    let (replies, opt_outs) = (batch["replies"].as_u64()?, batch["opt_outs"].as_u64()?);
-    let taps = items(&batch["button_taps"]).map(|it| {
-        format!(
-            "  {} tapped \"{}\"\n",
-            it["count"],
-            format_value(it, "/button")
-        )
-    });
-    (replies + opt_outs > 0).then(|| {
-        format!(
-            "{replies} replied, {opt_outs} opted out.\n{}",
-            taps.collect::<String>()
-        )
-    })
+pub(super) fn zones(zones: &[TimeZoneRows], is_running: bool) -> Option<String> {
+    let zones = zones.iter().cloned().map(|rows| Zone { rows, is_running });
+    table(&Vec::from_iter(zones), ZONES)
 }
 
-fn cost(cost: &Value) -> Option<String> {
-    let mut text = table(cost["items"].as_array()?, &COST)?;
-    if cost["unpriced"] != cost["billable"] {
-        let [estimate, currency] = ["/estimate", "/currency"].map(|at| format_value(cost, at));
+pub(super) fn replies(batch: &BatchDetail) -> Option<String> {
+    let (replies, opt_outs) = (batch.replies, batch.opt_outs);
+    let mut text = format!("{replies} replied, {opt_outs} opted out.\n");
+    for taps in &batch.button_taps {
+        text += &format!("  {} tapped \"{}\"\n", taps.count, shown(&taps.button));
+    }
+    (replies + opt_outs > 0).then_some(text)
+}
+
+pub(super) fn cost(cost: &Cost) -> Option<String> {
+    let mut text = table(&cost.items, COST)?;
+    if cost.unpriced != cost.billable {
+        let (estimate, currency) = (shown(&cost.estimate), shown(&cost.currency));
         text += &format!("Estimated cost: {estimate} {currency}\n");
     }
-    if let Some(count @ 1..) = cost["unpriced"].as_u64() {
-        let first = items(&cost["items"]).find(|it| it["price"].is_null())?;
-        let category = format_value(first, "/category");
-        let currency = if cost["currency"].is_null() {
-            " --currency USD"
-        } else {
-            ""
-        };
+    if let count @ 1.. = cost.unpriced {
+        let first = cost.items.iter().find(|item| item.price.is_none())?;
+        let category = shown(&first.category);
+        let currency = cost.currency.as_ref().map_or(" --currency USD", |_| "");
         text += &format!(
             "Without a price: {count}. To add one: zajil account set{currency} --price {category}=PRICE\n"
         );
@@ -84,7 +67,7 @@ fn cost(cost: &Value) -> Option<String> {
     Some(text)
 }
 
-fn table(rows: &[Value], columns: &[Column]) -> Option<String> {
+fn table<T>(rows: &[T], columns: &[Column<T>]) -> Option<String> {
     let (shown, others) = rows.split_at(rows.len().min(SHOWN));
     let more = if others.is_empty() {
         String::new()

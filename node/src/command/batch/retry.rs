@@ -2,15 +2,16 @@
 
 use anyhow::Result;
 use clap::Args;
-use http::Method;
-use serde_json::json;
+use zajil_contract::batches::{NewRetry, PreviewBatchRetry, RetryBatch, RetryPreview};
 
-use super::screen;
-use crate::client::Client;
+use crate::client::{Client, NodeClient};
 use crate::command::id;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown};
 
-const PREVIEW: [Column; 2] = [("rows", "/rows"), ("not before", "/not_before")];
+const PREVIEW: &[Column<RetryPreview>] = &[
+    ("rows", |retry| shown(&retry.rows)),
+    ("not before", |retry| shown(&retry.not_before)),
+];
 
 /// Options of `zajil batch retry`.
 #[derive(Args, Debug)]
@@ -30,18 +31,14 @@ pub struct RetryArgs {
     pub dry_run: bool,
 }
 
-pub(super) async fn run(client: &Client, args: RetryArgs, json: bool) -> Result<()> {
+pub(super) async fn run(client: &NodeClient, args: RetryArgs, json: bool) -> Result<()> {
     let reasons = Some(args.reasons).filter(|reasons| !reasons.is_empty());
-    let body = json!({ "reasons": reasons, "start_at": args.start_at });
-    let preview = if args.dry_run { "/preview" } else { "" };
-    let path = format!("/batches/{}/retry{preview}", args.id);
+    let body = NewRetry::fields().reasons(reasons).start_at(args.start_at);
     eprintln!("searching the rows of batch {}", args.id);
-    let answer = client.call_shared(Method::POST, &path, Some(body)).await?;
-    output::warnings(&answer);
-    if args.dry_run {
-        output::print_record(&answer["data"], &PREVIEW, json)?;
-    } else {
-        screen::print(&answer["data"], json)?;
+    if !args.dry_run {
+        return super::show(client, RetryBatch::call(args.id, body), json).await;
     }
-    Ok(())
+    let preview = client.call(PreviewBatchRetry::call(args.id, body)).await?;
+    output::warnings(&preview);
+    Ok(output::print_record(&preview, PREVIEW, json)?)
 }

@@ -1,7 +1,11 @@
 //! Options for the rules of a batch, which `batch send`, `batch set` and `account set` share.
 
 use clap::Args;
-use serde_json::{Map, Value, json};
+use jiff::Timestamp;
+use serde::Serialize;
+use zajil_contract::batches::{AutoPauseRules, SendingHoursFields, SendingWindow};
+use zajil_contract::instances::Rate;
+use zajil_contract::route::Fields;
 
 use super::{auto_pause, hours};
 use crate::command::rate;
@@ -9,12 +13,16 @@ use crate::command::rate;
 /// Removes a setting.
 pub(crate) const NONE: &str = "none";
 
+/// Value of an option that can be `none`. In a request, that is `null`, which removes the setting.
+#[derive(Clone, Debug, Serialize)]
+pub struct OrNone<T>(pub Option<T>);
+
 /// Rules of a batch.
 #[derive(Args, Clone, Debug)]
 pub struct RuleOptions {
     /// Local times at which rows are sent, such as 'sun-thu 09:00-21:00', or `none`. Can be repeated.
     #[arg(long, value_name = "DAYS FROM-TO", value_parser = |text: &str| or_none(text, hours::parse))]
-    pub hours: Vec<Value>,
+    pub hours: Vec<OrNone<SendingWindow>>,
     /// Zone of these hours, such as Asia/Riyadh [default: recipient].
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<String>,
@@ -25,12 +33,12 @@ pub struct RuleOptions {
     #[arg(long, value_name = "DATES", value_delimiter = ',')]
     pub except_dates: Option<Vec<String>>,
     /// Highest rate of a batch, such as 600/min, or `none`. Its numbers keep their own limits.
-    #[arg(long, value_parser = |text: &str| or_none(text, |it| rate::parse(it).map(rate::Rate::to_json)))]
-    pub rate: Option<Value>,
+    #[arg(long, value_parser = |text: &str| or_none(text, rate::parse))]
+    pub rate: Option<OrNone<Rate>>,
     /// Your own rules for pausing, such as failed=25%,limited=50%,opt-out=2%,restriction, or `none`.
     /// Every batch pauses when nearly all rows fail for one reason.
-    #[arg(long, value_name = "RULES", value_parser = |text: &str| or_none(text, |it| auto_pause::parse(it).map(Value::Object)))]
-    pub auto_pause: Option<Value>,
+    #[arg(long, value_name = "RULES", value_parser = |text: &str| or_none(text, auto_pause::parse))]
+    pub auto_pause: Option<OrNone<AutoPauseRules>>,
 }
 
 /// Start and end of a batch.
@@ -38,79 +46,51 @@ pub struct RuleOptions {
 pub struct TimeOptions {
     /// Start the batch at this time, such as 2027-03-12T09:00:00+03:00, or `none`.
     #[arg(long, value_name = "TIME", value_parser = time)]
-    pub start_at: Option<Value>,
+    pub start_at: Option<OrNone<Timestamp>>,
     /// Let unsent rows expire at this time, or `none`.
     #[arg(long, value_name = "TIME", value_parser = time)]
-    pub end_at: Option<Value>,
+    pub end_at: Option<OrNone<Timestamp>>,
 }
 
 impl RuleOptions {
-    /// Returns only the given fields, because `null` removes a rule.
-    pub fn fields(&self) -> Map<String, Value> {
-        let dates = self.except_dates.as_ref().map(|all| {
-            all.iter()
-                .map(|it| it.trim())
-                .filter(|it| *it != NONE)
-                .collect()
+    /// Returns the parts of the hours that are given. The node keeps the others.
+    pub fn sending_hours(&self) -> Option<OrNone<Fields<SendingHoursFields>>> {
+        if let [OrNone(None)] = self.hours[..] {
+            return Some(OrNone(None));
+        }
+        let windows = Some(&self.hours).filter(|windows| !windows.is_empty());
+        let dates = self.except_dates.as_ref().map(|dates| {
+            let dates = dates.iter().map(|date| date.trim());
+            Vec::from_iter(dates.filter(|date| *date != NONE))
         });
-        let hours = given([
-            (
-                "windows",
-                (!self.hours.is_empty()).then(|| json!(self.hours)),
-            ),
-            ("time_zone", self.time_zone.as_deref().map(Value::from)),
-            (
-                "fallback_time_zone",
-                self.fallback_time_zone.as_deref().map(Value::from),
-            ),
-            ("except_dates", dates),
-        ]);
-        let hours = match self.hours[..] {
-            [Value::Null] => Some(Value::Null),
-            _ => (!hours.is_empty()).then(|| hours.into()),
-        };
-        given([
-            ("sending_hours", hours),
-            ("rate", self.rate.clone()),
-            ("auto_pause", self.auto_pause.clone()),
-        ])
+        let hours = SendingHoursFields::fields()
+            .given(windows, |hours, windows| hours.windows(windows))
+            .given(self.time_zone.as_ref(), |hours, zone| hours.time_zone(zone))
+            .given(self.fallback_time_zone.as_ref(), |hours, zone| {
+                hours.fallback_time_zone(zone)
+            })
+            .given(dates, |hours, dates| hours.except_dates(dates));
+        (!hours.is_empty()).then_some(OrNone(Some(hours)))
+    }
+
+    pub(super) fn removes_a_rule(&self) -> bool {
+        matches!(self.sending_hours(), Some(OrNone(None)))
+            || matches!(self.rate, Some(OrNone(None)))
+            || matches!(self.auto_pause, Some(OrNone(None)))
     }
 }
 
 impl TimeOptions {
-    pub(super) fn fields(&self) -> Map<String, Value> {
-        given([
-            ("start_at", self.start_at.clone()),
-            ("end_at", self.end_at.clone()),
-        ])
+    pub(super) fn start(&self) -> Option<Timestamp> {
+        self.start_at.as_ref()?.0
     }
 }
 
-/// Replaces the sending hours of a batch or an account by words.
-pub(crate) fn describe_hours(owner: &mut Value) {
-    owner["sending_hours"] = json!(hours::describe(&owner["sending_hours"]));
+fn or_none<T>(text: &str, parse: impl Fn(&str) -> Result<T, String>) -> Result<OrNone<T>, String> {
+    (text != NONE).then(|| parse(text)).transpose().map(OrNone)
 }
 
-fn given<const N: usize>(fields: [(&str, Option<Value>); N]) -> Map<String, Value> {
-    fields
-        .into_iter()
-        .filter_map(|(name, value)| Some((name.to_owned(), value?)))
-        .collect()
-}
-
-fn or_none(text: &str, parse: impl Fn(&str) -> Result<Value, String>) -> Result<Value, String> {
-    if text == NONE {
-        Ok(Value::Null)
-    } else {
-        parse(text)
-    }
-}
-
-fn time(text: &str) -> Result<Value, String> {
+fn time(text: &str) -> Result<OrNone<Timestamp>, String> {
     let wrong = |_| "must be a time with its offset, such as 2027-03-12T09:00:00+03:00".to_owned();
-    or_none(text, |it| {
-        it.parse::<jiff::Timestamp>()
-            .map(|at| json!(at))
-            .map_err(wrong)
-    })
+    or_none(text, |time| time.parse().map_err(wrong))
 }

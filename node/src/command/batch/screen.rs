@@ -1,232 +1,190 @@
 //! A batch for people: its counts, then what holds it up, and the next step.
 
-use std::io;
+use zajil_contract::batches::{BatchDetail, BatchPause, BatchSummary, BatchWait, FailedRows};
+use zajil_contract::words::{BatchState, PausedBy, Status, WaitReason};
 
-use serde_json::{Value, json};
-use zajil_model::time::{Clock, Timestamp};
+use super::{hours, results};
+use crate::command::rate;
+use crate::output::{self, Column, Field, shown, shown_time};
 
-use super::{results, rules};
-use crate::clock::SystemClock;
-use crate::output::{self, Column, format_value};
-
-const COLUMNS: [Column; 20] = [
-    ("id", "/id"),
-    ("name", "/name"),
-    ("retry of", "/retry_of"),
-    ("retries", "/retries"),
-    ("state", "/state"),
-    ("sealed", "/sealed"),
-    ("rows", "/rows_received"),
-    ("taken", "/taken"),
-    ("duplicates", "/duplicate_rows"),
-    ("suppressed", "/suppressed"),
-    ("refused", "/refused"),
-    ("messages", "/by_status"),
-    ("rate now", "/rate_now"),
-    ("done by", "/eta"),
-    ("starts", "/start_at"),
-    ("ends", "/end_at"),
-    ("hours", "/sending_hours"),
-    ("rate", "/rate"),
-    ("auto pause", "/auto_pause"),
-    ("not confirmed", "/missing"),
+const COLUMNS: &[Column<BatchDetail>] = &[
+    ("id", |detail| shown(&detail.batch.id)),
+    ("name", |detail| shown(&detail.batch.name)),
+    ("retry of", |detail| shown(&detail.batch.retry_of)),
+    ("retries", |detail| shown(&detail.retries)),
+    ("state", |detail| shown(&detail.batch.state)),
+    ("sealed", |detail| shown(&detail.batch.sealed)),
+    ("rows", |detail| shown(&detail.rows_received)),
+    ("taken", |detail| shown(&detail.taken)),
+    ("duplicates", |detail| shown(&detail.duplicate_rows)),
+    ("suppressed", |detail| shown(&detail.suppressed)),
+    ("refused", |detail| shown(&detail.refused)),
+    ("messages", |detail| shown(&detail.by_status)),
+    ("rate now", |detail| {
+        format!("{:.1} a second", detail.rate_now)
+    }),
+    ("done by", |detail| shown_time(detail.eta)),
+    ("starts", |detail| match detail.batch.state {
+        BatchState::Draft => shown_time(detail.batch.start_at),
+        _ => String::new(),
+    }),
+    ("ends", |detail| shown_time(detail.batch.end_at)),
+    ("hours", |detail| {
+        hours::describe(detail.batch.sending_hours.as_ref())
+    }),
+    ("rate", |detail| rate::describe(detail.batch.rate.as_ref())),
+    ("auto pause", |detail| shown(&detail.batch.auto_pause)),
+    ("not confirmed", |detail| shown(&detail.missing)),
 ];
 
-pub(super) fn print(batch: &Value, json: bool) -> io::Result<()> {
-    if json {
-        return output::print_json(batch);
-    }
-    output::print(&text(batch, SystemClock::new().now()))
-}
-
-/// Returns the waits that are more than the turn of a row, or the pause of the batch itself.
-pub(super) fn obstacles(batch: &Value) -> impl Iterator<Item = &Value> {
-    let is_running = batch["state"] == "running";
-    items(&batch["waiting"]).filter(move |wait| match wait["reason"].as_str() {
-        Some("pace") => wait["stalled"] == true,
-        Some("paused") => is_running,
-        _ => true,
-    })
-}
-
-fn text(batch: &Value, now: Timestamp) -> String {
-    let mut shown = batch.clone();
-    let rate = batch["rate_now"].as_f64().unwrap_or(0.0);
-    shown["rate_now"] = json!(format!("{rate:.1} a second"));
-    for time in ["eta", "start_at", "end_at"] {
-        shown[time] = json!(output::relative_time(&batch[time], now));
-    }
-    if batch["state"] != "draft" {
-        shown["start_at"].take();
-    }
-    rules::describe_hours(&mut shown);
-    let mut paragraphs = vec![output::record(&shown, &COLUMNS)];
-    if let [only] = items(&batch["instances"]).collect::<Vec<_>>()[..] {
-        shown["pause"]["instance"] = only.clone();
-        for rows in shown["failures"].as_array_mut().into_iter().flatten() {
-            rows["instance"] = only.clone();
-        }
-    }
-    if let Some(expiry) = output::relative_time(&batch["expires_at"], now)
-        && batch["eta"].as_str() > batch["expires_at"].as_str()
-    {
+pub(super) fn text(detail: &BatchDetail) -> String {
+    let batch = &detail.batch;
+    let instance = match &batch.instances[..] {
+        [only] => Some(only.name.as_str()),
+        _ => None,
+    };
+    let mut paragraphs = vec![output::record(detail, COLUMNS)];
+    if detail.expires_at.is_some() && detail.eta > detail.expires_at {
+        let expiry = shown_time(detail.expires_at);
         paragraphs.push(format!(
             "The time is too short: unsent rows expire at {expiry}.\n"
         ));
     }
-    paragraphs.extend(pause(&shown["pause"]));
-    paragraphs.extend(obstacles(batch).map(|wait| waiting(wait, now)));
-    if let Some(rows @ 1..) = batch["held_back"].as_u64() {
+    paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance)));
+    paragraphs.extend(obstacles(detail).map(waiting));
+    if let rows @ 1.. = detail.held_back {
         paragraphs.push(format!(
             "WhatsApp holds {rows} sent rows back, to see how the first recipients react. It then \
              delivers or drops them.\n"
         ));
     }
-    if let Some(rows @ 1..) = batch["by_status"]["unknown"].as_u64() {
+    if let rows @ 1.. = detail.by_status.of(&Status::Unknown) {
         paragraphs.push(format!(
             "{rows} rows are unknown: WhatsApp's response was lost. They may have arrived, so no \
              retry takes them.\n  To list them: zajil batch report {}\n",
-            batch["id"]
+            batch.id
         ));
     }
-    paragraphs.extend(items(&shown["failures"]).map(failure));
-    paragraphs.extend(results::paragraphs(batch, now));
-    paragraphs.extend(next_steps(batch, now));
+    paragraphs.extend(detail.failures.iter().map(|rows| failure(rows, instance)));
+    let is_running = batch.state == BatchState::Running;
+    paragraphs.extend(results::zones(&detail.time_zones, is_running));
+    paragraphs.extend(results::replies(detail));
+    paragraphs.extend(detail.cost.as_ref().and_then(results::cost));
+    let steps = [start_step(batch), retry_step(detail)]
+        .into_iter()
+        .flatten();
+    paragraphs.extend(steps.reduce(|first, second| first + &second));
     paragraphs.join("\n")
 }
 
-fn pause(pause: &Value) -> Option<String> {
-    let message = format_value(pause, "/message");
-    let heading = format!("Paused by itself: {message}{}\n", code(pause));
-    (pause["by"] == "rule").then(|| heading + &lines(pause, &[("To do", "/remedy")]))
+/// Returns the pause of a batch that has paused by itself.
+pub(super) fn own_pause(detail: &BatchDetail) -> Option<&BatchPause> {
+    detail
+        .pause
+        .as_ref()
+        .filter(|pause| pause.by == PausedBy::Rule)
 }
 
-fn waiting(wait: &Value, now: Timestamp) -> String {
-    let [rows, name, message] =
-        ["/rows", "/instance/name", "/message"].map(|at| format_value(wait, at));
-    let mut shown = wait.clone();
-    shown["until"] = json!(output::relative_time(&wait["until"], now));
-    let details = [
-        ("Template", "/hold/template"),
-        ("WhatsApp says", "/hold/detail"),
-        ("Trace id", "/hold/trace_id"),
-        ("Next try", "/until"),
-        ("To do", "/remedy"),
-    ];
-    let (code, details) = (code(&wait["hold"]), lines(&shown, &details));
+/// Returns the waits that are more than the turn of a row, or the pause of the batch itself.
+pub(super) fn obstacles(detail: &BatchDetail) -> impl Iterator<Item = &BatchWait> {
+    detail.waiting.iter().filter(|rows| match rows.wait.reason {
+        WaitReason::Pace => rows.wait.stalled,
+        WaitReason::Paused => detail.batch.state == BatchState::Running,
+        _ => true,
+    })
+}
+
+fn paused(pause: &BatchPause, instance: Option<&str>) -> String {
+    let (message, code) = (shown(&pause.message), code(pause.channel_code));
+    let details = lines(&[to_do(pause.remedy.as_deref(), instance)]);
+    format!("Paused by itself: {message}{code}\n{details}")
+}
+
+fn waiting(waiting: &BatchWait) -> String {
+    let BatchWait {
+        instance,
+        rows,
+        wait,
+    } = waiting;
+    let hold = wait.hold.as_ref();
+    let details = lines(&[
+        ("Template", shown(&hold.map(|hold| &hold.template))),
+        ("WhatsApp says", shown(&hold.map(|hold| &hold.detail))),
+        ("Trace id", shown(&hold.map(|hold| &hold.trace_id))),
+        ("Next try", shown_time(wait.until)),
+        to_do(wait.remedy.as_deref(), Some(&instance.name)),
+    ]);
+    let (name, message) = (shown(&instance.name), shown(&wait.message));
+    let code = code(hold.map(|hold| hold.channel_code));
     format!("{rows} rows of {name} wait: {message}{code}\n{details}")
 }
 
-fn failure(rows: &Value) -> String {
-    let [count, reason, message] =
-        ["/count", "/reason", "/message"].map(|at| format_value(rows, at));
-    let details = [
-        ("WhatsApp says", "/detail"),
-        ("Trace id", "/trace_id"),
-        ("To do", "/remedy"),
-    ];
-    let (code, details) = (code(rows), lines(rows, &details));
+fn failure(rows: &FailedRows, instance: Option<&str>) -> String {
+    let details = lines(&[
+        ("WhatsApp says", shown(&rows.detail)),
+        ("Trace id", shown(&rows.trace_id)),
+        to_do(Some(&rows.remedy), instance),
+    ]);
+    let (reason, message) = (shown(&rows.reason), shown(&rows.message));
+    let (count, code) = (rows.count, code(rows.channel_code));
     format!("{count} failed as {reason}: {message}{code}\n{details}")
 }
 
-fn next_steps(batch: &Value, now: Timestamp) -> Option<String> {
-    let (id, state) = (&batch["id"], batch["state"].as_str()?);
-    let retryable = items(&batch["failures"]).filter(|rows| rows["retryable"] == true);
-    let counts = retryable.map(|rows| &rows["count"]);
-    let counts = counts.chain([&batch["by_status"]["expired"]]);
-    let rows: u64 = counts.filter_map(Value::as_u64).sum();
-    let mut steps = String::new();
-    let mut step =
-        |when: &str, verb: &str| steps.push_str(&format!("{when}: zajil batch {verb} {id}\n"));
-    match (state, output::relative_time(&batch["not_before"], now)) {
-        ("paused", _) => step("When the cause is gone", "resume"),
-        ("draft", _) if batch["sealed"] != true || !batch["start_at"].is_null() => {}
-        ("draft", Some(time)) => step(&format!("To send it, not before {time}"), "start"),
-        ("draft", None) => step("To send it", "start"),
-        _ => {}
-    }
-    match (rows, state) {
-        (0, _) => {}
-        _ if items(&batch["retries"]).next().is_some() => {
-            step(
-                "It was retried. To see whether rows are left",
-                "retry --dry-run",
-            );
-        }
-        (_, "finished" | "cancelled") => step(&format!("To send {rows} rows again"), "retry"),
-        _ => step(
-            &format!("After its end, to send {rows} rows again"),
-            "retry",
+fn start_step(batch: &BatchSummary) -> Option<String> {
+    let (when, verb) = match (&batch.state, batch.not_before) {
+        (BatchState::Paused, _) => ("When the cause is gone".to_owned(), "resume"),
+        (BatchState::Draft, _) if !batch.sealed || batch.start_at.is_some() => return None,
+        (BatchState::Draft, Some(time)) => (
+            format!("To send it, not before {}", shown_time(time)),
+            "start",
         ),
-    }
-    Some(steps).filter(|steps| !steps.is_empty())
+        (BatchState::Draft, None) => ("To send it".to_owned(), "start"),
+        _ => return None,
+    };
+    Some(format!("{when}: zajil batch {verb} {}\n", batch.id))
 }
 
-fn code(thing: &Value) -> String {
-    match thing["channel_code"].as_u64() {
+fn retry_step(detail: &BatchDetail) -> Option<String> {
+    let retryable = detail.failures.iter().filter(|rows| rows.retryable);
+    let failed: u64 = retryable.map(|rows| rows.count).sum();
+    let rows = failed + detail.by_status.of(&Status::Expired);
+    let (when, option) = match detail.batch.state {
+        _ if rows == 0 => return None,
+        _ if !detail.retries.is_empty() => (
+            "It was retried. To see whether rows are left".to_owned(),
+            " --dry-run",
+        ),
+        BatchState::Finished | BatchState::Cancelled => (format!("To send {rows} rows again"), ""),
+        _ => (format!("After its end, to send {rows} rows again"), ""),
+    };
+    Some(format!(
+        "{when}: zajil batch retry{option} {}\n",
+        detail.batch.id
+    ))
+}
+
+fn code(channel_code: Option<u32>) -> String {
+    match channel_code {
         Some(code @ 1..) => format!(" (code {code})"),
         _ => String::new(),
     }
 }
 
-fn lines(thing: &Value, columns: &[Column]) -> String {
-    let name = format_value(thing, "/instance/name");
-    let values = columns
-        .iter()
-        .map(|(title, at)| match format_value(thing, at) {
-            remedy if *at == "/remedy" && !name.is_empty() => {
-                (title, remedy.replace("NAME", &name))
-            }
-            value => (title, value),
-        });
-    let present = values.filter(|(_, value)| !value.is_empty());
+/// The commands in a remedy have `NAME` for the instance.
+fn to_do(remedy: Option<&str>, instance: Option<&str>) -> Field {
+    let remedy = remedy.unwrap_or_default();
+    (
+        "To do",
+        shown(&remedy.replace("NAME", instance.unwrap_or("NAME"))),
+    )
+}
+
+fn lines(fields: &[Field]) -> String {
+    let present = fields.iter().filter(|(_, value)| !value.is_empty());
     present
         .map(|(title, value)| format!("  {title}: {value}\n"))
         .collect()
 }
 
-pub(super) fn items(list: &Value) -> impl Iterator<Item = &Value> {
-    list.as_array().into_iter().flatten()
-}
-
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
-
-    #[test]
-    fn paused_batch_names_cause_remedy_and_commands() {
-        let batch = json!({
-            "id": 7, "state": "paused", "rate_now": 0.04, "eta": null,
-            "pause": {"by": "rule", "message": "80 failed.", "channel_code": 135_000, "remedy": "Wait."},
-            "waiting": [{"reason": "paused", "rows": 900}],
-            "failures": [
-                {"count": 80, "reason": "dropped", "message": "Dropped.", "detail": "no\u{1b}[2J", "retryable": true},
-                {"count": 5, "reason": "no_such_recipient", "message": "Nobody.", "retryable": false},
-            ],
-        });
-
-        let shown = text(&batch, NOW);
-
-        let expected = "Paused by itself: 80 failed. (code 135000)\n  To do: Wait.\n\n\
-            80 failed as dropped: Dropped.\n  WhatsApp says: no\\u{1b}[2J\n\n\
-            5 failed as no_such_recipient: Nobody.\n\n\
-            When the cause is gone: zajil batch resume 7\n\
-            After its end, to send 80 rows again: zajil batch retry 7\n";
-        assert!(shown.ends_with(expected), "{shown}");
-    }
-
-    #[test]
-    fn held_rows_show_the_next_try() {
-        let wait = json!({
-            "reason": "restricted", "rows": 3, "instance": {"name": "shop"}, "message": "Refused.",
-            "until": "2027-01-15T08:10:00.000000Z", "hold": {"channel_code": 190},
-            "remedy": "Check NAME.",
-        });
-
-        let expected = "3 rows of shop wait: Refused. (code 190)\n  \
-                        Next try: 2027-01-15 08:10:00 UTC (in 10 min)\n  To do: Check shop.\n";
-        assert_eq!(waiting(&wait, NOW), expected);
-    }
-}
+mod tests;

@@ -4,27 +4,27 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
-use http::Method;
-use serde_json::{Value, json};
-use zajil_lists::{ListOptions, NATIONAL_NUMBERS, empty_values_warning};
+use serde_json::Value;
+use zajil_contract::batches::{
+    BatchChange, CancelBatch, CreateBatch, GetBatch, NewBatch, SealBatch, StartBatch, UpdateBatch,
+};
+use zajil_contract::channel_templates::BatchTemplate;
+use zajil_contract::route::Fields;
+use zajil_contract::words::{BatchState, Duplicates};
 
 use super::rules::{RuleOptions, TimeOptions};
-use super::{audience, confirm, post, preview, progress, read, screen};
-use crate::client::{Client, with_options};
+use super::upload::{ListUpload, print_refused_rows};
+use super::{audience, confirm, preview, progress, screen};
+use crate::client::{Client, NodeClient};
 use crate::command::contact::group;
 use crate::command::instance::pair;
-use crate::command::list_file::upload::upload_block;
-use crate::command::list_file::{HiddenRows, RecipientFile};
+use crate::command::list_file::HiddenRows;
 use crate::command::media::choice::{Choice, KINDS};
 use crate::command::{duration, explain_instances};
 use crate::exit::{Failure, UsageError};
-use crate::progress::Progress;
 use crate::{input, output};
-
-/// Number of refused rows to print: enough to see what is wrong with a file.
-pub(super) const SHOWN_REFUSALS: usize = 5;
 
 /// Options of `zajil batch send`.
 #[derive(Args, Debug)]
@@ -115,7 +115,7 @@ pub struct SendArgs {
     pub no_follow: bool,
 }
 
-pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Result<()> {
+pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) -> Result<()> {
     let inputs = [
         args.file.as_deref().and_then(Path::to_str),
         args.content.as_deref(),
@@ -124,26 +124,26 @@ pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Res
     input::ensure_one_stdin(&inputs)?;
     args.content = args.content.map(input::text).transpose()?;
     ensure!(
-        args.no_account_rules || !args.rules.fields().values().any(Value::is_null),
+        args.no_account_rules || !args.rules.removes_a_rule(),
         UsageError("to send without the rules of the account, use --no-account-rules".to_owned())
     );
     if let Some(file) = args.file.as_deref().filter(|_| args.dry_run) {
         return preview::show(client, file, &args, json).await;
     }
     let (id, request) = Box::pin(fill(client, &args)).await?;
-    let batch = read(client, id).await?;
+    let detail = client.call(GetBatch::call(id)).await?.data;
     ensure!(
-        batch["taken"].as_u64() != Some(0),
+        detail.taken > 0,
         "no row can be sent: batch {id} was not started"
     );
-    let is_due = batch["state"] == "draft" && !args.draft && batch["start_at"].is_null();
-    let is_wanted =
-        !is_due || confirm::is_wanted(client, &args, (request.as_ref(), &batch), json).await?;
+    let batch = &detail.batch;
+    let is_due = batch.state == BatchState::Draft && !args.draft && batch.start_at.is_none();
+    let is_wanted = !is_due || confirm::is_wanted(client, &args, request, &detail, json).await?;
     if is_due && is_wanted {
         start(client, id, &args.times).await?;
     }
-    if batch["sealed"] != true {
-        let sealed = post(client, id, "seal").await?;
+    if !batch.sealed {
+        let sealed = client.call(SealBatch::call(id)).await?;
         if args.draft {
             output::warnings(&sealed);
         }
@@ -152,21 +152,22 @@ pub(super) async fn send(client: &Client, mut args: SendArgs, json: bool) -> Res
         is_wanted,
         "nothing was sent: `zajil batch start {id}` sends the draft, `zajil batch cancel {id}` ends it"
     );
-    let batch = read(client, id).await?;
-    if args.no_follow || batch["state"] == "draft" {
-        return Ok(screen::print(&batch, json)?);
+    let reply = client.call(GetBatch::call(id)).await?;
+    if args.no_follow || reply.data.batch.state == BatchState::Draft {
+        return Ok(output::print_reply(&reply, json, screen::text)?);
     }
     progress::follow(client, id, json).await
 }
 
 /// Creates the batch unless it exists, and adds its rows. Also returns the request that created it.
-async fn fill(client: &Client, args: &SendArgs) -> Result<(u64, Option<Value>)> {
+async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Fields<NewBatch>>)> {
+    let read = async |id: u64| anyhow::Ok(client.call(GetBatch::call(id)).await?.data);
     let existing = match args.resume {
-        Some(id) => Some(read(client, id).await?),
+        Some(id) => Some(read(id).await?),
         None => None,
     };
     let list = match &args.file {
-        Some(file) => Some(open(file, args, existing.as_ref()).await?),
+        Some(file) => Some(ListUpload::open(file, args, existing.as_ref()).await?),
         None => None,
     };
     let group = group::find(client, args.group.as_deref()).await?;
@@ -178,67 +179,40 @@ async fn fill(client: &Client, args: &SendArgs) -> Result<(u64, Option<Value>)> 
         }
     };
     let refusals = match list {
-        Some((rows, path)) => {
-            let uploaded = upload(client, &format!("/batches/{id}/{path}"), rows).await;
+        Some(list) => {
+            let uploaded = list.upload(client, id).await;
             // A list that does not fit the text leaves no empty draft behind.
             let is_refused = uploaded
                 .as_ref()
-                .is_err_and(|it| Failure::of(it) == Failure::Refused);
-            if is_refused && request.is_some() && read(client, id).await?["rows_received"] == 0 {
-                post(client, id, "cancel").await?;
+                .is_err_and(|error| Failure::of(error) == Failure::Refused);
+            if is_refused && request.is_some() && read(id).await?.rows_received == 0 {
+                client.call(CancelBatch::call(id)).await?;
                 eprintln!("cancelled the empty batch {id}");
             }
             uploaded?
         }
         None => audience::copy(client, id, group.context("name a file or a group")?).await?,
     };
-    print_refused_rows(id, &read(client, id).await?, &refusals);
+    print_refused_rows(&read(id).await?, &refusals);
     Ok((id, request))
 }
 
-async fn start(client: &Client, id: u64, times: &TimeOptions) -> Result<()> {
-    let answer = match &times.start_at {
-        Some(at @ Value::String(_)) => {
-            let body = Some(json!({ "start_at": at }));
-            let scheduled = client
-                .call_shared(Method::PATCH, &format!("/batches/{id}"), body)
-                .await;
-            scheduled.with_context(|| {
+async fn start(client: &NodeClient, id: u64, times: &TimeOptions) -> Result<()> {
+    let reply = match times.start() {
+        Some(time) => {
+            let call = UpdateBatch::call(id, BatchChange::fields().start_at(time));
+            client.call(call).await.with_context(|| {
                 format!("the batch stays a draft; try zajil batch set {id} --start-at TIME")
             })?
         }
-        _ => post(client, id, "start").await?,
+        None => client.call(StartBatch::call(id)).await?,
     };
-    output::warnings(&answer);
+    output::warnings(&reply);
     Ok(())
 }
 
-/// Opens the list, and skips the rows that the batch already has. Also returns the route for the
-/// upload, relative to the batch.
-async fn open(
-    file: &Path,
-    args: &SendArgs,
-    batch: Option<&Value>,
-) -> Result<(RecipientFile, &'static str)> {
-    let stored = batch.and_then(|batch| batch["recipient_column"].as_str());
-    let options = ListOptions {
-        recipient_column: args.column.as_deref().or(stored).map(str::to_owned),
-        worksheet: args.worksheet.clone(),
-        includes_hidden_rows: args.hidden_rows == HiddenRows::Include,
-    };
-    // In the uploaded rows, the column with the phone numbers is always called `recipient`. Its
-    // name in the file may be different.
-    let path = match options.recipient_column {
-        Some(_) => "recipients?recipient_column=recipient&from_row=",
-        None => "recipients?from_row=",
-    };
-    let stored_rows = batch.and_then(|batch| batch["rows_received"].as_u64());
-    let rows = RecipientFile::open(file, options, stored_rows.unwrap_or(0)).await?;
-    Ok((rows, path))
-}
-
 /// Returns the media file of the batch. Uploads it if necessary.
-pub(super) async fn choose_media(client: &Client, args: &SendArgs) -> Result<Option<Choice>> {
+pub(super) async fn choose_media(client: &NodeClient, args: &SendArgs) -> Result<Option<Choice>> {
     match &args.media {
         Some(media) => {
             let choice = Choice::new(client, media, args.media_type.as_deref());
@@ -249,141 +223,67 @@ pub(super) async fn choose_media(client: &Client, args: &SendArgs) -> Result<Opt
 }
 
 /// Returns the body of the request that creates the batch.
-pub(super) fn request(args: &SendArgs, media: Option<&Choice>) -> Value {
+pub(super) fn request(args: &SendArgs, media: Option<&Choice>) -> Fields<NewBatch> {
     let file_name = || match args.file.as_deref().and_then(Path::file_stem) {
         Some(name) if name != "-" => name.to_string_lossy().into_owned(),
         _ => args.group.as_deref().unwrap_or("standard input").to_owned(),
     };
     let parameters: BTreeMap<_, _> = args.parameters.iter().cloned().collect();
     let template = args.channel_template.as_ref().map(|name| {
-        json!({
-            "name": name,
-            "language": args.language,
-            "parameters": parameters,
-            "components": args.components,
-            "replace_line_breaks": args.replace_line_breaks.then_some(true),
+        BatchTemplate::fields()
+            .name(name)
+            .language(&args.language)
+            .parameters(parameters)
+            .components(&args.components)
+            .replace_line_breaks(args.replace_line_breaks.then_some(true))
+    });
+    let duplicates = if args.keep_duplicates {
+        Duplicates::Keep
+    } else {
+        Duplicates::Skip
+    };
+    let (rules, times) = (&args.rules, &args.times);
+    NewBatch::fields()
+        .channel_template(template)
+        .name(args.name.clone().unwrap_or_else(file_name))
+        .instances(&args.instance)
+        .content(&args.content)
+        .media(media.map(Choice::fields))
+        .template_id(args.template)
+        .ttl(args.ttl.map(|time| time.as_secs()))
+        .country(&args.country)
+        .account_rules(args.no_account_rules.then_some(false))
+        .recipient_column(&args.column)
+        .duplicates(duplicates)
+        .given(rules.sending_hours(), |body, hours| {
+            body.sending_hours(hours)
         })
-    });
-    let mut body = json!({
-        "channel_template": template,
-        "name": args.name.clone().unwrap_or_else(file_name),
-        "instances": args.instance,
-        "content": args.content,
-        "media": media.map(|media| &media.fields),
-        "template_id": args.template,
-        "ttl": args.ttl.map(|time| time.as_secs()),
-        "country": args.country,
-        "account_rules": args.no_account_rules.then_some(false),
-        "recipient_column": args.column,
-        "duplicates": if args.keep_duplicates { "keep" } else { "skip" },
-    });
-    for (name, value) in args.rules.fields().into_iter().chain(args.times.fields()) {
-        body[name] = value;
-    }
-    body
+        .given(rules.rate.as_ref(), |body, rate| body.rate(rate))
+        .given(rules.auto_pause.as_ref(), |body, rules| {
+            body.auto_pause(rules)
+        })
+        .given(times.start_at.as_ref(), |body, time| body.start_at(time))
+        .given(times.end_at.as_ref(), |body, time| body.end_at(time))
 }
 
-async fn create(client: &Client, args: &SendArgs, mut body: Value) -> Result<u64> {
+async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) -> Result<u64> {
     // The batch is scheduled when it has all its rows, and its sender has agreed.
-    let start_at = body["start_at"].take();
-    let answer = client
-        .call_shared(Method::POST, "/batches", Some(body))
+    let created = client
+        .call(CreateBatch::call(body.start_at(Value::Null)))
         .await;
-    let answer = answer.map_err(|error| explain_instances(error, "instances", "--instance"))?;
-    let batch = &answer["data"];
-    let id = batch["id"]
-        .as_u64()
-        .context("the node returned no batch id")?;
-    let mut rules = args.rules.fields().into_iter().chain(args.times.fields());
-    if let Some((rule, _)) = rules.find(|(rule, _)| batch.get(rule).is_none()) {
-        bail!("the node is too old for {rule}, so batch {id} stays empty: upgrade the node");
-    }
+    let created = created.map_err(|error| explain_instances(error, "instances", "--instance"))?;
+    let id = created.data.batch.id;
+    let source = args.file.as_ref().map_or("--group GROUP", |_| "FILE");
     // Without these options, the rows would have other numbers, or be sent at once.
     let options = [
-        Some(
-            if args.file.is_some() {
-                "FILE"
-            } else {
-                "--group GROUP"
-            }
-            .to_owned(),
-        ),
+        Some(source.to_owned()),
         (args.hidden_rows == HiddenRows::Include).then(|| "--hidden-rows include".to_owned()),
         args.draft.then(|| "--draft".to_owned()),
-        start_at.as_str().map(|at| format!("--start-at {at}")),
+        args.times.start().map(|at| format!("--start-at {at}")),
     ];
     let options = options.into_iter().flatten().collect::<Vec<_>>().join(" ");
     eprintln!(
         "created batch {id}; to resume an interrupted upload: zajil batch send {options} --resume {id}"
     );
     Ok(id)
-}
-
-fn print_refused_rows(id: u64, batch: &Value, first: &[Value]) {
-    let [refused, rows] = ["refused", "rows_received"].map(|name| batch[name].as_u64());
-    let (Some(refused @ 1..), Some(rows)) = (refused, rows) else {
-        return;
-    };
-    eprintln!("warning: {refused} of {rows} rows are refused:");
-    eprint!("{}", refusals(first));
-    eprintln!("All of them: zajil batch report {id} --refused");
-}
-
-/// Formats each reason for refusals once, with the lines and phone numbers of its rows.
-pub(super) fn refusals(rows: &[Value]) -> String {
-    let mut causes: Vec<(String, Vec<String>)> = Vec::new();
-    for row in rows {
-        let mut place = match &row["line"] {
-            Value::Null => format!("row {} (counted from 0)", row["row"]),
-            line => format!("line {line}"),
-        };
-        let value = output::format_value(row, "/recipient");
-        if !value.is_empty() {
-            place.push_str(&format!(" ({value})"));
-        }
-        for (_, faults) in row["errors"].as_object().into_iter().flatten() {
-            let cause = with_options(&output::format_value(faults, ""));
-            match causes.iter_mut().find(|(known, _)| *known == cause) {
-                Some((_, places)) => places.push(place.clone()),
-                None => causes.push((cause, vec![place.clone()])),
-            }
-        }
-    }
-    causes
-        .iter()
-        .map(|(cause, places)| format!("  {cause}\n    {}\n", places.join(", ")))
-        .collect()
-}
-
-/// Uploads the remaining rows. Returns the first refused ones.
-async fn upload(client: &Client, path: &str, mut rows: RecipientFile) -> Result<Vec<Value>> {
-    let (mut refusals, mut empty_values) = (Vec::new(), BTreeMap::<String, u64>::new());
-    let mut countries = None;
-    let mut progress = Progress::new(None, "rows uploaded");
-    while let Some(block) = rows.block().await? {
-        let uploaded = upload_block(client, &format!("{path}{}", block.first), &block).await;
-        let mut uploaded =
-            uploaded.with_context(|| format!("cannot upload the rows from {} on", block.first))?;
-        if let Value::Array(more) = uploaded["data"]["first_refusals"].take() {
-            let room = SHOWN_REFUSALS.saturating_sub(refusals.len());
-            refusals.extend(more.into_iter().take(room));
-        }
-        let warnings = uploaded["warnings"].as_array().into_iter().flatten();
-        let found = warnings
-            .filter_map(Value::as_str)
-            .find(|it| it.starts_with(NATIONAL_NUMBERS));
-        countries = countries.or(found.map(str::to_owned));
-        let empty = uploaded["data"]["empty_values"].as_object();
-        for (column, count) in empty.into_iter().flatten() {
-            *empty_values.entry(column.clone()).or_default() += count.as_u64().unwrap_or(0);
-        }
-        progress.set(block.first + block.rows, "");
-    }
-    progress.finish();
-    rows.print_warnings();
-    countries.inspect(|warning| output::warning(warning));
-    for (column, count) in empty_values {
-        output::warning(&empty_values_warning(&column, count));
-    }
-    Ok(refusals)
 }

@@ -2,14 +2,12 @@
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use http::Method;
+use zajil_contract::batches::{BatchChange, UpdateBatch};
 
 use super::rules::{RuleOptions, TimeOptions};
-use super::screen;
-use crate::client::Client;
+use crate::client::NodeClient;
 use crate::command::id;
 use crate::exit::UsageError;
-use crate::output;
 
 /// Options of `zajil batch set`.
 #[derive(Args, Debug)]
@@ -28,18 +26,20 @@ pub struct SetArgs {
     pub rules: RuleOptions,
 }
 
-pub(super) async fn run(client: &Client, args: SetArgs, json: bool) -> Result<()> {
-    let mut body = args.rules.fields();
-    body.extend(args.times.fields());
-    body.extend(args.name.map(|name| ("name".to_owned(), name.into())));
+pub(super) async fn run(client: &NodeClient, args: SetArgs, json: bool) -> Result<()> {
+    let (rules, times) = (args.rules, args.times);
+    let body = BatchChange::fields()
+        .given(rules.sending_hours(), |body, hours| {
+            body.sending_hours(hours)
+        })
+        .given(rules.rate, |body, rate| body.rate(rate))
+        .given(rules.auto_pause, |body, rules| body.auto_pause(rules))
+        .given(times.start_at, |body, time| body.start_at(time))
+        .given(times.end_at, |body, time| body.end_at(time))
+        .given(args.name, |body, name| body.name(name));
     ensure!(
         !body.is_empty(),
         UsageError("name what to change, such as --rate 600/min".to_owned())
     );
-    let path = format!("/batches/{}", args.id);
-    let answer = client
-        .call_shared(Method::PATCH, &path, Some(body.into()))
-        .await?;
-    output::warnings(&answer);
-    Ok(screen::print(&answer["data"], json)?)
+    super::show(client, UpdateBatch::call(args.id, body), json).await
 }

@@ -2,14 +2,16 @@
 
 use anyhow::Result;
 use clap::Args;
-use http::Method;
-use serde_json::json;
+use zajil_contract::batches::{BatchTest, TestBatch, TestMessage};
 
-use crate::client::Client;
+use crate::client::{Client, NodeClient};
 use crate::command::id;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown};
 
-const COLUMNS: [Column; 2] = [("message", "/message_id"), ("to", "/recipient")];
+const COLUMNS: &[Column<TestMessage>] = &[
+    ("message", |test| shown(&test.message_id)),
+    ("to", |test| shown(&test.recipient)),
+];
 
 /// Options of `zajil batch test`.
 #[derive(Args, Debug)]
@@ -25,14 +27,14 @@ pub struct TestArgs {
     pub row: Option<u32>,
 }
 
-pub(super) async fn run(client: &Client, args: TestArgs, json: bool) -> Result<()> {
-    let body = json!({ "recipients": args.recipients, "row": args.row });
-    let path = format!("/batches/{}/test", args.id);
-    let answer = client.call_shared(Method::POST, &path, Some(body)).await?;
-    output::print_table(&answer["data"], &COLUMNS, json)?;
-    eprintln!(
-        "To see whether it arrived: zajil message show {}",
-        answer["data"][0]["message_id"]
-    );
+pub(super) async fn run(client: &NodeClient, args: TestArgs, json: bool) -> Result<()> {
+    let body = BatchTest::fields()
+        .recipients(args.recipients)
+        .row(args.row);
+    let messages = client.call(TestBatch::call(args.id, body)).await?;
+    output::print_table(&messages, COLUMNS, json)?;
+    if let Some(TestMessage { message_id, .. }) = messages.data.first() {
+        eprintln!("To see whether it arrived: zajil message show {message_id}");
+    }
     Ok(())
 }

@@ -3,13 +3,14 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail};
-use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
+use zajil_contract::operations::{ClusterReport, Drain, GetClusterReport, NodeReport};
+use zajil_contract::words::{NodeState, StoreKind};
 
 use super::super::connect;
 use crate::cli::Settings;
-use crate::client::{Client, NodeOptions, RequestError};
-use crate::output::{self, format_value};
+use crate::client::{Client, NodeClient, NodeOptions, RequestError};
+use crate::output::{self, shown};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -18,9 +19,9 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(660);
 
 pub(super) async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
     let client = connect(settings, &target)?;
-    let before = client.get_operations("/cluster").await?;
-    let name = format_value(asked_node(&before), "/node");
-    client.operations("/drain", json!({})).await?;
+    let before = client.call(GetClusterReport::call()).await?.data;
+    let name = shown(&asked_node(&before).map(|node| &node.node));
+    client.call(Drain::call()).await?;
     match timeout(DRAIN_TIMEOUT, follow(&client, &name)).await {
         Ok(Ok(())) => output::print_line(&format!("node {name} left")),
         Ok(Err(error)) => return Err(error.into()),
@@ -33,15 +34,14 @@ pub(super) async fn run(settings: &Settings, target: NodeOptions) -> Result<()> 
 }
 
 /// Prints the progress until the node has stopped or restarted.
-async fn follow(client: &Client, name: &str) -> Result<(), RequestError> {
+async fn follow(client: &NodeClient, name: &str) -> Result<(), RequestError> {
     let mut printed = String::new();
     loop {
-        match client.get_operations("/cluster").await {
-            Ok(answer) if format_value(asked_node(&answer), "/state") != "draining" => {
-                return Ok(());
-            }
-            Ok(answer) => {
-                let now = progress(&answer);
+        match client.call(GetClusterReport::call()).await {
+            Ok(cluster) => {
+                let Some(now) = progress(&cluster.data) else {
+                    return Ok(());
+                };
                 if now != printed {
                     output::print_line(&format!("node {name} drains: {now}"));
                 }
@@ -57,46 +57,41 @@ async fn follow(client: &Client, name: &str) -> Result<(), RequestError> {
     }
 }
 
-fn progress(answer: &Value) -> String {
-    let node = asked_node(answer);
-    let running = format_value(node, "/instances_running");
-    match (
-        answer["data"]["store"].as_str(),
-        node["shards_owned"].as_u64(),
-    ) {
-        (Some("cql"), Some(shards)) if shards > 0 => format!("{shards} shards to hand over"),
+/// Returns `None` if the node does not drain.
+fn progress(cluster: &ClusterReport) -> Option<String> {
+    let node = asked_node(cluster).filter(|node| node.state == NodeState::Draining)?;
+    let running = shown(&node.instances_running);
+    Some(match (&cluster.store, node.shards_owned) {
+        (StoreKind::Cql, shards @ 1..) => format!("{shards} shards to hand over"),
         _ => format!("finishing messages in flight, {running} instances running"),
-    }
+    })
 }
 
-/// Returns the entry of the node that was asked.
-fn asked_node(answer: &Value) -> &Value {
-    let nodes = answer["data"]["nodes"].as_array();
-    let mut nodes = nodes.into_iter().flatten();
-    nodes
-        .find(|node| node["here"] == true)
-        .unwrap_or(&Value::Null)
+fn asked_node(cluster: &ClusterReport) -> Option<&NodeReport> {
+    cluster.nodes.iter().find(|node| node.here)
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::command::sample;
 
     #[test]
     fn progress_describes_the_asked_node() {
         let of = |store: &str, shards: u64| {
-            let other = json!({ "node": 1, "here": false, "shards_owned": 900 });
+            let other = json!({ "node": 1, "here": false, "state": "live", "shards_owned": 900 });
             let asked = json!({
-                "node": 2, "here": true, "shards_owned": shards, "instances_running": 4,
+                "node": 2, "here": true, "state": "draining", "shards_owned": shards,
+                "instances_running": 4,
             });
-            progress(&json!({ "data": { "store": store, "nodes": [other, asked] } }))
+            let cluster = json!({ "store": store, "shards": 1_024, "nodes": [other, asked] });
+            progress(&sample(cluster)).unwrap()
         };
 
         assert_eq!(of("cql", 124), "124 shards to hand over");
         let last = "finishing messages in flight, 4 instances running";
-        assert_eq!(
-            (of("cql", 0).as_str(), of("embedded", 1_024).as_str()),
-            (last, last)
-        );
+        assert_eq!([of("cql", 0), of("embedded", 1_024)], [last, last]);
     }
 }

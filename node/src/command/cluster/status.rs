@@ -1,83 +1,75 @@
 //! `zajil cluster status`: shows the nodes as one of them sees them.
 
 use anyhow::Result;
-use serde_json::{Value, json};
+use zajil_contract::operations::{ClusterReport, GetClusterReport, NodeReport};
 
 use super::super::connect;
 use crate::cli::Settings;
-use crate::client::NodeOptions;
-use crate::output::{self, Column, format_value};
+use crate::client::{Client, NodeOptions};
+use crate::output::{self, Column, shown, shown_time};
 
-const LIST_COLUMNS: [Column; 6] = [
-    ("node", "/node"),
-    ("state", "/state"),
-    ("shards", "/shards_owned"),
-    ("lease age", "/lease"),
-    ("link", "/link"),
-    ("version", "/version"),
+const LIST_COLUMNS: &[Column<NodeReport>] = &[
+    ("node", |node| shown(&node.node)),
+    ("state", |node| shown(&node.state)),
+    ("shards", |node| shown(&node.shards_owned)),
+    ("lease age", |node| {
+        shown(&node.lease_age_ms.flatten().map(seconds))
+    }),
+    ("link", |node| shown(&node.link)),
+    ("version", |node| shown(&node.version)),
 ];
 
 pub(super) async fn run(settings: &Settings, target: NodeOptions) -> Result<()> {
     let client = connect(settings, &target)?;
-    let answer = client.get_operations("/cluster").await?;
-    let cluster = &answer["data"];
-    if target.json {
-        output::print_json(cluster)?;
-        return Ok(());
-    }
-    let nodes = cluster["nodes"].as_array().cloned().unwrap_or_default();
-    let rows: Vec<Value> = nodes.into_iter().map(row).collect();
-    output::print_table(&Value::Array(rows), &LIST_COLUMNS, false)?;
-    for note in notes(cluster) {
-        output::print(&format!("{note}\n"))?;
-    }
-    Ok(())
+    let cluster = client.call(GetClusterReport::call()).await?;
+    Ok(output::print_reply(&cluster, target.json, text)?)
 }
 
-/// Adds the age of the lease in seconds.
-fn row(mut node: Value) -> Value {
-    if let Some(age) = node["lease_age_ms"].as_u64() {
-        node["lease"] = json!(format!("{}.{} s", age / 1_000, age % 1_000 / 100));
-    }
-    node
+fn text(cluster: &ClusterReport) -> String {
+    let notes: String = notes(cluster).into_iter().map(|note| note + "\n").collect();
+    output::table(&cluster.nodes, LIST_COLUMNS) + &notes
+}
+
+fn seconds(milliseconds: u64) -> String {
+    format!("{}.{} s", milliseconds / 1_000, milliseconds % 1_000 / 100)
 }
 
 /// Returns a sentence for each problem, and for shards that are moving or have no owner.
-pub(in crate::command) fn notes(cluster: &Value) -> Vec<String> {
+pub(in crate::command) fn notes(cluster: &ClusterReport) -> Vec<String> {
+    let counts = [
+        (cluster.moving, "shards are moving"),
+        (cluster.nobody, "shards have no owner"),
+        (
+            cluster.held_back,
+            "nodes seem dead; waiting one more lease, because this node may itself be cut off",
+        ),
+    ];
     let mut notes = Vec::new();
-    let count = |name: &str| cluster[name].as_u64().unwrap_or(0);
-    if count("moving") > 0 {
-        notes.push(format!("{} shards are moving", count("moving")));
+    for (count, words) in counts {
+        if let Some(count @ 1..) = count {
+            notes.push(format!("{count} {words}"));
+        }
     }
-    if count("nobody") > 0 {
-        notes.push(format!("{} shards have no owner", count("nobody")));
+    for why in cluster.not_ready.iter().flatten() {
+        notes.push(format!("not ready: {}", shown(why)));
     }
-    if count("held_back") > 0 {
-        notes.push(format!(
-            "{} nodes seem dead; waiting one more lease, because this node may itself be cut off",
-            count("held_back")
-        ));
-    }
-    let each = |name: &str| cluster[name].as_array().cloned().unwrap_or_default();
-    for why in each("not_ready") {
-        notes.push(format!("not ready: {}", format_value(&why, "")));
-    }
-    for trouble in each("troubles") {
-        notes.push(format!(
-            "problem at {}: {}",
-            format_value(&trouble, "/at"),
-            format_value(&trouble, "/what")
-        ));
+    for trouble in cluster.troubles.iter().flatten() {
+        let (at, what) = (shown_time(trouble.at), shown(&trouble.what));
+        notes.push(format!("problem at {at}: {what}"));
     }
     notes
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
+    use crate::command::sample;
 
     #[test]
     fn notes_list_only_problems() {
+        let cluster = json!({ "store": "cql", "shards": 1_024, "nodes": [] });
         let well = json!({ "moving": 0, "nobody": 0, "not_ready": [], "troubles": [] });
         let ill = json!({
             "moving": 12,
@@ -86,6 +78,8 @@ mod tests {
             "not_ready": ["the clock is off"],
             "troubles": [{ "at": "2027-01-15T08:00:00.000000Z", "what": "a take failed" }],
         });
+
+        let [well, ill] = [well, ill].map(|more| sample(output::merged(cluster.clone(), more)));
 
         assert!(notes(&well).is_empty());
         let mut notes = notes(&ill);
@@ -105,7 +99,6 @@ mod tests {
 
     #[test]
     fn lease_age_is_shown_in_seconds() {
-        assert_eq!(row(json!({ "lease_age_ms": 1_260 }))["lease"], "1.2 s");
-        assert_eq!(row(json!({ "lease_age_ms": null })).get("lease"), None);
+        assert_eq!(seconds(1_260), "1.2 s");
     }
 }

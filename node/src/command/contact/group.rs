@@ -2,15 +2,18 @@
 
 use anyhow::{Context, Result};
 use clap::Subcommand;
-use http::Method;
-use serde_json::json;
+use zajil_contract::contacts::{
+    ContactGroup, ContactGroupName, CreateContactGroup, DeleteContactGroup, ListContactGroups,
+    NameContactGroup,
+};
 
-use crate::client::Client;
-use crate::output::{self, Column};
+use crate::client::{Client, NodeClient};
+use crate::output::{self, Column, shown};
 
-const GROUPS: &str = "/contact-groups";
-
-const COLUMNS: [Column; 2] = [("id", "/id"), ("name", "/name")];
+const COLUMNS: &[Column<ContactGroup>] = &[
+    ("id", |group| shown(&group.id)),
+    ("name", |group| shown(&group.name)),
+];
 
 /// Subcommands of `zajil contact group`.
 #[derive(Debug, Subcommand)]
@@ -38,57 +41,52 @@ pub enum GroupAction {
     },
 }
 
-pub(super) async fn run(client: &Client, action: GroupAction, json: bool) -> Result<()> {
-    let path_of =
-        async |group: &str| anyhow::Ok(format!("{GROUPS}/{}", id_of(client, group).await?));
-    let (method, path, name) = match action {
+pub(super) async fn run(client: &NodeClient, action: GroupAction, json: bool) -> Result<()> {
+    let group = match action {
         GroupAction::List => {
-            let answer = client.call_shared(Method::GET, GROUPS, None).await?;
-            return Ok(output::print_table(&answer["data"], &COLUMNS, json)?);
+            let groups = client.call(ListContactGroups::call()).await?;
+            return Ok(output::print_table(&groups, COLUMNS, json)?);
         }
         GroupAction::Delete { group } => {
-            client
-                .call_shared(Method::DELETE, &path_of(&group).await?, None)
-                .await?;
-            return Ok(output::print_done(
-                "the name of the group is deleted",
-                json,
-            )?);
+            let id = id_of(client, &group).await?;
+            client.call(DeleteContactGroup::call(id)).await?;
+            output::print_done("the name of the group is deleted", json)?;
+            return Ok(());
         }
-        GroupAction::Create { name } => (Method::POST, GROUPS.to_owned(), name),
-        GroupAction::Rename { group, name } => (Method::PUT, path_of(&group).await?, name),
+        GroupAction::Create { name } => {
+            let body = ContactGroupName::fields().name(name);
+            client.call(CreateContactGroup::call(body)).await?
+        }
+        GroupAction::Rename { group, name } => {
+            let id = id_of(client, &group).await?;
+            let body = ContactGroupName::fields().name(name);
+            client.call(NameContactGroup::call(id, body)).await?
+        }
     };
-    let answer = client
-        .call_shared(method, &path, Some(json!({ "name": name })))
-        .await?;
-    Ok(output::print_record(&answer["data"], &COLUMNS, json)?)
+    Ok(output::print_record(&group, COLUMNS, json)?)
 }
 
 /// Returns the id for the value of `--group`.
-pub(in crate::command) async fn find(client: &Client, named: Option<&str>) -> Result<Option<i64>> {
+pub(in crate::command) async fn find(
+    client: &NodeClient,
+    named: Option<&str>,
+) -> Result<Option<i64>> {
     match named {
         Some(named) => id_of(client, named).await.map(Some),
         None => Ok(None),
     }
 }
 
-async fn id_of(client: &Client, named: &str) -> Result<i64> {
+async fn id_of(client: &NodeClient, named: &str) -> Result<i64> {
     if let Ok(id) = named.parse() {
         return Ok(id);
     }
-    let answer = client.call_shared(Method::GET, GROUPS, None).await?;
-    let (mut groups, wanted) = (
-        answer["data"].as_array().into_iter().flatten(),
-        named.trim().to_lowercase(),
-    );
-    let group = groups.find(|it| {
-        it["name"]
-            .as_str()
-            .is_some_and(|name| name.to_lowercase() == wanted)
-    });
-    group
-        .and_then(|group| group["id"].as_i64())
-        .with_context(|| {
-            format!("there is no group {named}: see `zajil contact group list`, or create it")
-        })
+    let groups = client.call(ListContactGroups::call()).await?.data;
+    let wanted = named.trim().to_lowercase();
+    let group = groups
+        .iter()
+        .find(|group| group.name.to_lowercase() == wanted);
+    group.map(|group| group.id).with_context(|| {
+        format!("there is no group {named}: see `zajil contact group list`, or create it")
+    })
 }

@@ -1,42 +1,30 @@
 //! `zajil instance check`: reports what an instance lacks, with remedies.
 
 use anyhow::{Result, ensure};
-use http::Method;
-use serde_json::Value;
+use zajil_contract::instances::{CheckInstance, InstanceCheck};
 
-use crate::client::Client;
-use crate::output;
+use crate::client::{Client, NodeClient};
+use crate::output::{self, shown};
 
 /// Runs the checks of the channel and prints the results.
 ///
 /// # Errors
 /// A check failed, or the node is unreachable.
-pub(super) async fn run(client: &Client, path: &str, json: bool) -> Result<()> {
-    let path = format!("{path}/check");
-    let answer = client.call_dashboard(Method::POST, &path, None).await?;
-    let checks = answer["data"]["checks"].as_array();
-    let checks = checks.map(Vec::as_slice).unwrap_or_default();
-    if json {
-        output::print_json(&answer["data"])?;
-    } else {
-        output::print(&checks.iter().map(describe).collect::<String>())?;
-    }
-    let bad = checks.iter().filter(|check| !is_ok(check)).count();
+pub(super) async fn run(client: &NodeClient, instance: &str, json: bool) -> Result<()> {
+    let reply = client.call(CheckInstance::call(instance)).await?;
+    let checks = &reply.data.checks;
+    output::print_reply(&reply, json, |_| checks.iter().map(describe).collect())?;
+    let bad = checks.iter().filter(|check| !check.ok).count();
     ensure!(bad == 0, "{bad} of {} checks failed", checks.len());
     Ok(())
 }
 
-fn is_ok(check: &Value) -> bool {
-    check["ok"].as_bool().unwrap_or_default()
-}
-
 /// Formats a check, with its remedy on a line of its own.
-fn describe(check: &Value) -> String {
-    let state = if is_ok(check) { "ok     " } else { "MISSING" };
-    let [name, message, remedy] =
-        ["/name", "/message", "/remedy"].map(|at| output::format_value(check, at));
+fn describe(check: &InstanceCheck) -> String {
+    let state = if check.ok { "ok     " } else { "MISSING" };
+    let (name, message) = (shown(&check.name), shown(&check.message));
     let line = format!("{state}  {name}: {message}\n");
-    match remedy.as_str() {
+    match shown(&check.remedy).as_str() {
         "" => line,
         remedy => format!("{line}         {remedy}\n"),
     }
@@ -47,6 +35,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::command::sample;
 
     #[test]
     fn failed_check_is_shown_with_its_remedy() {
@@ -57,7 +46,7 @@ mod tests {
         ];
 
         assert_eq!(
-            checks.each_ref().map(describe).concat(),
+            checks.map(|check| describe(&sample(check))).concat(),
             "ok       access_token: It is valid.\n\
              MISSING  webhook: No app is subscribed.\n         Set the callback URL in the Meta app.\n"
         );

@@ -1,13 +1,15 @@
 //! `zajil instance create`: creates an instance.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Args;
-use serde_json::{Map, Value, json};
+use zajil_contract::instances::{NewInstance, PacingFields, Rate};
+use zajil_contract::route::Fields;
 
 use super::{fields, pair, secrets};
-use crate::command::rate::{self, Rate};
+use crate::command::rate;
 use crate::input;
 
 /// Options of `zajil instance create`.
@@ -40,27 +42,20 @@ pub struct CreateArgs {
 }
 
 /// Returns the body of the request that creates the instance.
-pub(super) fn request(create: CreateArgs) -> Result<Value> {
+pub(super) fn request(create: CreateArgs) -> Result<Fields<NewInstance<'static>>> {
     let script = create.script.as_deref().map(input::read_file);
-    let mut settings = json!({});
-    for (key, value) in create.options {
-        settings[key] = value.into();
-    }
+    let mut settings = BTreeMap::from_iter(create.options);
     for (key, value) in [("address", create.address), ("script", script.transpose()?)] {
-        if let Some(value) = value {
-            settings[key] = value.into();
-        }
+        settings.extend(value.map(|value| (key.to_owned(), value)));
     }
-    let options = settings.as_object().into_iter().flat_map(Map::keys);
-    fields::check(&create.transport, false, options)?;
+    fields::check(&create.transport, false, settings.keys())?;
     let secrets = create.secrets.iter().map(|(name, _)| name);
     fields::check(&create.transport, true, secrets)?;
-    Ok(json!({
-        "instance_name": create.name,
-        "transport": create.transport,
-        "transport_settings": settings,
-        "secrets": secrets::read("--secret", create.secrets)?,
-        "pacing": create.rate.map(|rate| json!({ "rate": rate.to_json() })),
-        "queue_while_disconnected": create.queue_while_disconnected,
-    }))
+    Ok(NewInstance::fields()
+        .instance_name(create.name)
+        .transport(create.transport)
+        .transport_settings(settings)
+        .secrets(secrets::read("--secret", create.secrets)?)
+        .pacing(create.rate.map(|rate| PacingFields::fields().rate(rate)))
+        .queue_while_disconnected(create.queue_while_disconnected))
 }

@@ -1,8 +1,10 @@
 //! Checks the names of options and secrets before an instance is created. The node ignores unknown
 //! options, so it would create an instance without the misspelt one.
 
+use std::collections::BTreeMap;
+
 use anyhow::Result;
-use serde_json::Value;
+use zajil_contract::instances::InstanceDetail;
 use zajil_model::instance::TransportKind;
 use zajil_transport::Field;
 
@@ -53,12 +55,15 @@ pub(super) fn check<'n>(
 }
 
 /// Returns the settings of an instance, with some of them replaced.
-pub(super) fn changed(instance: &Value, options: Vec<(String, String)>) -> Result<Value> {
-    let transport = instance["transport"].as_str().unwrap_or_default();
-    check(transport, false, options.iter().map(|(name, _)| name))?;
-    let mut settings = instance["transport_settings"].clone();
+pub(super) fn changed(
+    instance: InstanceDetail,
+    options: Vec<(String, String)>,
+) -> Result<BTreeMap<String, Option<String>>> {
+    let names = options.iter().map(|(name, _)| name);
+    check(&instance.transport, false, names)?;
+    let mut settings = instance.transport_settings;
     for (name, value) in options {
-        settings[name] = Some(value).filter(|value| !value.is_empty()).into();
+        settings.insert(name, Some(value).filter(|value| !value.is_empty()));
     }
     Ok(settings)
 }

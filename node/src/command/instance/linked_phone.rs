@@ -2,30 +2,32 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use http::Method;
-use serde_json::json;
+use zajil_contract::instances::LogoutInstance;
+use zajil_contract::linked_phones::{
+    CheckNumbers, CheckedNumber, GetGroup, Group, ListGroups, NumbersToCheck, Participant,
+};
 
-use super::{pair, path_of, run_action};
-use crate::client::{Client, encoded};
-use crate::output::{self, Column};
+use super::{pair, show};
+use crate::client::{Client, NodeClient};
+use crate::output::{self, Column, shown};
 
-const GROUPS: [Column; 4] = [
-    ("id", "/id"),
-    ("name", "/name"),
-    ("members", "/size"),
-    ("can send", "/can_send"),
+const GROUPS: &[Column<Group>] = &[
+    ("id", |group| shown(&group.id)),
+    ("name", |group| shown(&group.name)),
+    ("members", |group| shown(&group.size)),
+    ("can send", |group| shown(&group.can_send)),
 ];
 
-const MEMBERS: [Column; 3] = [
-    ("number", "/phone_number"),
-    ("hidden id", "/user_id"),
-    ("admin", "/admin"),
+const MEMBERS: &[Column<Participant>] = &[
+    ("number", |member| shown(&member.phone_number)),
+    ("hidden id", |member| shown(&member.user_id)),
+    ("admin", |member| shown(&member.admin)),
 ];
 
-const NUMBERS: [Column; 3] = [
-    ("number", "/phone_number"),
-    ("on WhatsApp", "/exists"),
-    ("hidden id", "/user_id"),
+const NUMBERS: &[Column<CheckedNumber>] = &[
+    ("number", |number| shown(&number.phone_number)),
+    ("on WhatsApp", |number| shown(&number.exists)),
+    ("hidden id", |number| shown(&number.user_id)),
 ];
 
 /// Subcommands for linked phones.
@@ -62,45 +64,30 @@ pub enum PhoneAction {
     },
 }
 
-pub(super) async fn run(client: &Client, action: PhoneAction, json: bool) -> Result<()> {
-    let (path, body, rows, columns) = match action {
-        PhoneAction::Pair { instance, number } => {
-            return pair::run(client, &instance, number, json).await;
-        }
+pub(super) async fn run(client: &NodeClient, action: PhoneAction, json: bool) -> Result<()> {
+    match action {
+        PhoneAction::Pair { instance, number } => pair::run(client, &instance, number, json).await,
         PhoneAction::Logout { instance } => {
-            return run_action(client, &instance, "logout", json).await;
+            show(client, LogoutInstance::call(instance), json).await
         }
-        PhoneAction::Groups {
-            instance,
-            group: None,
-        } => (
-            format!("{}/groups", path_of(&instance)),
-            None,
-            "/data",
-            &GROUPS[..],
-        ),
-        PhoneAction::Groups {
-            instance,
-            group: Some(id),
-        } => {
-            let path = format!("{}/groups/{}", path_of(&instance), encoded(&id));
-            (path, None, "/data/participants", &MEMBERS[..])
-        }
+        PhoneAction::Groups { instance, group } => match group {
+            Some(id) => members(client, &instance, &id, json).await,
+            None => {
+                let groups = client.call(ListGroups::call(instance)).await?;
+                Ok(output::print_table(&groups, GROUPS, json)?)
+            }
+        },
         PhoneAction::CheckNumbers { instance, numbers } => {
-            let path = format!("{}/check-numbers", path_of(&instance));
-            (
-                path,
-                Some(json!({ "phone_numbers": numbers })),
-                "/data",
-                &NUMBERS[..],
-            )
+            let body = NumbersToCheck::fields().phone_numbers(numbers);
+            let numbers = client.call(CheckNumbers::call(instance, body)).await?;
+            Ok(output::print_table(&numbers, NUMBERS, json)?)
         }
-    };
-    let method = body.as_ref().map_or(Method::GET, |_| Method::POST);
-    let answer = client.call_shared(method, &path, body).await?;
-    Ok(output::print_table(
-        answer.pointer(rows).unwrap_or(&json!([])),
-        columns,
-        json,
-    )?)
+    }
+}
+
+async fn members(client: &NodeClient, instance: &str, id: &str, json: bool) -> Result<()> {
+    let group = client.call(GetGroup::call(instance, id)).await?;
+    let text = output::table(&group.data.participants, MEMBERS);
+    let members = output::items(&group, "participants");
+    Ok(output::print_either(&members.into(), &text, json)?)
 }

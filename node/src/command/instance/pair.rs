@@ -5,13 +5,16 @@ use std::time::Duration;
 
 use anyhow::{Result, bail};
 use console::{Style, Term};
-use http::Method;
 use qrcode::render::unicode::Dense1x2;
 use qrcode::{EcLevel, QrCode};
-use serde_json::{Value, json};
+use zajil_client::Reply;
+use zajil_contract::linked_phones::{
+    CancelPairing, GetPairing, NewPairing, PairingShown, StartPairing,
+};
+use zajil_contract::words::{ErrorCode, PairingStatus};
 
-use crate::client::Client;
-use crate::output;
+use crate::client::{Client, NodeClient};
+use crate::output::{self, shown};
 use crate::signals::Signals;
 
 /// A code lasts at least 20 seconds, and the result of a scan should appear at once.
@@ -25,53 +28,46 @@ const PAPER: Style = Style::new().color256(16).on_color256(231);
 
 /// Succeeds only if a phone is linked. A signal cancels the pairing.
 pub(super) async fn run(
-    client: &Client,
+    client: &NodeClient,
     instance: &str,
     number: Option<String>,
     json: bool,
 ) -> Result<()> {
-    let (path, mut signals) = (
-        format!("{}/pairing", super::path_of(instance)),
-        Signals::take()?,
-    );
-    let body = Some(json!({ "phone_number": number }));
-    let mut answer = client.call_dashboard(Method::POST, &path, body).await?;
-    output::warnings(&answer);
+    let mut signals = Signals::take()?;
+    let body = NewPairing::fields().phone_number(number);
+    let mut reply = client.call(StartPairing::call(instance, body)).await?;
+    output::warnings(&reply);
     let mut screen = Screen::default();
-    while matches!(
-        answer["data"]["status"].as_str(),
-        Some("starting" | "waiting")
-    ) {
-        screen.show(&answer["data"], json)?;
-        let method = tokio::select! {
-            () = tokio::time::sleep(POLL_INTERVAL) => Method::GET,
-            () = signals.next() => Method::DELETE,
+    while let PairingStatus::Starting | PairingStatus::Waiting = reply.data.status {
+        screen.show(&reply, json)?;
+        let next = tokio::select! {
+            () = tokio::time::sleep(POLL_INTERVAL) => client.call(GetPairing::call(instance)).await,
+            () = signals.next() => client.call(CancelPairing::call(instance)).await,
         };
-        answer = match client.call_dashboard(method, &path, None).await {
-            Err(error) if error.code() == "not_found" => {
+        reply = match next {
+            Err(error) if error.code() == ErrorCode::NotFound => {
                 bail!(
                     "the pairing was interrupted by a restart or a move of the instance: pair again"
                 )
             }
-            answer => answer?,
+            next => next?,
         };
     }
     screen.clear()?;
-    let field = |at| output::format_value(&answer["data"], at);
-    if field("/status") != "paired" {
-        let reason = Some(field("/reason")).filter(|reason| !reason.is_empty());
-        bail!(
-            "no phone is linked ({}). {}",
-            reason.unwrap_or(field("/status")),
-            field("/remedy")
-        );
+    let pairing = &reply.data;
+    if pairing.status != PairingStatus::Paired {
+        let reason = pairing
+            .reason
+            .as_ref()
+            .map_or(shown(&pairing.status), shown);
+        bail!("no phone is linked ({reason}). {}", shown(&pairing.remedy));
     }
     if json {
-        return Ok(print_json_line(&answer["data"])?);
+        return Ok(print_json_line(&reply)?);
     }
+    let number = shown(&pairing.phone_number);
     Ok(output::print(&format!(
-        "{instance} is linked to {}\n",
-        field("/phone_number")
+        "{instance} is linked to {number}\n"
     ))?)
 }
 
@@ -82,8 +78,8 @@ struct Screen {
 }
 
 impl Screen {
-    fn show(&mut self, pairing: &Value, json: bool) -> Result<()> {
-        let Some(code) = pairing["qr"].as_str() else {
+    fn show(&mut self, pairing: &Reply<PairingShown>, json: bool) -> Result<()> {
+        let Some(code) = pairing.data.qr.as_deref() else {
             return Ok(());
         };
         let drawn = if json {
@@ -116,8 +112,8 @@ impl Screen {
     }
 }
 
-fn print_json_line(pairing: &Value) -> io::Result<()> {
-    output::print(&output::safe_json(&format!("{pairing}\n")))
+fn print_json_line(pairing: &Reply<PairingShown>) -> io::Result<()> {
+    output::print(&output::safe_json(&format!("{}\n", pairing.json())))
 }
 
 /// `window` has the rows and columns of the terminal. No phone reads a code that is cut or wrapped.
@@ -127,7 +123,7 @@ fn draw(code: &str, window: Option<(u16, u16)>) -> Result<String> {
         .build();
     let (rows, columns) = (
         drawn.lines().count() + 1,
-        drawn.chars().take_while(|it| *it != '\n').count(),
+        drawn.chars().take_while(|cell| *cell != '\n').count(),
     );
     if window.is_some_and(|(high, wide)| usize::from(high) < rows || usize::from(wide) < columns) {
         return Ok(format!(

@@ -1,97 +1,138 @@
 //! An instance for people: sentences instead of the structures of the API.
 
-use std::io;
+use zajil_contract::instances::{HoldShown, InstanceDetail, Pacing, WarningShown};
 
-use serde_json::{Value, json};
+use crate::command::rate;
+use crate::output::{self, Column, shown, shown_time};
 
-use crate::output::{self, Column, format_value};
-
-const COLUMNS: [Column; 33] = [
-    ("id", "/id"),
-    ("name", "/instance_name"),
-    ("session", "/connection_status"),
-    ("reason", "/reason"),
-    ("detail", "/session_detail"),
-    ("ban", "/ban/cause"),
-    ("ban ends", "/ban/until"),
-    ("ban page", "/ban/url"),
-    ("ban notice", "/ban/notice"),
-    ("number", "/phone_number"),
-    ("transport", "/transport"),
-    ("pacing", "/pacing"),
-    ("waiting", "/depth"),
-    ("in flight", "/in_flight"),
-    ("rate now", "/rate_now"),
-    ("paused", "/paused"),
-    ("account", "/held"),
-    ("restrictions", "/holds"),
-    ("cannot send", "/waiting/message"),
-    ("to do", "/waiting/remedy"),
-    ("last warning", "/channel_warnings/0/message"),
-    ("warned", "/channel_warnings/0/at"),
-    ("advice", "/channel_warnings/0/remedy"),
-    ("warning before", "/channel_warnings/1/message"),
-    ("quality", "/quality"),
-    ("messaging limit", "/messaging_limit"),
-    ("first contacts", "/first_contacts/used"),
-    ("allowed a day", "/first_contacts/limit"),
-    ("WhatsApp quota", "/first_contacts/quota"),
-    ("new chats wait", "/first_contacts/remedy"),
-    ("webhook", "/webhook_url"),
-    ("created", "/created_at"),
-    ("not confirmed", "/missing"),
+const COLUMNS: &[Column<InstanceDetail>] = &[
+    ("id", |instance| shown(&instance.id)),
+    ("name", |instance| shown(&instance.instance_name)),
+    ("session", |instance| shown(&instance.connection_status)),
+    ("reason", |instance| shown(&instance.reason)),
+    ("detail", |instance| shown(&instance.session_detail)),
+    ("ban", |instance| {
+        shown(&instance.ban.as_ref().map(|ban| &ban.cause))
+    }),
+    ("ban ends", |instance| {
+        shown_time(instance.ban.as_ref().and_then(|ban| ban.until))
+    }),
+    ("ban page", |instance| {
+        shown(&instance.ban.as_ref().map(|ban| &ban.url))
+    }),
+    ("ban notice", |instance| {
+        shown(&instance.ban.as_ref().map(|ban| &ban.notice))
+    }),
+    ("number", |instance| shown(&instance.phone_number)),
+    ("transport", |instance| shown(&instance.transport)),
+    ("pacing", |instance| pacing(&instance.pacing)),
+    ("waiting", |instance| shown(&instance.depth)),
+    ("in flight", |instance| shown(&instance.in_flight)),
+    ("rate now", |instance| output::pace(instance.rate_now)),
+    ("paused", |instance| shown(&instance.paused)),
+    ("account", |instance| {
+        shown(&instance.held.then_some("suspended"))
+    }),
+    ("restrictions", |instance| {
+        shown(&Vec::from_iter(instance.holds.iter().map(hold)))
+    }),
+    ("cannot send", |instance| {
+        shown(&instance.waiting.as_ref().map(|wait| &wait.message))
+    }),
+    ("to do", |instance| {
+        shown(&instance.waiting.as_ref().map(|wait| &wait.remedy))
+    }),
+    ("last warning", |instance| {
+        shown(&warning(instance, 0).map(|warning| &warning.message))
+    }),
+    ("warned", |instance| {
+        shown_time(warning(instance, 0).map(|warning| warning.at))
+    }),
+    ("advice", |instance| {
+        shown(&warning(instance, 0).map(|warning| &warning.remedy))
+    }),
+    ("warning before", |instance| {
+        shown(&warning(instance, 1).map(|warning| &warning.message))
+    }),
+    ("quality", |instance| shown(&instance.quality)),
+    ("messaging limit", |instance| {
+        shown(&instance.messaging_limit.as_deref().map(messaging_limit))
+    }),
+    ("first contacts", |instance| {
+        shown(
+            &instance
+                .first_contacts
+                .as_ref()
+                .map(|contacts| &contacts.used),
+        )
+    }),
+    ("allowed a day", |instance| {
+        shown(
+            &instance
+                .first_contacts
+                .as_ref()
+                .map(|contacts| &contacts.limit),
+        )
+    }),
+    ("WhatsApp quota", |instance| {
+        shown(
+            &instance
+                .first_contacts
+                .as_ref()
+                .map(|contacts| &contacts.quota),
+        )
+    }),
+    ("new chats wait", |instance| {
+        shown(
+            &instance
+                .first_contacts
+                .as_ref()
+                .map(|contacts| &contacts.remedy),
+        )
+    }),
+    ("webhook", |instance| shown(&instance.webhook_url)),
+    ("created", |instance| shown_time(instance.created_at)),
+    ("not confirmed", |instance| shown(&instance.missing)),
 ];
 
-pub(super) fn print(instance: &Value, json: bool) -> io::Result<()> {
-    if json {
-        return output::print_json(instance);
-    }
-    let mut shown = instance.clone();
-    shown["pacing"] = json!(pacing(&instance["pacing"]));
-    shown["rate_now"] = json!(instance["rate_now"].as_f64().map(output::pace));
-    shown["held"] = json!((instance["held"] == true).then_some("suspended"));
-    shown["holds"] = instance["holds"]
-        .as_array()
-        .into_iter()
-        .flatten()
-        .map(hold)
-        .collect();
-    shown["messaging_limit"] = match instance["messaging_limit"]
-        .as_str()
-        .map(|it| it.trim_start_matches("TIER_"))
-    {
-        Some("UNLIMITED") => json!("none"),
-        Some(people) => json!(format!("{} new people a day", people.replace('K', ",000"))),
-        None => Value::Null,
-    };
-    output::print_record(&shown, &COLUMNS, false)
+pub(super) fn text(instance: &InstanceDetail) -> String {
+    output::record(instance, COLUMNS)
 }
 
-fn pacing(pacing: &Value) -> String {
-    let part = |name: &str, usual: f64, words: &str| {
-        (pacing[name].as_f64() > Some(usual))
-            .then(|| words.replace('N', &format_value(&pacing[name], "")))
-    };
+/// The newest warning has the index 0.
+fn warning(instance: &InstanceDetail, index: usize) -> Option<&WarningShown> {
+    instance.channel_warnings.as_ref()?.get(index)
+}
+
+fn messaging_limit(tier: &str) -> String {
+    match tier.trim_start_matches("TIER_") {
+        "UNLIMITED" => "none".to_owned(),
+        people => format!("{} new people a day", people.replace('K', ",000")),
+    }
+}
+
+fn pacing(pacing: &Pacing) -> String {
+    let (burst, jitter, singles) = (pacing.burst, pacing.jitter, pacing.singles_percent);
     let parts = [
-        Some(format_value(pacing, "/rate")),
-        (pacing["follows_channel"] == true).then(|| "follows WhatsApp's limit".to_owned()),
-        part("burst", 1.0, "bursts of N"),
-        part("jitter", 0.0, "jitter N"),
-        part("daily_cap", 0.0, "at most N a day"),
-        part("singles_percent", 0.0, "N % kept for single messages"),
+        Some(rate::describe(Some(&pacing.rate))),
+        pacing
+            .follows_channel
+            .then(|| "follows WhatsApp's limit".to_owned()),
+        (burst > 1).then(|| format!("bursts of {burst}")),
+        (jitter > 0.0).then(|| format!("jitter {}", shown(&jitter))),
+        pacing.daily_cap.map(|cap| format!("at most {cap} a day")),
+        (singles > 0).then(|| format!("{singles} % kept for single messages")),
     ];
     Vec::from_iter(parts.into_iter().flatten()).join(", ")
 }
 
-fn hold(hold: &Value) -> String {
-    let [scope, template, reason, code, until] =
-        ["/scope", "/template", "/reason", "/channel_code", "/until"]
-            .map(|at| format_value(hold, at));
-    let (what, reason) = (format!("{scope} {template}"), reason.replace('_', " "));
-    let code = if hold["channel_code"].as_u64() > Some(0) {
-        format!(" (code {code})")
-    } else {
-        String::new()
+fn hold(hold: &HoldShown) -> String {
+    let what = format!("{} {}", hold.scope, shown(&hold.template));
+    let reason = hold.reason.as_str().replace('_', " ");
+    let code = match hold.channel_code {
+        0 => String::new(),
+        code => format!(" (code {code})"),
     };
+    let until = shown_time(hold.until);
     format!("{}: {reason}{code} until {until}", what.trim_end())
 }

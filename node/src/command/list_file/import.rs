@@ -4,27 +4,30 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use serde_json::{Value, json};
+use serde_json::json;
+use zajil_contract::lists::{Imported, RefusedRowBody};
+use zajil_contract::route::{Call, JsonRoute};
 use zajil_lists::ListOptions;
 
 use super::upload::upload_block;
 use super::{HiddenRows, RecipientFile};
-use crate::client::{Client, encoded};
-use crate::output::{self, Column};
+use crate::client::NodeClient;
+use crate::output::{self, Column, shown};
 use crate::progress::Progress;
 
-const COUNTS: [&str; 4] = ["rows", "added", "existing", "refused"];
-
-const COLUMNS: [Column; 6] = [
-    ("rows", "/rows"),
-    ("added", "/added"),
-    ("existed already", "/existing"),
-    ("refused", "/refused"),
-    ("hidden", "/hidden"),
-    ("not confirmed", "/missing"),
+const COLUMNS: &[Column<Imported>] = &[
+    ("rows", |total| shown(&total.rows)),
+    ("added", |total| shown(&total.added)),
+    ("existed already", |total| shown(&total.existing)),
+    ("refused", |total| shown(&total.refused)),
+    ("hidden", |total| shown(&total.hidden)),
+    ("not confirmed", |total| shown(&total.missing)),
 ];
 
-const REFUSAL_COLUMNS: [Column; 2] = [("line", "/line"), ("error", "/errors")];
+const REFUSAL_COLUMNS: &[Column<RefusedRowBody>] = &[
+    ("line", |row| shown(&row.line)),
+    ("error", |row| shown(&row.errors)),
+];
 
 /// Number of refused rows that are shown.
 const SHOWN_REFUSALS: usize = 100;
@@ -46,43 +49,37 @@ pub struct ImportFile {
 }
 
 impl ImportFile {
-    /// Uploads the file to `route`, and prints the result. Fails if rows were refused; the others
+    /// Uploads the file with `call`, and prints the result. Fails if rows were refused; the others
     /// are imported all the same.
-    pub async fn import(
+    pub async fn import<R: JsonRoute<Data = Imported>>(
         self,
-        client: &Client,
-        (route, query): (&str, &[(&str, Option<&str>)]),
+        client: &NodeClient,
+        call: Call<R>,
         json: bool,
     ) -> Result<()> {
-        let pair =
-            |(name, value): &(&str, Option<&str>)| Some(format!("{name}={}", encoded((*value)?)));
-        let query: Vec<_> = query.iter().filter_map(pair).collect();
-        let path = format!("{route}?{}", query.join("&"));
         let options = ListOptions {
             recipient_column: self.recipient_column,
             worksheet: self.worksheet,
             includes_hidden_rows: self.hidden_rows == Some(HiddenRows::Include),
         };
         let mut rows = RecipientFile::open(&self.file, options, 0).await?;
-        let (mut total, mut progress) = (json!({}), Progress::new(None, "rows read"));
+        let (mut total, mut progress) = (Imported::default(), Progress::new(None, "rows read"));
         while let Some(block) = rows.block().await? {
-            let answer = upload_block(client, &path, &block).await;
+            let reply = upload_block(client, &call, &block).await;
             let stopped = || format!("stopped after {} rows: run the command again", block.first);
-            add(
-                &mut total,
-                &answer.with_context(stopped)?["data"],
-                block.first,
-            );
+            add(&mut total, reply.with_context(stopped)?.data, block.first);
             progress.set(block.first + block.rows, "");
         }
         progress.finish();
         rows.print_warnings();
-        total["hidden"] = rows.hidden.into();
-        output::print_record(&total, &COLUMNS, json)?;
-        let refused = total["refused"].as_u64().unwrap_or(0);
-        if refused > 0 && !json {
-            output::print_table(&total["first_refusals"], &REFUSAL_COLUMNS, json)?;
+        total.hidden = rows.hidden;
+        let (mut text, refused) = (output::record(&total, COLUMNS), total.refused);
+        if refused > 0 {
+            text += &output::table(&total.first_refusals, REFUSAL_COLUMNS);
         }
+        // Unlike a response, the result has `missing` even if it is empty.
+        let result = output::merged(json!({ "missing": [] }), json!(total));
+        output::print_either(&result, &text, json)?;
         ensure!(
             refused == 0,
             "rows that were not imported: {refused}. Correct them, and import the file again"
@@ -92,20 +89,19 @@ impl ImportFile {
 }
 
 /// Adds the result of the block that begins with the row `first`.
-fn add(total: &mut Value, block: &Value, first: u64) {
-    let number = |value: &Value| value.as_u64().unwrap_or(0);
-    let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    for name in COUNTS {
-        total[name] = (number(&total[name]) + number(&block[name])).into();
+fn add(total: &mut Imported, block: Imported, first: u64) {
+    total.rows += block.rows;
+    total.added += block.added;
+    total.existing += block.existing;
+    total.refused += block.refused;
+    for mut refusal in block.first_refusals {
+        refusal.row += first;
+        total.first_refusals.push(refusal);
     }
-    let mut refusals = list(&total["first_refusals"]);
-    for mut refusal in list(&block["first_refusals"]) {
-        refusal["row"] = (first + number(&refusal["row"])).into();
-        refusals.push(refusal);
+    total.first_refusals.truncate(SHOWN_REFUSALS);
+    for name in block.missing {
+        if !total.missing.contains(&name) {
+            total.missing.push(name);
+        }
     }
-    refusals.truncate(SHOWN_REFUSALS);
-    total["first_refusals"] = refusals.into();
-    let mut missing = list(&block["missing"]);
-    missing.retain(|name| !list(&total["missing"]).contains(name));
-    total["missing"] = [list(&total["missing"]), missing].concat().into();
 }

@@ -3,10 +3,12 @@
 use std::time::Duration;
 
 use http::StatusCode;
-use serde_json::Value;
+use zajil_client::Reply;
+use zajil_contract::route::{Call, JsonRoute};
+use zajil_contract::words::ErrorCode;
 
 use super::RowBlock;
-use crate::client::{Client, RequestError};
+use crate::client::{Client, NodeClient, RequestError};
 
 /// Maximum number of attempts to upload a block of rows. With the delays between them, a node has
 /// more than 100 seconds to restart or to recover from overload.
@@ -20,49 +22,42 @@ const MAX_BACKOFF: Duration = Duration::from_secs(10);
 
 /// Uploads a block of rows, with retries. The node skips rows that it already has, so a retry
 /// duplicates none. Returns the response.
-pub(in crate::command) async fn upload_block(
-    client: &Client,
-    path: &str,
+pub(in crate::command) async fn upload_block<R: JsonRoute>(
+    client: &NodeClient,
+    call: &Call<R>,
     block: &RowBlock,
-) -> Result<Value, RequestError> {
+) -> Result<Reply<R::Data>, RequestError> {
     let kind = "application/x-ndjson";
+    let upload = || client.upload(call.clone(), kind, block.body.clone().into());
     let mut wait = INITIAL_BACKOFF;
     for _ in 1..MAX_ATTEMPTS {
-        match client.upload(path, kind, block.body.clone()).await {
-            Ok(answer) => return Ok(answer),
+        match upload().await {
+            Ok(reply) => return Ok(reply),
             Err(error) => tokio::time::sleep(retry_delay(error, wait)?).await,
         }
         wait = (wait * 2).min(MAX_BACKOFF);
     }
-    client.upload(path, kind, block.body.clone()).await
+    upload().await
 }
 
 /// Returns the delay before the next attempt, or the error if a retry cannot help.
 fn retry_delay(error: RequestError, wait: Duration) -> Result<Duration, RequestError> {
     match error {
         RequestError::Unreachable { .. } | RequestError::ResponseLost { .. } => Ok(wait),
-        RequestError::Refused {
-            status,
-            ref code,
-            retry_after,
-            ..
-        } => {
+        RequestError::Refused { ref refusal, .. } => {
             let later = [
                 StatusCode::SERVICE_UNAVAILABLE,
                 StatusCode::TOO_MANY_REQUESTS,
             ];
             // The node may still be reading the previous upload, whose connection broke.
-            let still_reading = code == "row_gap";
-            if later.contains(&status) || still_reading {
-                Ok(retry_after.unwrap_or(wait))
+            let still_reading = refusal.failure.error_code == ErrorCode::RowGap;
+            if later.contains(&refusal.status) || still_reading {
+                Ok(refusal.retry_after.unwrap_or(wait))
             } else {
                 Err(error)
             }
         }
-        RequestError::NotZajil { .. }
-        | RequestError::Tls { .. }
-        | RequestError::TooLargeForProxy { .. }
-        | RequestError::File(_) => Err(error),
+        _ => Err(error),
     }
 }
 
@@ -70,29 +65,19 @@ fn retry_delay(error: RequestError, wait: Duration) -> Result<Duration, RequestE
 mod tests {
     use super::*;
 
-    fn refused(status: u16, code: &str, retry_after: Option<Duration>) -> RequestError {
-        RequestError::Refused {
-            status: StatusCode::from_u16(status).unwrap(),
-            code: code.to_owned(),
-            message: String::new(),
-            text: String::new(),
-            errors: None,
-            retry_after,
-        }
-    }
-
     #[test]
     fn upload_waits_as_long_as_the_node_asks() {
         let retry_after = Some(Duration::from_secs(3));
 
-        let wait = retry_delay(refused(503, "unavailable", retry_after), INITIAL_BACKOFF).unwrap();
+        let error = RequestError::sample(503, ErrorCode::Unavailable, retry_after);
+        let wait = retry_delay(error, INITIAL_BACKOFF).unwrap();
 
         assert_eq!(wait, Duration::from_secs(3));
     }
 
     #[test]
     fn permanent_refusal_is_not_retried() {
-        let error = refused(422, "validation", None);
+        let error = RequestError::sample(422, ErrorCode::Validation, None);
 
         assert!(retry_delay(error, INITIAL_BACKOFF).is_err());
     }

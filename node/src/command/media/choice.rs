@@ -3,11 +3,13 @@
 use std::path::Path;
 
 use anyhow::{Result, ensure};
-use http::Method;
-use serde_json::{Value, json};
+use axum::body::Body;
 use zajil_actors::media::MAX_FILE_BYTES;
+use zajil_client::Reply;
+use zajil_contract::media::{DeleteMedia, Media, MediaChoice, UploadMedia};
+use zajil_contract::route::Fields;
 
-use crate::client::{Client, FileBody, RequestError, encoded};
+use crate::client::{Client, FileBody, NodeClient, RequestError};
 use crate::input;
 
 /// How WhatsApp can show a file.
@@ -16,44 +18,57 @@ pub(in crate::command) const KINDS: [&str; 5] = ["image", "video", "audio", "doc
 /// The file of a message or batch.
 #[derive(Debug)]
 pub(in crate::command) struct Choice {
-    /// Fields that name the file in a request.
-    pub(in crate::command) fields: Value,
-    /// Id of the file, if the command uploaded it.
-    uploaded: Option<u64>,
+    pub(in crate::command) kind: Option<String>,
+    /// `None` for a link.
+    pub(in crate::command) id: Option<u64>,
+    pub(in crate::command) link: Option<String>,
+    /// Whether the command has uploaded the file.
+    is_uploaded: bool,
 }
 
 impl Choice {
     /// `media` is a path, `-`, the id of a stored file, or a link. Uploads the file if necessary.
     pub(in crate::command) async fn new(
-        client: &Client,
+        client: &NodeClient,
         media: &str,
         kind: Option<&str>,
     ) -> Result<Self> {
-        let (mut fields, mut uploaded) = (json!({ "type": kind }), None);
-        if media.starts_with("https://") || media.starts_with("http://") {
-            fields["link"] = json!(media);
-        } else if let Ok(id) = media.parse::<u64>() {
-            fields["media_id"] = json!(id);
-        } else {
-            let stored = upload(client, Path::new(media), None).await?;
-            uploaded = stored["id"].as_u64();
-            fields["media_id"] = json!(uploaded);
+        let is_link = media.starts_with("https://") || media.starts_with("http://");
+        let mut id = media.parse().ok();
+        let is_uploaded = !is_link && id.is_none();
+        if is_uploaded {
+            id = Some(upload(client, Path::new(media), None).await?.data.id);
         }
-        Ok(Self { fields, uploaded })
+        Ok(Self {
+            kind: kind.map(str::to_owned),
+            id,
+            link: is_link.then(|| media.to_owned()),
+            is_uploaded,
+        })
+    }
+
+    pub(in crate::command) fn fields(&self) -> Fields<MediaChoice> {
+        MediaChoice::fields()
+            .r#type(&self.kind)
+            .media_id(self.id)
+            .link(&self.link)
     }
 
     /// Deletes the file from the node if this command uploaded it.
-    pub(in crate::command) async fn discard(self, client: &Client) -> Result<(), RequestError> {
-        if let Some(id) = self.uploaded {
-            let path = format!("/media/{id}");
-            client.call_shared(Method::DELETE, &path, None).await?;
+    pub(in crate::command) async fn discard(self, client: &NodeClient) -> Result<(), RequestError> {
+        if let Some(id) = self.id.filter(|_| self.is_uploaded) {
+            client.call(DeleteMedia::call(id)).await?;
         }
         Ok(())
     }
 }
 
 /// Uploads a file, or standard input for `-`. Returns the description of the stored file.
-pub(super) async fn upload(client: &Client, file: &Path, name: Option<&str>) -> Result<Value> {
+pub(super) async fn upload(
+    client: &NodeClient,
+    file: &Path,
+    name: Option<&str>,
+) -> Result<Reply<Media>> {
     let input = input::open(file)?;
     // A file that is too large is refused before any of it is uploaded. Pipes have no size.
     let size = match std::fs::metadata(file) {
@@ -66,11 +81,7 @@ pub(super) async fn upload(client: &Client, file: &Path, name: Option<&str>) -> 
     let content = FileBody::read(input, source, limit).await?;
     let own_name = file.file_name().filter(|name| *name != "-");
     let own_name = own_name.map(|name| name.to_string_lossy().into_owned());
-    let path = match name.or(own_name.as_deref()) {
-        Some(name) => format!("/media?filename={}", encoded(name)),
-        None => "/media".to_owned(),
-    };
-    let bytes = if size == 0 { limit } else { size };
-    let mut answer = client.upload_file(&path, content, bytes).await?;
-    Ok(answer["data"].take())
+    let call = UploadMedia::call().filename(name.or(own_name.as_deref()));
+    let stored = client.upload(call, "application/octet-stream", Body::new(content));
+    Ok(stored.await?)
 }

@@ -4,22 +4,24 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
-use serde_json::Value;
+use zajil_contract::messages::{ListMessages, MessageSummary};
 use zajil_model::time::{Clock, Timestamp};
 
-use crate::client::Client;
+use crate::client::{Client, NodeClient, entries};
 use crate::clock::SystemClock;
 use crate::command::{duration, explain_instances, id, utc_day};
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown, shown_time};
 
-const COLUMNS: [Column; 7] = [
-    ("id", "/id"),
-    ("recipient", "/recipient_number"),
-    ("type", "/message_type"),
-    ("status", "/status"),
-    ("instance", "/instance/name"),
-    ("created", "/created_at"),
-    ("reason", "/error/message"),
+const COLUMNS: &[Column<MessageSummary>] = &[
+    ("id", |message| shown(&message.id)),
+    ("recipient", |message| shown(&message.recipient_number)),
+    ("type", |message| shown(&message.message_type)),
+    ("status", |message| shown(&message.status)),
+    ("instance", |message| shown(&message.instance.name)),
+    ("created", |message| shown_time(message.created_at)),
+    ("reason", |message| {
+        shown(&message.error.as_ref().map(|error| &error.message))
+    }),
 ];
 
 /// Options of `zajil message list`.
@@ -59,37 +61,34 @@ pub struct ListArgs {
     pub limit: u32,
 }
 
-pub(super) async fn run(client: &Client, args: ListArgs, json: bool) -> Result<()> {
+pub(super) async fn run(client: &NodeClient, args: ListArgs, json: bool) -> Result<()> {
     let begin = args.since.map(|time| SystemClock::new().now() - time);
     let from = match begin {
         Some(begin) => Some(utc_day(begin)?),
         None => args.from,
     };
-    let filters = [
-        ("instance", args.instance),
-        ("status", args.status),
-        ("batch_id", args.batch.map(|id| id.to_string())),
-        ("recipient", args.recipient),
-        ("country", args.country),
-        ("client_ref", args.client_ref),
-        ("from", from),
-        ("to", args.to),
-    ];
-    let messages = client.list("/messages", &filters, args.limit).await;
-    let mut messages =
-        messages.map_err(|error| explain_instances(error, "instance", "--instance"))?;
-    // The API filters by whole days, so remove the older messages of the first day.
-    if let (Some(begin), Value::Array(messages)) = (begin, &mut messages) {
-        messages.retain(|message| is_after(begin, message));
-    }
-    output::print_table(&messages, &COLUMNS, json)?;
-    Ok(())
+    let call = ListMessages::call()
+        .instance(args.instance)
+        .status(args.status)
+        .batch_id(args.batch)
+        .recipient(args.recipient)
+        .country(args.country)
+        .client_ref(args.client_ref)
+        .from(from)
+        .to(args.to);
+    let messages = client.list(call, args.limit as usize).await;
+    let messages = messages.map_err(|error| explain_instances(error, "instance", "--instance"))?;
+    let (rows, values): (Vec<_>, Vec<_>) = entries(messages)
+        .filter(|message| is_since(begin, &message.data))
+        .map(|message| (message.data, message.json))
+        .unzip();
+    let text = output::table(&rows, COLUMNS);
+    Ok(output::print_either(&values.into(), &text, json)?)
 }
 
-fn is_after(begin: Timestamp, message: &Value) -> bool {
-    let created = message["created_at"].as_str();
-    let created = created.and_then(|text| text.parse::<jiff::Timestamp>().ok());
-    created.is_none_or(|created| created.as_microsecond() >= begin.as_micros())
+/// The API filters by whole days, so it also returns the older messages of the first day.
+fn is_since(begin: Option<Timestamp>, message: &MessageSummary) -> bool {
+    begin.is_none_or(|begin| message.created_at.0 >= begin)
 }
 
 #[cfg(test)]
@@ -97,13 +96,19 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::command::sample;
 
     #[test]
     fn older_messages_of_the_day_are_left_out() {
-        let begin = Timestamp::from_seconds(1_800_000_000);
-        let created = |time: &str| json!({ "created_at": time });
+        let begin = Some(Timestamp::from_seconds(1_800_000_000));
+        let created = |time: &str| -> MessageSummary {
+            sample(json!({
+                "id": 1, "recipient_number": "+1", "content": "Hi", "message_type": "text",
+                "status": "sent", "instance": { "id": 1, "name": "shop" }, "created_at": time,
+            }))
+        };
 
-        assert!(is_after(begin, &created("2027-01-15T08:00:00.000000Z")));
-        assert!(!is_after(begin, &created("2027-01-15T07:59:59.999999Z")));
+        assert!(is_since(begin, &created("2027-01-15T08:00:00.000000Z")));
+        assert!(!is_since(begin, &created("2027-01-15T07:59:59.999999Z")));
     }
 }

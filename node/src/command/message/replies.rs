@@ -2,20 +2,28 @@
 
 use anyhow::Result;
 use clap::Args;
-use serde_json::json;
+use zajil_contract::inbound::{Inbound, ListInbound};
 
-use crate::client::Client;
+use crate::client::{Client, NodeClient};
 use crate::command::explain_instances;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown, shown_time};
 
-const COLUMNS: [Column; 7] = [
-    ("id", "/id"),
-    ("written", "/written_at"),
-    ("from", "/from"),
-    ("name", "/sender/name"),
-    ("instance", "/instance/name"),
-    ("type", "/message_type"),
-    ("content", "/content"),
+const COLUMNS: &[Column<Inbound>] = &[
+    ("id", |reply| shown(&reply.id)),
+    ("written", |reply| shown_time(reply.written_at)),
+    ("from", |reply| {
+        shown(
+            &reply
+                .sender
+                .phone_number
+                .as_ref()
+                .or(reply.sender.user_id.as_ref()),
+        )
+    }),
+    ("name", |reply| shown(&reply.sender.name)),
+    ("instance", |reply| shown(&reply.instance.name)),
+    ("type", |reply| shown(&reply.message_type)),
+    ("content", |reply| shown(&reply.content)),
 ];
 
 /// Options of `zajil message replies`. `zajil person show` has those of one person.
@@ -35,28 +43,12 @@ pub struct RepliesArgs {
     limit: u32,
 }
 
-pub(super) async fn run(client: &Client, args: RepliesArgs, json: bool) -> Result<()> {
-    let filters = [
-        ("instance", args.instance),
-        ("from", args.from),
-        ("to", args.to),
-    ];
-    let mut replies = client
-        .list("/messages/inbound", &filters, args.limit)
-        .await
-        .map_err(|error| explain_instances(error, "instance", "--instance"))?;
-    for reply in replies
-        .as_array_mut()
-        .filter(|_| !json)
-        .into_iter()
-        .flatten()
-    {
-        let sender = &reply["sender"];
-        reply["from"] = json!(
-            sender["phone_number"]
-                .as_str()
-                .or(sender["user_id"].as_str())
-        );
-    }
-    Ok(output::print_table(&replies, &COLUMNS, json)?)
+pub(super) async fn run(client: &NodeClient, args: RepliesArgs, json: bool) -> Result<()> {
+    let call = ListInbound::call()
+        .instance(args.instance)
+        .from(args.from)
+        .to(args.to);
+    let replies = client.list(call, args.limit as usize).await;
+    let replies = replies.map_err(|error| explain_instances(error, "instance", "--instance"))?;
+    Ok(output::print_table(&replies, COLUMNS, json)?)
 }

@@ -5,33 +5,37 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use http::Method;
 use parking_lot::Mutex;
-use serde_json::{Value, json};
+use serde::Deserialize;
+use serde_json::json;
 use zajil_actors::directory::{Account, stored_accounts};
 use zajil_actors::opt_outs::OptOutList;
+use zajil_contract::operations::{
+    CarriedOver, CarryOver, CarryOverRequests, ListAccounts, NoteSource, Source,
+};
+use zajil_contract::opt_outs::ImportSuppressions;
+use zajil_contract::people::ErasePerson;
 use zajil_lists::ListOptions;
 use zajil_storage::RowStore;
 
 use crate::cli::Settings;
-use crate::client::{Client, NodeOptions};
+use crate::client::{Client, NodeClient, NodeOptions};
 use crate::clock::SystemClock;
 use crate::command::connect;
 use crate::command::export::open_folder;
 use crate::command::list_file::import::ImportFile;
 use crate::command::list_file::{HiddenRows, RecipientFile};
-use crate::command::person::Person;
 use crate::config::Config;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown};
 use crate::progress::Progress;
 
 /// Requests in one call. With the longest reasons, they stay below the limit of 1 MiB for a body.
 const AT_ONCE: usize = 500;
 
-const COLUMNS: [Column; 3] = [
-    ("opt-outs", "/opt_outs"),
-    ("opt-ins", "/opt_ins"),
-    ("erasures", "/erasures"),
+const COLUMNS: &[Column<CarriedOver>] = &[
+    ("opt-outs", |total| shown(&total.opt_outs)),
+    ("opt-ins", |total| shown(&total.opt_ins)),
+    ("erasures", |total| shown(&total.erasures)),
 ];
 
 #[derive(Args, Debug)]
@@ -53,15 +57,17 @@ pub struct CarryOverArgs {
     target: NodeOptions,
 }
 
+/// A row of a list, as [`RecipientFile`] writes it. One that cannot be read has no recipient.
+#[derive(Deserialize)]
+struct Row {
+    recipient: Option<String>,
+}
+
 pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> {
     let (client, json) = (connect(settings, &args.target)?, args.target.json);
     let note = async |name: &str, complete: bool| {
-        client
-            .operations(
-                "/restore/source",
-                json!({ "name": name, "complete": complete }),
-            )
-            .await
+        let source = Source::fields().name(name).complete(complete);
+        client.call(NoteSource::call(source)).await
     };
     // Both count as begun, because a fault in the first list keeps the second from being read.
     for (name, file) in [("opt-outs", &args.opt_outs), ("erasures", &args.erasures)] {
@@ -78,7 +84,8 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
             Arc::new(SystemClock::new()),
         )?;
         note("folder", false).await?;
-        output::print_record(&from_store(&client, Arc::new(old)).await?, &COLUMNS, json)?;
+        let total = from_store(&client, Arc::new(old)).await?;
+        output::print_either(&json!(total), &output::record(&total, COLUMNS), json)?;
         note("folder", true).await?;
     }
     if let Some(file) = args.opt_outs {
@@ -88,36 +95,31 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
             worksheet: None,
             hidden_rows: Some(HiddenRows::Include),
         };
-        let query = [
-            ("reason", Some("carried over after a restore")),
-            ("country", args.country.as_deref()),
-        ];
-        list.import(&client, ("/suppressions/import", &query), json)
-            .await?;
+        let call = ImportSuppressions::call()
+            .reason("carried over after a restore")
+            .country(&args.country);
+        list.import(&client, call, json).await?;
         note("opt-outs", true).await?;
     }
     if let Some(file) = args.erasures {
         let erasures = erase_all(&client, &file, args.country).await?;
-        output::print_record(&json!({ "erasures": erasures }), &COLUMNS, json)?;
+        let text = format!("erasures  {erasures}\n");
+        output::print_either(&json!({ "erasures": erasures }), &text, json)?;
         note("erasures", true).await?;
     }
     Ok(())
 }
 
 /// Sends all requests, because a late callback can make one look older than the backup.
-async fn from_store(client: &Client, old: Arc<dyn RowStore>) -> Result<Value> {
-    let (mut total, mut progress) = (
-        json!({ "opt_outs": 0, "opt_ins": 0, "erasures": 0 }),
-        Progress::new(None, "requests compared"),
-    );
-    let restored = client.get_operations("/accounts").await?;
-    let is_restored = |account: &Account| {
-        restored["data"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .any(|it| it["id"] == account.id.get())
+async fn from_store(client: &NodeClient, old: Arc<dyn RowStore>) -> Result<CarriedOver> {
+    let mut total = CarriedOver {
+        opt_outs: 0,
+        opt_ins: 0,
+        erasures: 0,
     };
+    let mut progress = Progress::new(None, "requests compared");
+    let restored = client.call(ListAccounts::call()).await?.data;
+    let is_restored = |account: &Account| restored.iter().any(|kept| kept.id == account.id.get());
     let (accounts, lost): (Vec<_>, Vec<_>) = stored_accounts(&*old)
         .await?
         .into_iter()
@@ -138,17 +140,15 @@ async fn from_store(client: &Client, old: Arc<dyn RowStore>) -> Result<Value> {
         list.visit_stored(account.id, &|request| requests.lock().push(request))
             .await?;
         for some in requests.into_inner().chunks(AT_ONCE) {
-            let answer = client
-                .operations(
-                    "/restore/carry-over",
-                    json!({ "account_id": account.id, "requests": some }),
-                )
-                .await
-                .context("interrupted: run the command again")?;
-            for (name, count) in total.as_object_mut().into_iter().flatten() {
-                *count = (count.as_u64().unwrap_or(0) + answer["data"][name].as_u64().unwrap_or(0))
-                    .into();
-            }
+            let body = CarryOverRequests {
+                account_id: account.id,
+                requests: some.to_vec(),
+            };
+            let reply = client.call(CarryOver::call((&body).into())).await;
+            let counts = reply.context("interrupted: run the command again")?.data;
+            total.opt_outs += counts.opt_outs;
+            total.opt_ins += counts.opt_ins;
+            total.erasures += counts.erasures;
             done += some.len() as u64;
             progress.set(done, "");
         }
@@ -157,7 +157,7 @@ async fn from_store(client: &Client, old: Arc<dyn RowStore>) -> Result<Value> {
     Ok(total)
 }
 
-async fn erase_all(client: &Client, file: &Path, country: Option<String>) -> Result<u64> {
+async fn erase_all(client: &NodeClient, file: &Path, country: Option<String>) -> Result<u64> {
     let options = ListOptions {
         includes_hidden_rows: true,
         ..ListOptions::default()
@@ -165,27 +165,21 @@ async fn erase_all(client: &Client, file: &Path, country: Option<String>) -> Res
     let mut rows = RecipientFile::open(file, options, 0).await?;
     let (mut done, mut progress) = (0, Progress::new(None, "people erased"));
     while let Some(block) = rows.block().await? {
-        for row in serde_json::Deserializer::from_slice(&block.body).into_iter::<Value>() {
-            let person = Person {
-                address: row?["recipient"].as_str().unwrap_or_default().to_owned(),
-                country: country.clone(),
-            };
-            let answer = client
-                .call_shared(Method::DELETE, &person.path(""), None)
-                .await;
-            let answer = answer.with_context(|| {
-                format!(
-                    "stopped at \"{}\", after {done} people; the command can be repeated",
-                    person.address
-                )
-            })?;
-            if ["outbound", "inbound", "contacts"]
-                .iter()
-                .all(|it| answer["data"][it] == 0)
-            {
+        for row in serde_json::Deserializer::from_slice(&block.body).into_iter::<Row>() {
+            let address = row?.recipient.unwrap_or_default();
+            let call = ErasePerson::call(&address).country(&country);
+            let erasure = client
+                .call(call)
+                .await
+                .with_context(|| {
+                    format!(
+                        "stopped at \"{address}\", after {done} people; the command can be repeated"
+                    )
+                })?
+                .data;
+            if erasure.outbound + erasure.inbound + erasure.contacts == 0 {
                 output::warning(&format!(
-                    "nothing was found for {}: list the other addresses of this person, too",
-                    person.address
+                    "nothing was found for {address}: list the other addresses of this person, too"
                 ));
             }
             done += 1;

@@ -1,56 +1,49 @@
 //! Formats the output of `zajil status`.
 
-use serde_json::{Value, json};
+use super::{InstanceLine, Overview, WebhookLine};
+use crate::command::webhook::screen::{last_failure, undelivered};
+use crate::output::{self, Column, pace, shown, shown_time};
 
-use super::{InstanceLine, Overview};
-use crate::command::webhook;
-use crate::output::{self, Column, pace};
-
-const SUMMARY: [Column; 5] = [
-    ("ready", "/ready"),
-    ("nodes", "/nodes"),
-    ("instances", "/sessions"),
-    ("waiting", "/waiting"),
-    ("today", "/today"),
+const SUMMARY: &[Column<Overview>] = &[
+    ("ready", |overview| {
+        shown(if overview.ready { "yes" } else { "no" })
+    }),
+    ("nodes", |overview| shown(&overview.nodes)),
+    ("instances", |overview| shown(&overview.sessions)),
+    ("waiting", |overview| shown(&overview.waiting)),
+    ("today", |overview| shown(&overview.today)),
 ];
 
-const INSTANCES: [Column; 6] = [
-    ("instance", "/name"),
-    ("session", "/session"),
-    ("waiting", "/waiting"),
-    ("in flight", "/in_flight"),
-    ("pace", "/pace"),
-    ("problems", "/problems"),
+const INSTANCES: &[Column<InstanceLine>] = &[
+    ("instance", |line| shown(&line.name)),
+    ("session", |line| shown(&line.session)),
+    ("waiting", |line| shown(&line.waiting)),
+    ("in flight", |line| shown(&line.in_flight)),
+    ("pace", |line| shown(&line.rate_now.map(pace))),
+    ("problems", |line| shown(&line.problems)),
 ];
 
-const WEBHOOKS: [Column; 6] = [
-    ("webhook", "/id"),
-    ("URL", "/url"),
-    ("undelivered", "/undelivered"),
-    ("failing since", "/failing_since"),
-    ("last failure", "/last_failure"),
-    ("next attempt", "/next_attempt_at"),
+const WEBHOOKS: &[Column<WebhookLine>] = &[
+    ("webhook", |line| shown(&line.webhook.id)),
+    ("URL", |line| shown(&line.webhook.url)),
+    ("undelivered", |line| undelivered(&line.webhook)),
+    ("failing since", |line| {
+        shown_time(line.webhook.failing_since)
+    }),
+    ("last failure", |line| last_failure(&line.webhook)),
+    ("next attempt", |line| {
+        shown_time(line.webhook.next_attempt_at)
+    }),
 ];
 
-pub(super) fn text(overview: &Overview) -> serde_json::Result<String> {
-    let mut summary = serde_json::to_value(overview)?;
-    summary["ready"] = json!(if overview.ready { "yes" } else { "no" });
-    let mut text = output::record(&summary, &SUMMARY);
-    let lines = &overview.instances;
-    if !lines.is_empty() {
-        let rows = lines.iter().map(row).collect::<Result<Vec<_>, _>>()?;
-        text.push('\n');
-        text.push_str(&table(&rows, &INSTANCES));
-    }
+pub(super) fn text(overview: &Overview) -> String {
+    let mut text = output::record(overview, SUMMARY);
+    text += &table(&overview.instances, INSTANCES, |line| line.account.clone());
     if overview.others > 0 {
         let others = overview.others;
         text.push_str(&format!("and {others} more: zajil instance list\n"));
     }
-    if !overview.webhooks.is_empty() {
-        let rows: Vec<Value> = overview.webhooks.iter().map(webhook::screen::row).collect();
-        text.push('\n');
-        text.push_str(&table(&rows, &WEBHOOKS));
-    }
+    text += &table(&overview.webhooks, WEBHOOKS, |line| line.account.clone());
     if overview.other_webhooks > 0 {
         let others = overview.other_webhooks;
         text.push_str(&format!("and {others} more: zajil webhook list\n"));
@@ -59,63 +52,70 @@ pub(super) fn text(overview: &Overview) -> serde_json::Result<String> {
         let problems = overview.problems.join("\n  ");
         text.push_str(&format!("\nProblems:\n  {problems}\n"));
     }
-    Ok(text)
+    text
 }
 
-/// Formats rows as a table. Adds a column for the account if the rows belong to several accounts.
-fn table(rows: &[Value], columns: &[Column]) -> String {
+/// Formats rows as a paragraph. Adds a column for the account if the rows belong to several accounts.
+fn table<T>(rows: &[T], columns: &[Column<T>], account: fn(&T) -> String) -> String {
+    let Some(first) = rows.first() else {
+        return String::new();
+    };
     let mut columns = columns.to_vec();
-    if rows.iter().any(|row| row["account"] != rows[0]["account"]) {
-        columns.insert(1, ("account", "/account"));
+    if rows.iter().any(|row| account(row) != account(first)) {
+        columns.insert(1, ("account", account));
     }
-    output::table(rows, &columns)
-}
-
-fn row(line: &InstanceLine) -> serde_json::Result<Value> {
-    let mut row = serde_json::to_value(line)?;
-    row["pace"] = json!(line.rate_now.map(pace));
-    Ok(row)
+    format!("\n{}", output::table(rows, &columns))
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::{Value, json};
+    use zajil_contract::words::ConnectionStatus;
+
     use super::*;
+    use crate::command::webhook::screen::tests::webhook;
 
     #[test]
     fn screen_shows_counts_instances_webhooks_and_problems() {
-        let busy = InstanceLine {
+        let closed = || InstanceLine {
+            account_id: 1,
             account: "shop".to_owned(),
+            id: 1,
+            name: "support".to_owned(),
+            session: ConnectionStatus::Close,
+            waiting: 0,
+            in_flight: None,
+            rate_now: None,
+            problems: vec!["logged out".to_owned()],
+        };
+        let busy = InstanceLine {
             name: "sales".to_owned(),
-            session: "open".to_owned(),
+            session: ConnectionStatus::Open,
             waiting: 120,
             in_flight: Some(4),
             rate_now: Some(0.2),
-            ..InstanceLine::default()
+            problems: Vec::new(),
+            ..closed()
         };
-        let closed = InstanceLine {
-            account: "shop".to_owned(),
-            name: "support".to_owned(),
-            session: "close".to_owned(),
-            problems: vec!["logged out".to_owned()],
-            ..InstanceLine::default()
-        };
+        let failure = json!({
+            "at": "2027-01-15T08:00:00Z", "accepted": false, "status": 500, "duration_ms": 1,
+        });
+        let webhook = webhook(json!({
+            "undelivered": 1_000, "undelivered_capped": true, "last_failure": failure,
+        }));
         let overview = Overview {
             ready: true,
             nodes: [("live".to_owned(), 1)].into(),
             sessions: [("close".to_owned(), 1), ("open".to_owned(), 6)].into(),
             waiting: 120,
             today: [("failed".to_owned(), 0), ("sent".to_owned(), 30)].into(),
-            instances: vec![busy, closed],
+            instances: vec![busy, closed()],
             others: 5,
-            webhooks: vec![json!({
-                "id": 7,
-                "url": "https://example.com/hook",
-                "undelivered": 1_000,
-                "undelivered_capped": true,
-                "failing_since": "08:00",
-                "last_failure": { "status": 500 },
-                "next_attempt_at": "08:05",
-            })],
+            webhooks: vec![WebhookLine {
+                account: "shop".to_owned(),
+                webhook,
+                json: Value::Null,
+            }],
             other_webhooks: 1,
             problems: vec!["12 shards are moving".to_owned()],
         };
@@ -133,13 +133,13 @@ support   close    0                           logged out
 and 5 more: zajil instance list
 
 webhook  URL                       undelivered  failing since  last failure  next attempt
-7        https://example.com/hook  1000+        08:00          500           08:05
+7        https://example.com/hook  1000+                       500
 and 1 more: zajil webhook list
 
 Problems:
   12 shards are moving
 ";
-        assert_eq!(text(&overview).unwrap(), expected);
+        assert_eq!(text(&overview), expected);
     }
 
     #[test]

@@ -2,13 +2,12 @@
 
 use std::cmp::Reverse;
 
-use http::Method;
-use serde_json::Value;
+use zajil_contract::webhooks::ShownEndpoint;
+use zajil_contract::words::DisabledReason;
 
-use super::Overview;
-use super::collect::array;
-use crate::client::{Client, RequestError};
-use crate::exit::Failure;
+use super::{Overview, WebhookLine};
+use crate::client::{NodeClient, RequestError, entries};
+use crate::command::webhook;
 
 /// Maximum number of webhooks to show: as many as fit on a screen with the instances.
 const SHOWN: usize = 5;
@@ -21,26 +20,23 @@ impl Overview {
     /// Adds the webhooks of an account that do not accept their events.
     pub(super) async fn add_webhooks(
         &mut self,
-        client: &Client,
+        client: &NodeClient,
         account: &str,
     ) -> Result<(), RequestError> {
-        let answer = match client.call_dashboard(Method::GET, "/webhooks", None).await {
-            // A node of version 0.1 does not support webhooks.
-            Err(error) if error.failure() == Failure::NotFound => return Ok(()),
-            answer => answer?,
-        };
-        let webhooks = array(&answer["data"]["data"]).iter();
-        for webhook in webhooks.filter(|webhook| needs_attention(webhook)) {
-            let mut webhook = webhook.clone();
-            webhook["account"] = account.into();
-            self.webhooks.push(webhook);
+        let webhooks = entries(webhook::all(client).await?);
+        for webhook in webhooks.filter(|webhook| needs_attention(&webhook.data)) {
+            self.webhooks.push(WebhookLine {
+                account: account.to_owned(),
+                webhook: webhook.data,
+                json: webhook.json,
+            });
         }
         Ok(())
     }
 
     /// Keeps the webhooks with the largest backlogs.
     pub(super) fn limit_webhooks(&mut self) {
-        let backlog = |webhook: &Value| Reverse(webhook["undelivered"].as_u64());
+        let backlog = |line: &WebhookLine| Reverse(line.webhook.undelivered);
         self.webhooks.sort_by_key(backlog);
         self.other_webhooks = self.webhooks.len().saturating_sub(SHOWN);
         self.webhooks.truncate(SHOWN);
@@ -48,17 +44,11 @@ impl Overview {
 }
 
 /// Whether a webhook fails, has refused some events, is too slow, or was disabled by Zajil.
-fn needs_attention(webhook: &Value) -> bool {
-    // A node of version 0.2 does not say how far a webhook is behind.
-    let is_slow = match webhook["behind_seconds"].as_u64() {
-        Some(seconds) => seconds >= SLOW_SECONDS,
-        None => webhook["undelivered_capped"] == true,
-    };
-    match webhook["disabled_reason"].as_str() {
-        Some(reason) => reason != "requested",
-        None => {
-            webhook["failing_since"].is_string() || is_slow || webhook["waiting"].as_u64() > Some(0)
-        }
+fn needs_attention(webhook: &ShownEndpoint) -> bool {
+    let is_slow = webhook.behind_seconds >= SLOW_SECONDS;
+    match &webhook.disabled_reason {
+        Some(reason) => *reason != DisabledReason::Requested,
+        None => webhook.failing_since.is_some() || is_slow || webhook.waiting > 0,
     }
 }
 
@@ -71,10 +61,9 @@ mod tests {
     #[test]
     fn webhook_that_somebody_disabled_needs_no_attention() {
         let since = "2027-01-15T08:00:00.000000Z";
-        for (webhook, expected) in [
+        for (fields, expected) in [
             (json!({ "failing_since": null }), false),
             (json!({ "failing_since": since }), true),
-            (json!({ "undelivered_capped": true }), true),
             (json!({ "behind_seconds": 30 }), true),
             (json!({ "waiting": 0 }), false),
             (json!({ "waiting": 2_500 }), true),
@@ -88,7 +77,8 @@ mod tests {
                 false,
             ),
         ] {
-            assert_eq!(needs_attention(&webhook), expected, "{webhook}");
+            let webhook = webhook::screen::tests::webhook(fields.clone());
+            assert_eq!(needs_attention(&webhook), expected, "{fields}");
         }
     }
 }

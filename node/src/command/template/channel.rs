@@ -2,24 +2,29 @@
 
 use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
-use http::Method;
-use serde_json::{Value, json};
-use zajil_model::channel_template::TemplateCategory;
+use zajil_client::Reply;
+use zajil_contract::channel_templates::{
+    ChannelTemplateEdit, CreateChannelTemplate, DeleteChannelTemplate, EditChannelTemplate,
+    ListChannelTemplates, ListedChannelTemplate, NamedChannelTemplate, NewChannelTemplate,
+    SyncChannelTemplates, SyncTemplates, UnpauseChannelTemplate,
+};
+use zajil_contract::route::{Call, Fields, JsonRoute};
+use zajil_contract::words::TemplateCategory;
 
 use super::content::ContentArgs;
-use crate::client::{Client, encoded};
+use crate::client::{Client, NodeClient, entries};
 use crate::command::explain_instances;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown};
 
-const LIST_COLUMNS: [Column; 8] = [
-    ("name", "/name"),
-    ("language", "/language"),
-    ("category", "/category"),
-    ("status", "/status"),
-    ("parameters", "/parameters"),
-    ("instance", "/instance/name"),
-    ("quality", "/quality"),
-    ("rejected for", "/rejection_reason"),
+const LIST_COLUMNS: &[Column<ListedChannelTemplate>] = &[
+    ("name", |template| shown(&template.name)),
+    ("language", |template| shown(&template.language)),
+    ("category", |template| shown(&template.category)),
+    ("status", |template| shown(&template.status)),
+    ("parameters", |template| shown(&template.parameters)),
+    ("instance", |template| shown(&template.instance.name)),
+    ("quality", |template| shown(&template.quality)),
+    ("rejected for", |template| shown(&template.rejection_reason)),
 ];
 
 #[derive(Args, Debug)]
@@ -66,67 +71,81 @@ struct Draft {
     #[command(flatten)]
     named: Named,
     /// What the template is for. It decides the price.
-    #[arg(long, value_parser = TemplateCategory::ALL.map(TemplateCategory::label))]
+    #[arg(long, value_parser = TemplateCategory::WORDS.to_vec())]
     category: Option<String>,
     #[command(flatten)]
     content: ContentArgs,
 }
 
-pub(super) async fn run(client: &Client, args: ChannelArgs, json: bool) -> Result<()> {
-    let (path, body) = match args.action {
+/// Returns the fields of a request for a [`Draft`]. A new template and an edit have the same.
+macro_rules! drafted {
+    ($request:ident, $draft:ident, $client:ident) => {
+        $request::fields()
+            .instance($draft.named.instance)
+            .name($draft.named.name)
+            .language($draft.named.language)
+            .category($draft.category)
+            .examples($draft.content.examples())
+            .components($draft.content.components($client).await?)
+    };
+}
+
+pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> Result<()> {
+    let template = match args.action {
         None => return list(client, args.instance.as_deref(), args.sync, json).await,
         Some(ChannelAction::Show(named)) => return show(client, &named, json).await,
-        Some(ChannelAction::Create(draft)) => ("", draft.body(client).await?),
-        Some(ChannelAction::Edit(draft)) => ("/edit", draft.body(client).await?),
-        Some(ChannelAction::Unpause(named)) => ("/unpause", named.body()),
+        Some(ChannelAction::Create(draft)) => {
+            let body = drafted!(NewChannelTemplate, draft, client);
+            post(client, CreateChannelTemplate::call(body)).await?
+        }
+        Some(ChannelAction::Edit(draft)) => {
+            let body = drafted!(ChannelTemplateEdit, draft, client);
+            post(client, EditChannelTemplate::call(body)).await?
+        }
+        Some(ChannelAction::Unpause(named)) => {
+            post(client, UnpauseChannelTemplate::call(named.body())).await?
+        }
         Some(ChannelAction::Delete(named)) => {
-            post(client, "/delete", named.body()).await?;
-            return Ok(output::print_done(
-                &format!("deleted {}", named.name),
-                json,
-            )?);
+            post(client, DeleteChannelTemplate::call(named.body())).await?;
+            output::print_done(&format!("deleted {}", named.name), json)?;
+            return Ok(());
         }
     };
-    print(post(client, path, body).await?, json)
+    Ok(output::print_reply(&template, json, text)?)
 }
 
 impl Named {
-    fn body(&self) -> Value {
-        json!({ "instance": self.instance, "name": self.name, "language": self.language })
+    fn body(&self) -> Fields<NamedChannelTemplate> {
+        NamedChannelTemplate::fields()
+            .instance(&self.instance)
+            .name(&self.name)
+            .language(&self.language)
     }
 }
 
-impl Draft {
-    async fn body(self, client: &Client) -> Result<Value> {
-        let mut body = self.named.body();
-        body["category"] = json!(self.category);
-        body["examples"] = self.content.examples();
-        body["components"] = self.content.components(client).await?;
-        Ok(body)
-    }
-}
-
-async fn list(client: &Client, instance: Option<&str>, sync: bool, json: bool) -> Result<()> {
+async fn list(client: &NodeClient, instance: Option<&str>, sync: bool, json: bool) -> Result<()> {
     let templates = if sync {
-        post(client, "/sync", json!({ "instance": instance })).await?
+        let body = SyncTemplates::fields().instance(instance);
+        post(client, SyncChannelTemplates::call(body)).await?
     } else {
-        let path = format!(
-            "/channel-templates?instance={}",
-            encoded(instance.unwrap_or_default())
-        );
-        client.call_shared(Method::GET, &path, None).await?["data"].take()
+        client
+            .call(ListChannelTemplates::call().instance(instance))
+            .await?
     };
-    if !sync && !json && templates[0].is_null() {
+    if !sync && !json && templates.data.is_empty() {
         eprintln!("To read them from WhatsApp: zajil template channel --instance NAME --sync");
     }
-    Ok(output::print_table(&templates, &LIST_COLUMNS, json)?)
+    Ok(output::print_table(&templates, LIST_COLUMNS, json)?)
 }
 
-async fn show(client: &Client, named: &Named, json: bool) -> Result<()> {
+async fn show(client: &NodeClient, named: &Named, json: bool) -> Result<()> {
     let (name, language) = (&named.name, named.language.as_deref());
-    let all = post(client, "/sync", json!({ "instance": named.instance })).await?;
-    let mut found: Vec<Value> = serde_json::from_value(all)?;
-    found.retain(|it| it["name"] == *name && language.is_none_or(|code| it["language"] == code));
+    let is_meant = |template: &ListedChannelTemplate| {
+        *template.name == **name && language.is_none_or(|code| *template.language == *code)
+    };
+    let body = SyncTemplates::fields().instance(&named.instance);
+    let all = post(client, SyncChannelTemplates::call(body)).await?;
+    let found = Vec::from_iter(entries(all).filter(|template| is_meant(&template.data)));
     ensure!(
         !found.is_empty(),
         "there is no such template: `zajil template channel` lists them"
@@ -135,26 +154,25 @@ async fn show(client: &Client, named: &Named, json: bool) -> Result<()> {
         found.len() == 1,
         "{name} has several languages: choose one with --language"
     );
-    print(found.remove(0), json)
+    let template = &found[0];
+    Ok(output::print_either(
+        &template.json,
+        &text(&template.data),
+        json,
+    )?)
 }
 
-async fn post(client: &Client, path: &str, body: Value) -> Result<Value> {
-    let path = format!("/channel-templates{path}");
-    let answer = client.call_shared(Method::POST, &path, Some(body)).await;
-    let mut answer = answer.map_err(|error| explain_instances(error, "instance", "--instance"))?;
-    Ok(answer["data"].take())
+async fn post<R: JsonRoute>(client: &NodeClient, call: Call<R>) -> Result<Reply<R::Data>> {
+    let reply = client.call(call).await;
+    reply.map_err(|error| explain_instances(error, "instance", "--instance"))
 }
 
-fn print(mut template: Value, json: bool) -> Result<()> {
-    if !json {
-        let parts = template["components"].as_array().into_iter().flatten();
-        let texts: Vec<&str> = parts.filter_map(|part| part["text"].as_str()).collect();
-        template["text"] = texts.join(" | ").into();
-    }
-    let columns = [
-        &LIST_COLUMNS[..],
-        &[("text", "/text"), ("to do", "/remedy")],
-    ]
-    .concat();
-    Ok(output::print_record(&template, &columns, json)?)
+fn text(template: &ListedChannelTemplate) -> String {
+    // The components are in Meta's format.
+    let parts = template.components.as_array().into_iter().flatten();
+    let texts: Vec<&str> = parts.filter_map(|part| part["text"].as_str()).collect();
+    let mut fields = output::fields(template, LIST_COLUMNS);
+    fields.push(("text", shown(&texts.join(" | "))));
+    fields.push(("to do", shown(&template.remedy)));
+    output::aligned(&fields)
 }

@@ -4,11 +4,11 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use http::Method;
 use serde_json::{Value, json};
+use zajil_contract::media::GetMedia;
 use zajil_model::message::{MediaKind, link};
 
-use crate::client::Client;
+use crate::client::{Client, NodeClient};
 use crate::command::instance::pair;
 use crate::command::media::choice::Choice;
 use crate::input;
@@ -44,7 +44,7 @@ impl ContentArgs {
     }
 
     /// Uploads the file of the header if necessary.
-    pub(super) async fn components(self, client: &Client) -> Result<Value> {
+    pub(super) async fn components(self, client: &NodeClient) -> Result<Value> {
         if let Some(file) = &self.components {
             return input::json_file(file);
         }
@@ -56,7 +56,7 @@ impl ContentArgs {
                 .map(|text| json!({ "type": "HEADER", "format": "TEXT", "text": text })),
         };
         let body = self.body.map(input::text).transpose()?;
-        let buttons: Vec<Value> = self.buttons.iter().map(|it| button(it)).collect();
+        let buttons: Vec<Value> = self.buttons.iter().map(|option| button(option)).collect();
         let parts = [
             header,
             body.map(|text| json!({ "type": "BODY", "text": text })),
@@ -68,15 +68,13 @@ impl ContentArgs {
     }
 }
 
-async fn file_header(client: &Client, media: &str) -> Result<Value> {
-    let id = Choice::new(client, media, None).await?.fields["media_id"].as_u64();
+async fn file_header(client: &NodeClient, media: &str) -> Result<Value> {
+    let id = Choice::new(client, media, None).await?.id;
     let id = id.context("--media takes no URL here: download the file first")?;
-    let stored = client
-        .call_shared(Method::GET, &format!("/media/{id}"), None)
-        .await?;
-    let format = match stored["data"]["mime_type"].as_str().map(MediaKind::of_type) {
-        Some(MediaKind::Image | MediaKind::Sticker) => "IMAGE",
-        Some(MediaKind::Video) => "VIDEO",
+    let stored = client.call(GetMedia::call(id)).await?.data;
+    let format = match MediaKind::of_type(&stored.mime_type) {
+        MediaKind::Image | MediaKind::Sticker => "IMAGE",
+        MediaKind::Video => "VIDEO",
         _ => "DOCUMENT",
     };
     Ok(json!({ "type": "HEADER", "format": format, "media_id": id }))

@@ -2,11 +2,12 @@
 
 use anyhow::Result;
 use clap::Args;
-use http::Method;
+use zajil_contract::webhooks::{CreateWebhook, NewWebhook};
 
-use super::options::{EventOptions, explain};
-use super::print;
-use crate::client::Client;
+use super::DETAIL_COLUMNS;
+use super::options::{EventOptions, explain, with_events};
+use crate::client::{Client, NodeClient};
+use crate::output;
 
 /// Options of `zajil webhook create`.
 #[derive(Args, Debug)]
@@ -23,12 +24,13 @@ pub struct CreateArgs {
     pub disabled: bool,
 }
 
-pub(super) async fn run(client: &Client, args: CreateArgs, json: bool) -> Result<()> {
-    let mut body = args.options.fields()?;
-    body["url"] = args.receiver.into();
-    body["enabled"] = (!args.disabled).into();
-    let answer = client.call_shared(Method::POST, "/webhooks", Some(body));
-    let answer = answer.await.map_err(explain)?;
-    print(&answer["data"], json)?;
-    Ok(())
+pub(super) async fn run(client: &NodeClient, args: CreateArgs, json: bool) -> Result<()> {
+    let body = with_events!(NewWebhook, args.options)
+        .url(args.receiver)
+        .enabled(!args.disabled);
+    let webhook = client
+        .call(CreateWebhook::call(body))
+        .await
+        .map_err(explain)?;
+    Ok(output::print_record(&webhook, DETAIL_COLUMNS, json)?)
 }

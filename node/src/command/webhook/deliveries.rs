@@ -2,22 +2,27 @@
 
 use anyhow::Result;
 use clap::Args;
+use zajil_contract::webhooks::{ListWebhookDeliveries, ShownDelivery};
 
-use super::{print_all, screen};
-use crate::client::Client;
+use super::screen;
+use crate::client::{Client, NodeClient};
 use crate::command::id;
-use crate::output::Column;
+use crate::output::{self, Column, shown, shown_time};
 
 /// Columns of the table. `attempts` starts with the newest attempt. The times come last, so that a
 /// narrow terminal wraps only them.
-const COLUMNS: [Column; 7] = [
-    ("delivery", "/id"),
-    ("event", "/event"),
-    ("message", "/message_id"),
-    ("result", "/result"),
-    ("answer", "/answer"),
-    ("last attempt", "/attempts/0/at"),
-    ("next attempt", "/next_attempt_at"),
+const COLUMNS: &[Column<ShownDelivery>] = &[
+    ("delivery", |delivery| shown(&delivery.id)),
+    ("event", |delivery| shown(&delivery.event)),
+    ("message", |delivery| shown(&delivery.message_id)),
+    ("result", |delivery| shown(&delivery.result)),
+    ("answer", screen::last_answer),
+    ("last attempt", |delivery| {
+        shown_time(delivery.attempts.first().map(|last| last.at))
+    }),
+    ("next attempt", |delivery| {
+        shown_time(delivery.next_attempt_at)
+    }),
 ];
 
 /// Options of `zajil webhook deliveries`.
@@ -34,10 +39,8 @@ pub struct DeliveriesArgs {
     pub before: Option<String>,
 }
 
-pub(super) async fn run(client: &Client, args: DeliveriesArgs, json: bool) -> Result<()> {
-    let path = format!("/webhooks/{}/deliveries", args.id);
-    let filters = [("before", args.before)];
-    let deliveries = client.list(&path, &filters, args.limit).await?;
-    print_all(&deliveries, &COLUMNS, json, screen::delivery)?;
-    Ok(())
+pub(super) async fn run(client: &NodeClient, args: DeliveriesArgs, json: bool) -> Result<()> {
+    let call = ListWebhookDeliveries::call(args.id).before(args.before);
+    let deliveries = client.list(call, args.limit as usize).await?;
+    Ok(output::print_table(&deliveries, COLUMNS, json)?)
 }

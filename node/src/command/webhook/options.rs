@@ -1,8 +1,7 @@
 //! Options that select the events of a webhook.
 
-use anyhow::Result;
 use clap::{Args, value_parser};
-use serde_json::{Value, json};
+use zajil_contract::words::StatusEvents;
 
 use crate::client::RequestError;
 use crate::command::{explain_instances, secrets};
@@ -17,7 +16,7 @@ pub struct EventOptions {
     #[arg(long, value_delimiter = ',', value_name = "NAME,…")]
     pub instances: Option<Vec<String>>,
     /// Message statuses to post: each, final (all but `sent`) or none.
-    #[arg(long, value_parser = ["each", "final", "none"], value_name = "WHICH")]
+    #[arg(long, value_parser = StatusEvents::WORDS.to_vec(), value_name = "WHICH")]
     pub statuses: Option<String>,
     /// Post up to this many events at once, from 1 to 100. With more than 1, each body is a list.
     #[arg(long, value_name = "COUNT", value_parser = value_parser!(u8).range(1..=100))]
@@ -31,36 +30,44 @@ pub struct EventOptions {
     pub headers: Vec<(String, String)>,
 }
 
-impl EventOptions {
-    /// Returns the fields of a request. A field is `null` if its option was not given.
-    pub(super) fn fields(self) -> Result<Value> {
-        Ok(json!({
-            "events": self.events.map(without_empty),
-            "instances": self.instances.map(without_empty),
-            "statuses": self.statuses,
-            "events_per_post": self.events_per_post,
-            "accept_redirects": self.accept_redirects,
-            "headers": secrets::read("--header", self.headers)?,
-        }))
-    }
+/// Returns the fields of a request with [`EventOptions`], which a new webhook and a change share. A
+/// field is `null` if its option was not given.
+macro_rules! with_events {
+    ($request:ident, $options:expr) => {{
+        use $crate::command::secrets;
+        use $crate::command::webhook::options::without_empty;
+
+        $request::fields()
+            .events($options.events.map(without_empty))
+            .instances($options.instances.map(without_empty))
+            .statuses($options.statuses)
+            .events_per_post($options.events_per_post)
+            .accept_redirects($options.accept_redirects)
+            .headers(secrets::read("--header", $options.headers)?)
+    }};
 }
+
+pub(super) use with_events;
 
 /// Adds a hint about `--instances` to the error of a request that named an unknown instance.
 pub(super) fn explain(error: RequestError) -> anyhow::Error {
     explain_instances(error, "instances", "--instances")
 }
 
-fn without_empty(mut texts: Vec<String>) -> Vec<String> {
+pub(super) fn without_empty(mut texts: Vec<String>) -> Vec<String> {
     texts.retain(|text| !text.is_empty());
     texts
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+    use zajil_contract::webhooks::WebhookChange;
+
     use super::*;
 
     #[test]
-    fn empty_text_selects_all_and_no_option_changes_nothing() {
+    fn empty_text_selects_all_and_no_option_changes_nothing() -> anyhow::Result<()> {
         let options = EventOptions {
             events: Some(vec![String::new()]),
             instances: None,
@@ -70,10 +77,11 @@ mod tests {
             headers: Vec::new(),
         };
 
-        let fields = options.fields().unwrap();
+        let fields = json!(with_events!(WebhookChange, options));
 
         assert_eq!(fields["events"], json!([]));
         assert_eq!(fields["events_per_post"], 50);
         assert!(fields["instances"].is_null() && fields["headers"].is_null());
+        Ok(())
     }
 }

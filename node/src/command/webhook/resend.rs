@@ -2,13 +2,12 @@
 
 use anyhow::Result;
 use clap::Args;
-use http::Method;
-use serde_json::json;
+use zajil_contract::webhooks::{ResendWebhookEvents, WebhookResend};
 
-use crate::client::Client;
+use crate::client::{Client, NodeClient};
 use crate::command::id;
 use crate::exit::UsageError;
-use crate::output;
+use crate::output::{self, shown};
 
 /// Options of `zajil webhook resend`.
 #[derive(Args, Debug)]
@@ -39,10 +38,12 @@ impl ResendArgs {
     }
 }
 
-pub(super) async fn run(client: &Client, args: ResendArgs, json: bool) -> Result<()> {
-    let path = format!("/webhooks/{}/resend", args.id);
-    let body = json!({ "delivery_id": args.delivery, "since": args.since });
-    let answer = client.call_shared(Method::POST, &path, Some(body)).await?;
-    output::print_done(&output::format_value(&answer, "/message"), json)?;
-    Ok(())
+pub(super) async fn run(client: &NodeClient, args: ResendArgs, json: bool) -> Result<()> {
+    let body = WebhookResend::fields()
+        .delivery_id(args.delivery)
+        .since(args.since);
+    let done = client
+        .call(ResendWebhookEvents::call(args.id, body))
+        .await?;
+    Ok(output::print_done(&shown(&done.message), json)?)
 }

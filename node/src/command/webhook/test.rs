@@ -2,19 +2,18 @@
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use http::Method;
-use serde_json::json;
-use zajil_model::webhook::EventKind;
+use zajil_contract::webhooks::{ReceiverAnswer, TestWebhook, WebhookTest};
+use zajil_contract::words::EventType;
 
-use crate::client::Client;
+use crate::client::{Client, NodeClient};
 use crate::command::id;
-use crate::output::{self, Column};
+use crate::output::{self, Column, shown};
 
-const ANSWER: [Column; 4] = [
-    ("status", "/status"),
-    ("milliseconds", "/duration_ms"),
-    ("error", "/error"),
-    ("response", "/response"),
+const ANSWER: &[Column<ReceiverAnswer>] = &[
+    ("status", |answer| shown(&answer.status)),
+    ("milliseconds", |answer| shown(&answer.duration_ms)),
+    ("error", |answer| shown(&answer.error)),
+    ("response", |answer| shown(&answer.response)),
 ];
 
 /// Options of `zajil webhook test`.
@@ -24,20 +23,14 @@ pub struct TestArgs {
     #[arg(value_parser = id)]
     pub id: u64,
     /// Type of the event.
-    #[arg(long, default_value = "endpoint.test", value_parser = EventKind::ALL.map(EventKind::label))]
+    #[arg(long, default_value = "endpoint.test", value_parser = EventType::WORDS.to_vec())]
     pub event: String,
 }
 
-pub(super) async fn run(client: &Client, args: TestArgs, json: bool) -> Result<()> {
-    let path = format!("/webhooks/{}/test", args.id);
-    let body = json!({ "event": args.event });
-    let answer = client.call_shared(Method::POST, &path, Some(body)).await?;
-    let answer = &answer["data"];
-    output::print_record(answer, &ANSWER, json)?;
-    let status = answer["status"].as_u64().unwrap_or_default();
-    ensure!(
-        (200..300).contains(&status) || answer["accepted"] == true,
-        "the URL did not accept the event"
-    );
+pub(super) async fn run(client: &NodeClient, args: TestArgs, json: bool) -> Result<()> {
+    let body = WebhookTest::fields().event(args.event);
+    let answer = client.call(TestWebhook::call(args.id, body)).await?;
+    output::print_record(&answer, ANSWER, json)?;
+    ensure!(answer.data.accepted, "the URL did not accept the event");
     Ok(())
 }

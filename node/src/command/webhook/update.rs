@@ -2,13 +2,14 @@
 
 use anyhow::Result;
 use clap::Args;
-use http::Method;
-use serde_json::json;
+use serde_json::Map;
+use zajil_contract::webhooks::{UpdateWebhook, WebhookChange};
 
-use super::options::{EventOptions, explain};
-use super::print;
-use crate::client::Client;
+use super::DETAIL_COLUMNS;
+use super::options::{EventOptions, explain, with_events};
+use crate::client::{Client, NodeClient};
 use crate::command::id;
+use crate::output;
 
 /// Options of `zajil webhook update`.
 #[derive(Args, Debug)]
@@ -33,18 +34,16 @@ pub struct UpdateArgs {
     pub disable: bool,
 }
 
-pub(super) async fn run(client: &Client, args: UpdateArgs, json: bool) -> Result<()> {
-    let mut body = args.options.fields()?;
-    body["url"] = args.receiver.into();
-    if args.no_headers {
-        body["headers"] = json!({});
-    }
-    if args.enable || args.disable {
-        body["enabled"] = args.enable.into();
-    }
-    let path = format!("/webhooks/{}", args.id);
-    let answer = client.call_shared(Method::PATCH, &path, Some(body));
-    let answer = answer.await.map_err(explain)?;
-    print(&answer["data"], json)?;
-    Ok(())
+pub(super) async fn run(client: &NodeClient, args: UpdateArgs, json: bool) -> Result<()> {
+    let body = with_events!(WebhookChange, args.options)
+        .url(args.receiver)
+        .enabled((args.enable || args.disable).then_some(args.enable))
+        .given(args.no_headers.then(Map::new), |body, none| {
+            body.headers(none)
+        });
+    let webhook = client
+        .call(UpdateWebhook::call(args.id, body))
+        .await
+        .map_err(explain)?;
+    Ok(output::print_record(&webhook, DETAIL_COLUMNS, json)?)
 }

@@ -1,0 +1,58 @@
+use serde_json::json;
+
+use super::*;
+use crate::command::sample;
+
+const TIME: &str = "2027-01-15T08:10:00.000000Z";
+
+#[test]
+fn paused_batch_names_cause_remedy_and_commands() {
+    let counts = json!({
+        "rows_received": 985, "taken": 985, "duplicate_rows": 0, "suppressed": 0, "refused": 0,
+        "by_status": {}, "per_instance": [], "rate_now": 0.04, "held_back": 0, "retries": [],
+        "time_zones": [], "replies": 0, "button_taps": [], "opt_outs": 0,
+    });
+    let batch = json!({
+        "id": 7, "name": "sale", "state": "paused", "sealed": true, "instances": [], "ttl": 60,
+        "duplicates": "skip", "on_ambiguous": "unknown", "created_at": TIME,
+        "pause": {
+            "by": "rule", "since": TIME, "message": "80 failed.", "channel_code": 135_000,
+            "remedy": "Wait.",
+        },
+        "waiting": [{
+            "reason": "paused", "rows": 900, "instance": {"id": 1, "name": "shop"},
+            "message": "Paused.", "stalled": false,
+        }],
+        "failures": [
+            {
+                "count": 80, "reason": "dropped", "message": "Dropped.", "detail": "no\u{1b}[2J",
+                "remedy": "", "retryable": true,
+            },
+            {"count": 5, "reason": "newer", "message": "Nobody.", "remedy": "", "retryable": false},
+        ],
+    });
+
+    let shown = text(&sample(output::merged(batch, counts)));
+
+    let expected = "Paused by itself: 80 failed. (code 135000)\n  To do: Wait.\n\n\
+        80 failed as dropped: Dropped.\n  WhatsApp says: no\\u{1b}[2J\n\n\
+        5 failed as newer: Nobody.\n\n\
+        When the cause is gone: zajil batch resume 7\n\
+        After its end, to send 80 rows again: zajil batch retry 7\n";
+    assert!(shown.ends_with(expected), "{shown}");
+}
+
+#[test]
+fn held_rows_show_the_next_try() {
+    let wait = sample(json!({
+        "reason": "restricted", "rows": 3, "instance": {"id": 1, "name": "shop"},
+        "message": "Refused.", "until": TIME, "remedy": "Check NAME.", "stalled": false,
+        "hold": {"scope": "instance", "reason": "invalid_token", "channel_code": 190, "until": TIME},
+    }));
+
+    let shown = waiting(&wait);
+
+    let start = "3 rows of shop wait: Refused. (code 190)\n  Next try: 2027-01-15 08:10:00 UTC (";
+    assert!(shown.starts_with(start), "{shown}");
+    assert!(shown.ends_with(")\n  To do: Check shop.\n"), "{shown}");
+}

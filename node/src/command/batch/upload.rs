@@ -1,0 +1,115 @@
+//! Uploads the list of `zajil batch send`, and reports the rows that are refused.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context, Result};
+use zajil_contract::batches::{BatchDetail, UploadRecipients};
+use zajil_contract::lists::RefusedRowBody;
+use zajil_lists::{ListOptions, NATIONAL_NUMBERS, empty_values_warning};
+
+use super::send::SendArgs;
+use crate::client::{NodeClient, with_options};
+use crate::command::list_file::upload::upload_block;
+use crate::command::list_file::{HiddenRows, RecipientFile};
+use crate::output::{self, shown};
+use crate::progress::Progress;
+
+/// Number of refused rows to print: enough to see what is wrong with a file.
+pub(super) const SHOWN_REFUSALS: usize = 5;
+
+pub(super) struct ListUpload {
+    rows: RecipientFile,
+    /// Column with the phone numbers in the uploaded rows, if the batch names another in the file.
+    recipient_column: Option<&'static str>,
+}
+
+impl ListUpload {
+    /// Opens the list, and skips the rows that the batch already has.
+    pub(super) async fn open(
+        file: &Path,
+        args: &SendArgs,
+        batch: Option<&BatchDetail>,
+    ) -> Result<Self> {
+        let stored = batch.and_then(|detail| detail.batch.recipient_column.as_ref());
+        let options = ListOptions {
+            recipient_column: args.column.as_ref().or(stored).cloned(),
+            worksheet: args.worksheet.clone(),
+            includes_hidden_rows: args.hidden_rows == HiddenRows::Include,
+        };
+        let recipient_column = options.recipient_column.as_ref().map(|_| "recipient");
+        let stored_rows = batch.map_or(0, |detail| detail.rows_received);
+        let rows = RecipientFile::open(file, options, stored_rows).await?;
+        Ok(Self {
+            rows,
+            recipient_column,
+        })
+    }
+
+    /// Uploads the remaining rows. Returns the first refused ones.
+    pub(super) async fn upload(
+        mut self,
+        client: &NodeClient,
+        id: u64,
+    ) -> Result<Vec<RefusedRowBody>> {
+        let call = UploadRecipients::call(id).recipient_column(self.recipient_column);
+        let (mut refusals, mut empty_values) = (Vec::new(), BTreeMap::<String, u64>::new());
+        let mut countries = None;
+        let mut progress = Progress::new(None, "rows uploaded");
+        while let Some(block) = self.rows.block().await? {
+            let uploaded = upload_block(client, &call.clone().from_row(block.first), &block).await;
+            let uploaded = uploaded
+                .with_context(|| format!("cannot upload the rows from {} on", block.first))?;
+            refusals.extend(uploaded.data.first_refusals);
+            refusals.truncate(SHOWN_REFUSALS);
+            let mut warnings = uploaded.warnings.into_iter();
+            countries = countries.or(warnings.find(|text| text.starts_with(NATIONAL_NUMBERS)));
+            for (column, count) in uploaded.data.empty_values {
+                *empty_values.entry(column).or_default() += count;
+            }
+            progress.set(block.first + block.rows, "");
+        }
+        progress.finish();
+        self.rows.print_warnings();
+        countries.inspect(|warning| output::warning(warning));
+        for (column, count) in empty_values {
+            output::warning(&empty_values_warning(&column, count));
+        }
+        Ok(refusals)
+    }
+}
+
+pub(super) fn print_refused_rows(detail: &BatchDetail, first: &[RefusedRowBody]) {
+    let (id, refused, rows) = (detail.batch.id, detail.refused, detail.rows_received);
+    if refused > 0 {
+        eprintln!("warning: {refused} of {rows} rows are refused:");
+        eprint!("{}", refusals(first));
+        eprintln!("All of them: zajil batch report {id} --refused");
+    }
+}
+
+/// Formats each reason for refusals once, with the lines and phone numbers of its rows.
+pub(super) fn refusals(rows: &[RefusedRowBody]) -> String {
+    let mut causes: Vec<(String, Vec<String>)> = Vec::new();
+    for row in rows {
+        let mut place = match row.line {
+            Some(line) => format!("line {line}"),
+            None => format!("row {} (counted from 0)", row.row),
+        };
+        let value = shown(&row.recipient);
+        if !value.is_empty() {
+            place.push_str(&format!(" ({value})"));
+        }
+        for faults in row.errors.values() {
+            let cause = with_options(&shown(faults));
+            match causes.iter_mut().find(|(known, _)| *known == cause) {
+                Some((_, places)) => places.push(place.clone()),
+                None => causes.push((cause, vec![place.clone()])),
+            }
+        }
+    }
+    causes
+        .iter()
+        .map(|(cause, places)| format!("  {cause}\n    {}\n", places.join(", ")))
+        .collect()
+}

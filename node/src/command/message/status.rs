@@ -1,0 +1,84 @@
+//! `zajil message status` and `cancel`: show what has become of a message.
+
+use anyhow::Result;
+use zajil_contract::messages::{
+    CancelMessage, GetMessage, GetMessageStatus, MessageDetail, MessageStatus,
+};
+
+use crate::client::{Client, NodeClient};
+use crate::output::{self, shown, shown_time};
+
+/// Keys that `--json` copies from the message, because its status lacks them or has them in part.
+const DETAILS: [&str; 6] = [
+    "waiting_for",
+    "waiting_detail",
+    "waiting_remedy",
+    "next_attempt_at",
+    "error",
+    "channel_message_id",
+];
+
+pub(super) async fn show(client: &NodeClient, id: u64, json: bool) -> Result<()> {
+    let status = client.call(GetMessageStatus::call(id)).await?;
+    // An API key that may only send messages cannot read the details.
+    let Ok(detail) = client.call(GetMessage::call(id)).await else {
+        return Ok(output::print_reply(&status, json, |status| {
+            text(status, None)
+        })?);
+    };
+    let all = detail.json();
+    let details = DETAILS.into_iter().map(|key| (key, all[key].clone()));
+    let both = output::merged(status.json(), details.collect());
+    let text = text(&status.data, Some(&detail.data));
+    Ok(output::print_either(&both, &text, json)?)
+}
+
+pub(super) async fn cancel(client: &NodeClient, id: u64, json: bool) -> Result<()> {
+    let status = client.call(CancelMessage::call(id)).await?;
+    Ok(output::print_reply(&status, json, |status| {
+        text(status, None)
+    })?)
+}
+
+fn text(message: &MessageStatus, detail: Option<&MessageDetail>) -> String {
+    let error = detail
+        .map_or(&message.error, |detail| &detail.error)
+        .as_ref();
+    output::aligned(&[
+        ("message", shown(&message.message_id)),
+        ("status", shown(&message.status)),
+        ("recipient", shown(&message.recipient)),
+        ("sent", shown_time(message.sent_at)),
+        ("delivered", shown_time(message.delivered_at)),
+        ("read", shown_time(message.read_at)),
+        ("failed", shown_time(message.failed_at)),
+        (
+            "waiting for",
+            shown(&detail.map(|detail| &detail.waiting_for)),
+        ),
+        (
+            "because",
+            shown(&detail.map(|detail| &detail.waiting_detail)),
+        ),
+        ("to do", shown(&detail.map(|detail| &detail.waiting_remedy))),
+        ("held back", shown(&message.held_back.then_some(true))),
+        (
+            "next attempt",
+            shown_time(detail.and_then(|detail| detail.next_attempt_at)),
+        ),
+        ("error", shown(&error.map(|error| &error.code))),
+        ("because", shown(&error.map(|error| &error.message))),
+        (
+            "WhatsApp code",
+            shown(&error.map(|error| error.channel_code)),
+        ),
+        ("WhatsApp says", shown(&error.map(|error| &error.detail))),
+        ("trace id", shown(&error.map(|error| &error.trace_id))),
+        ("to do", shown(&error.map(|error| &error.remedy))),
+        ("message key", shown(&message.message_key.id)),
+        (
+            "WhatsApp id",
+            shown(&detail.map(|detail| &detail.channel_message_id)),
+        ),
+    ])
+}

@@ -1,0 +1,94 @@
+//! Why an instance sends nothing or little, in a few words for `zajil status`.
+
+use zajil_contract::batches::BatchSummary;
+use zajil_contract::instances::{HoldShown, InstanceDetail};
+use zajil_contract::words::{
+    BatchState, ConnectionStatus, FailureReason, HoldScope, WaitReason, WarningKind,
+};
+
+use crate::output::{shown, shown_time};
+
+/// The channel of linked phones. The node may have it even if this program does not.
+const LINKED_PHONE: &str = "web";
+
+/// Returns why the rows of a batch may wait although their instance could send.
+pub(super) fn of_batch(batch: &BatchSummary) -> Option<String> {
+    let why = match batch.state {
+        BatchState::Paused => "is paused",
+        BatchState::Running if batch.sending_hours.is_some() => "has sending hours",
+        BatchState::Running if batch.rate.is_some() => "has a rate",
+        _ => return None,
+    };
+    Some(format!("batch {} {why}", batch.id))
+}
+
+pub(super) fn of_warning(kind: &WarningKind) -> String {
+    format!("WhatsApp warns: {}", spaced(kind.as_str()))
+}
+
+pub(super) fn of_instance(instance: &InstanceDetail) -> Vec<String> {
+    let mut problems = Vec::from_iter(instance.reason.iter().map(|why| spaced(why.as_str())));
+    problems.extend(instance.paused.then(|| "paused".to_owned()));
+    problems.extend(instance.held.then(|| "account suspended".to_owned()));
+    let holds = instance.holds.iter();
+    problems.extend(holds.map(|hold| of_hold(hold, &instance.transport)));
+    let is_open = instance.connection_status == ConnectionStatus::Open;
+    match &instance.waiting {
+        Some(wait) if wait.stalled => {
+            problems.push("stalled: nothing sent for a minute, for no known reason".to_owned());
+        }
+        Some(wait) if wait.reason == WaitReason::Offline && is_open => {
+            problems.push("WhatsApp does not respond".to_owned());
+        }
+        _ => {}
+    }
+    problems
+}
+
+fn of_hold(hold: &HoldShown, transport: &str) -> String {
+    let what = match hold.reason {
+        FailureReason::InvalidToken
+        | FailureReason::MissingPermission
+        | FailureReason::PaymentRequired => hold.reason.as_str(),
+        FailureReason::Throttled if transport == LINKED_PHONE => "budget used",
+        FailureReason::Throttled if hold.scope == HoldScope::FirstContacts => "daily limit",
+        FailureReason::Throttled => "rate limit",
+        FailureReason::Temporary => "fault or maintenance at WhatsApp",
+        _ => "restricted",
+    };
+    let (scope, until) = (shown(&hold.scope), shown_time(hold.until));
+    format!("{} ({scope}) until {until}", spaced(what))
+}
+
+fn spaced(word: &str) -> String {
+    shown(word).replace('_', " ")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::command::sample;
+
+    #[test]
+    fn problems_tell_why_an_instance_sends_nothing() {
+        let time = "2027-01-15T08:00:00.000000Z";
+        let pacing = json!({
+            "rate": { "count": 1, "per": "second" }, "burst": 1, "jitter": 0,
+            "follows_channel": false, "singles_percent": 0,
+        });
+        let instance = sample(json!({
+            "id": 1, "instance_name": "shop", "connection_status": "close", "transport": "cloud",
+            "transport_settings": {}, "pacing": pacing, "queue_while_disconnected": false,
+            "depth": { "high": 0, "normal": 0, "bulk": 0 }, "in_flight": 0, "rate_now": 0,
+            "created_at": time, "reason": "logged_out", "paused": true, "held": false,
+            "holds": [{ "scope": "marketing", "reason": "newer", "channel_code": 0, "until": time }],
+        }));
+
+        let problems = of_instance(&instance);
+
+        assert_eq!(problems[..2], ["logged out", "paused"]);
+        assert!(problems[2].starts_with("restricted (marketing) until 2027-01-15 08:00:00 UTC ("));
+    }
+}

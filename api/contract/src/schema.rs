@@ -20,11 +20,8 @@ macro_rules! text_schema {
 /// is described, because it has limits and optional fields.
 macro_rules! same_schema {
     ($response:ty, $request:ty) => {
-        // A response may be the `data` of an envelope, and utoipa composes those through this trait.
-        impl utoipa::__dev::ComposeSchema for $response {
-            fn compose(
-                _: Vec<utoipa::openapi::RefOr<utoipa::openapi::Schema>>,
-            ) -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
+        impl utoipa::PartialSchema for $response {
+            fn schema() -> utoipa::openapi::RefOr<utoipa::openapi::Schema> {
                 <$request as utoipa::PartialSchema>::schema()
             }
         }

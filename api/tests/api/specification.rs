@@ -258,3 +258,28 @@ async fn schemas_of_events_have_the_fields_of_their_bodies() {
         }
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_reference_leads_to_a_described_schema() {
+    let server = TestServer::new().await;
+
+    for path in [
+        "/openapi.json",
+        "/openapi/integration.json",
+        "/openapi/dashboard.json",
+    ] {
+        let response = server
+            .send(request("GET", path).body(Body::empty()).unwrap())
+            .await;
+        let document = response.json();
+
+        for link in response.text.split(r##""$ref":"#"##).skip(1) {
+            let pointer = link.split('"').next().unwrap();
+            let target = document.pointer(pointer);
+            assert!(
+                target.is_some_and(|to| to.get("$ref").is_none()),
+                "{path}: {pointer}"
+            );
+        }
+    }
+}

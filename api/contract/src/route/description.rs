@@ -1,7 +1,6 @@
 //! The parts of a route's declaration that only the OpenAPI documents need.
 
-use std::borrow::Cow;
-
+use utoipa::__dev::ComposeSchema;
 use utoipa::openapi::{Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
@@ -81,26 +80,29 @@ impl Content {
     pub const JSON: &str = "application/json";
 
     pub const fn json<T: ToSchema>() -> Self {
-        Self::new(Self::JSON, |schemas| refer::<T>(T::name(), schemas))
+        Self::new(Self::JSON, refer::<T>)
     }
 
     /// A successful response whose `data` is a `T`.
     pub(crate) const fn data<T: ToSchema>() -> Self {
         Self::new(Self::JSON, |schemas| {
-            refer::<Data<T>>(format!("Data_{}", T::name()).into(), schemas)
+            refer::<T>(schemas);
+            envelope(&T::name(), T::schema(), schemas)
         })
     }
 
     /// Like [`data`](Self::data), for a list or a page `L` of `T`.
-    pub(crate) const fn data_of_many<L: ToSchema, T: ToSchema>() -> Self {
+    pub(crate) const fn data_of_many<L: ToSchema + ComposeSchema, T: ToSchema>() -> Self {
         Self::new(Self::JSON, |schemas| {
-            let name = format!("Data_{}_{}", L::name(), T::name());
-            refer::<Data<L>>(name.into(), schemas)
+            refer::<T>(schemas);
+            L::schemas(schemas);
+            let name = format!("{}_{}", L::name(), T::name());
+            envelope(&name, L::compose(vec![T::schema()]), schemas)
         })
     }
 
     pub(crate) const fn form<T: ToSchema>() -> Self {
-        Self::new("multipart/form-data", Self::json::<T>().schema)
+        Self::new("multipart/form-data", refer::<T>)
     }
 
     pub(crate) const fn file(media_type: &'static str) -> Self {
@@ -121,8 +123,16 @@ impl Content {
     }
 }
 
-fn refer<T: ToSchema>(name: Cow<'static, str>, schemas: &mut Schemas) -> RefOr<Schema> {
-    schemas.push((name.to_string(), T::schema()));
+fn refer<T: ToSchema>(schemas: &mut Schemas) -> RefOr<Schema> {
+    schemas.push((T::name().into(), T::schema()));
     T::schemas(schemas);
+    Ref::from_schema_name(T::name()).into()
+}
+
+/// Adds the schema of a successful response with a copy of `data` in it, under the name that utoipa
+/// gives to a generic type. `ComposeSchema` is the trait with which its own macros fill such types.
+fn envelope(name: &str, data: RefOr<Schema>, schemas: &mut Schemas) -> RefOr<Schema> {
+    let name = format!("Data_{name}");
+    schemas.push((name.clone(), Data::<String>::compose(vec![data])));
     Ref::from_schema_name(name).into()
 }

@@ -5,15 +5,17 @@ use std::time::Duration;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{per_second, text};
 use zajil_actors::feed::{FeedCursor, FeedEvent, FeedRequest, FeedType};
+use zajil_model::id::AccountId;
 use zajil_model::lease::SEND_DURATION;
 use zajil_model::webhook::EventKind;
+use zajil_storage::{FeedQuery, FeedStream};
 use zajil_transport::{SessionEvent, TransportEvent};
 
 /// Time in which every change is reported, and its event can be read.
 const REPORT_TIME: Duration = Duration::from_secs(30);
 
-/// Returns the events of an instance whose session is replaced by another one.
-async fn events_of_replaced_session(has_lease: bool) -> Vec<EventKind> {
+/// Lets an instance connect, and then replaces its session by another one.
+async fn replace_session(has_lease: bool) -> (TestCluster, AccountId) {
     let mut cluster = TestCluster::new(1).await;
     let account = cluster.account().await;
     let instance = cluster.instance(account, "shop", per_second(5.0)).await;
@@ -28,6 +30,12 @@ async fn events_of_replaced_session(has_lease: bool) -> Vec<EventKind> {
     let replaced = TransportEvent::Session(SessionEvent::Replaced);
     cluster.whatsapp.report(replaced).await;
     tokio::time::sleep(REPORT_TIME).await;
+    (cluster, account)
+}
+
+#[tokio::test(start_paused = true)]
+async fn owner_reports_a_replaced_session() {
+    let (cluster, account) = replace_session(true).await;
 
     let request = FeedRequest {
         account,
@@ -36,13 +44,7 @@ async fn events_of_replaced_session(has_lease: bool) -> Vec<EventKind> {
         types: &[FeedType::Instance],
     };
     let page = cluster.engine(1).feed().read(request).await.unwrap();
-    page.events.iter().filter_map(FeedEvent::kind).collect()
-}
-
-#[tokio::test(start_paused = true)]
-async fn owner_reports_a_replaced_session() {
-    let events = events_of_replaced_session(true).await;
-
+    let events: Vec<_> = page.events.iter().filter_map(FeedEvent::kind).collect();
     assert_eq!(
         events,
         [
@@ -54,7 +56,10 @@ async fn owner_reports_a_replaced_session() {
 
 #[tokio::test(start_paused = true)]
 async fn node_without_a_lease_reports_nothing() {
-    let events = events_of_replaced_session(false).await;
+    let (cluster, account) = replace_session(false).await;
 
-    assert_eq!(events, [EventKind::InstanceConnected]);
+    // Such a node serves no feed either, so read its log.
+    let query = FeedQuery::new(FeedStream::Events.of(account), None, 10);
+    let logged = cluster.store.feed(&query).await.unwrap().changes;
+    assert_eq!(logged.len(), 1, "only the connection: {logged:?}");
 }

@@ -653,12 +653,13 @@ export interface BulkMessage {
      */
     country?: string | null;
     /**
-     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and
-     * may duplicate.
+     * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
+     * sends again and may duplicate.
      */
     on_ambiguous?: OnAmbiguous | null;
     /**
-     * What the message is for: `service` or `marketing`, which recipients can opt out of.
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
      */
     purpose?: Purpose | null;
     /**
@@ -670,7 +671,7 @@ export interface BulkMessage {
      */
     reply_to?: string | null;
     /**
-     * Earliest time at which the message is sent (RFC 3339).
+     * Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.
      */
     send_at?: string | null;
     /**
@@ -682,7 +683,7 @@ export interface BulkMessage {
      */
     template_variables?: { [key: string]: string; } | null;
     /**
-     * Time to live in seconds, counted from `send_at` or acceptance.
+     * Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.
      */
     ttl?: number | null;
 }
@@ -2439,11 +2440,11 @@ export interface Instance {
     phone_number?: string | null;
     /**
      * What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of
-     * each hold. Earlier versions do not return it.
+     * each hold.
      */
     problems?: Array<string>;
     /**
-     * Each `kind` among the `channel_warnings` of the instance. Earlier versions do not return it.
+     * Each `kind` among the `channel_warnings` of the instance.
      */
     warning_kinds?: Array<string>;
 }
@@ -4462,7 +4463,7 @@ export interface Sample {
     text: string;
 }
 /**
- * 1 to 100 text messages.
+ * 1 to 100 text messages. Each can override `send_at`, `ttl`, `on_ambiguous` and `purpose`.
  * @export
  * @interface SendBulk
  */
@@ -4481,7 +4482,7 @@ export interface SendBulk {
      */
     country?: string | null;
     /**
-     * Id or name of the instance that sends the messages.
+     * Id or name of the instance that sends the message.
      */
     instance: string;
     /**
@@ -4497,8 +4498,8 @@ export interface SendBulk {
      */
     messages: Array<BulkMessage>;
     /**
-     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and
-     * may duplicate. A message can override it.
+     * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
+     * sends again and may duplicate.
      */
     on_ambiguous?: OnAmbiguous | null;
     /**
@@ -4507,16 +4508,16 @@ export interface SendBulk {
      */
     on_invalid?: OnInvalid | null;
     /**
-     * Priority of all messages: `normal` (default) or `high`.
+     * `normal` (default) or `high`.
      */
     priority?: Priority | null;
     /**
-     * What the messages are for: `service` (default) or `marketing`, which recipients can opt out
-     * of. A message can override it.
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
      */
     purpose?: Purpose | null;
     /**
-     * Earliest time at which the messages are sent (RFC 3339). A message can override it.
+     * Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.
      */
     send_at?: string | null;
     /**
@@ -4528,7 +4529,7 @@ export interface SendBulk {
      */
     template_variables?: { [key: string]: string; } | null;
     /**
-     * Time to live in seconds, counted from `send_at` or acceptance. A message can override it.
+     * Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.
      */
     ttl?: number | null;
 }
@@ -4583,8 +4584,8 @@ export interface SendButtons {
      */
     priority?: Priority | null;
     /**
-     * What the message is for: `service` (default) or `marketing`, which recipients can opt
-     * out of.
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
      */
     purpose?: Purpose | null;
     /**
@@ -4643,6 +4644,11 @@ export interface SendContact {
      */
     priority?: Priority | null;
     /**
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
+     */
+    purpose?: Purpose | null;
+    /**
      * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
@@ -4680,7 +4686,8 @@ export interface SendList {
      */
     contact_id?: number | null;
     /**
-     * Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.
+     * Country (ISO 3166) of a `recipient` without a country code. Default: the
+     * account's country.
      */
     country?: string | null;
     /**
@@ -4692,12 +4699,12 @@ export interface SendList {
      */
     footer_text?: string | null;
     /**
-     * Id or name of the instance that sends the list.
+     * Id or name of the instance that sends the message.
      */
     instance: string;
     /**
-     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and
-     * may duplicate.
+     * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
+     * sends again and may duplicate.
      */
     on_ambiguous?: OnAmbiguous | null;
     /**
@@ -4705,11 +4712,12 @@ export interface SendList {
      */
     priority?: Priority | null;
     /**
-     * What the list is for: `service` (default) or `marketing`, which recipients can opt out of.
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
      */
     purpose?: Purpose | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -4721,7 +4729,7 @@ export interface SendList {
      */
     sections: Array<ListSection>;
     /**
-     * Earliest time at which the list is sent (RFC 3339), at most 30 days ahead.
+     * Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.
      */
     send_at?: string | null;
     /**
@@ -4783,6 +4791,11 @@ export interface SendLocation {
      * `normal` (default) or `high`.
      */
     priority?: Priority | null;
+    /**
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
+     */
+    purpose?: Purpose | null;
     /**
      * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
@@ -4851,8 +4864,8 @@ export interface SendMedia {
      */
     priority?: Priority | null;
     /**
-     * What the message is for: `service` (default) or `marketing`, which recipients can opt
-     * out of.
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
      */
     purpose?: Purpose | null;
     /**
@@ -4898,7 +4911,8 @@ export interface SendMessage {
      */
     content?: string | null;
     /**
-     * Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.
+     * Country (ISO 3166) of a `recipient` without a country code. Default: the
+     * account's country.
      */
     country?: string | null;
     /**
@@ -4914,8 +4928,8 @@ export interface SendMessage {
      */
     message_type?: string | null;
     /**
-     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and
-     * may duplicate.
+     * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
+     * sends again and may duplicate.
      */
     on_ambiguous?: OnAmbiguous | null;
     /**
@@ -4923,8 +4937,8 @@ export interface SendMessage {
      */
     priority?: Priority | null;
     /**
-     * What the message is for: `service` (default) or `marketing`, which recipients can opt out
-     * of.
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
      */
     purpose?: Purpose | null;
     /**
@@ -4970,11 +4984,12 @@ export interface SendPoll {
      */
     contact_id?: number | null;
     /**
-     * Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.
+     * Country (ISO 3166) of a `recipient` without a country code. Default: the
+     * account's country.
      */
     country?: string | null;
     /**
-     * Id or name of the instance that sends the poll.
+     * Id or name of the instance that sends the message.
      */
     instance: string;
     /**
@@ -4982,8 +4997,8 @@ export interface SendPoll {
      */
     name: string;
     /**
-     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and
-     * may duplicate.
+     * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
+     * sends again and may duplicate.
      */
     on_ambiguous?: OnAmbiguous | null;
     /**
@@ -4991,11 +5006,12 @@ export interface SendPoll {
      */
     priority?: Priority | null;
     /**
-     * What the poll is for: `service` (default) or `marketing`, which recipients can opt out of.
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
      */
     purpose?: Purpose | null;
     /**
-     * Phone number or user id. Set either `recipient` or `contact_id`.
+     * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
     recipient?: string | null;
     /**
@@ -5007,7 +5023,7 @@ export interface SendPoll {
      */
     selectable_count?: number | null;
     /**
-     * Earliest time at which the poll is sent (RFC 3339), at most 30 days ahead.
+     * Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.
      */
     send_at?: string | null;
     /**
@@ -5028,11 +5044,11 @@ export interface SendPoll {
  */
 export interface SendReaction {
     /**
-     * Your reference for this reaction. Returned in every response about it.
+     * Your reference for this message. Returned in every response about it.
      */
     client_ref?: string | null;
     /**
-     * Id or name of the instance that sends the reaction.
+     * Id or name of the instance that sends the message.
      */
     instance: string;
     /**
@@ -5040,14 +5056,31 @@ export interface SendReaction {
      */
     message_key: MessageKey;
     /**
-     * What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and
-     * may duplicate.
+     * What to do when the outcome of a send is unknown: `unknown` stops, `resend`
+     * sends again and may duplicate.
      */
     on_ambiguous?: OnAmbiguous | null;
+    /**
+     * `normal` (default) or `high`.
+     */
+    priority?: Priority | null;
+    /**
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
+     */
+    purpose?: Purpose | null;
     /**
      * One emoji. An empty text removes the reaction.
      */
     reaction: string;
+    /**
+     * Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.
+     */
+    send_at?: string | null;
+    /**
+     * Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.
+     */
+    ttl?: number | null;
 }
 
 
@@ -5102,6 +5135,11 @@ export interface SendTemplate {
      * `normal` (default) or `high`.
      */
     priority?: Priority | null;
+    /**
+     * What the message is for: `service` (default) or `marketing`, which recipients
+     * can opt out of. A marketing template is always `marketing`.
+     */
+    purpose?: Purpose | null;
     /**
      * Phone number, user id or group. Set either `recipient` or `contact_id`.
      */
@@ -5172,7 +5210,7 @@ export interface SendingWindow {
  */
 export interface SentMessage {
     /**
-     * Instance that sends the message. Earlier versions do not return it.
+     * Instance that sends the message.
      */
     instance?: InstanceName;
     /**
@@ -5220,7 +5258,7 @@ export interface SentMessageResponse {
  */
 export interface SentPoll {
     /**
-     * Instance that sends the poll. Earlier versions do not return it.
+     * Instance that sends the poll.
      */
     instance?: InstanceName;
     /**

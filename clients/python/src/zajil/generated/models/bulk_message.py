@@ -27,13 +27,13 @@ class BulkMessage(BaseModel):
     content: Optional[Annotated[str, Field(strict=True, max_length=4096)]] = Field(default=None, description="Message text. Defaults to the bulk's `content`.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
-    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` or `marketing`, which recipients can opt out of.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id. Set either `recipient` or `contact_id`.", json_schema_extra={"examples": ["+966501234567"]})
     reply_to: Optional[StrictStr] = Field(default=None, description="The `message_key` of the message to quote, or the `id` in it.")
-    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339).")
+    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
     template_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a template for this message alone.")
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values for the template variables of this message.")
-    ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance.")
+    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "content", "country", "on_ambiguous", "purpose", "recipient", "reply_to", "send_at", "template_id", "template_variables", "ttl"]
 

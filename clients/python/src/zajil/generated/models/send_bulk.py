@@ -25,23 +25,23 @@ from pydantic_core import to_jsonable_python
 
 class SendBulk(BaseModel):
     """
-    1 to 100 text messages.
+    1 to 100 text messages. Each can override `send_at`, `ttl`, `on_ambiguous` and `purpose`.
     """ # noqa: E501
     channel_template: Optional[BatchTemplate] = Field(default=None, description="A template that WhatsApp approved, in place of `content`. `{{name}}` in its `parameters` inserts the value of `name` from the `template_variables` of each message.")
     content: Optional[Annotated[str, Field(strict=True, max_length=4096)]] = Field(default=None, description="Default text for messages that have no `content` of their own.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of recipients without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
-    instance: StrictStr = Field(description="Id or name of the instance that sends the messages.", json_schema_extra={"examples": ["my-instance"]})
+    instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
     link_preview: Optional[StrictBool] = Field(default=None, description="Whether the first link of each text gets a preview. Not for linked phones.")
     media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out.")
     messages: Annotated[List[BulkMessage], Field(min_length=1, max_length=100)] = Field(description="The messages, each for one recipient.")
-    on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate. A message can override it.")
+    on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     on_invalid: Optional[OnInvalid] = Field(default=None, description="What to do if some messages are invalid: `skip` (default) accepts the others, `reject` refuses all.")
-    priority: Optional[Priority] = Field(default=None, description="Priority of all messages: `normal` (default) or `high`.")
-    purpose: Optional[Purpose] = Field(default=None, description="What the messages are for: `service` (default) or `marketing`, which recipients can opt out of. A message can override it.")
-    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the messages are sent (RFC 3339). A message can override it.")
+    priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
+    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
     template_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a template, in place of `content`.")
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A message can override them.")
-    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. A message can override it.")
+    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["channel_template", "content", "country", "instance", "link_preview", "media", "messages", "on_ambiguous", "on_invalid", "priority", "purpose", "send_at", "template_id", "template_variables", "ttl"]
 

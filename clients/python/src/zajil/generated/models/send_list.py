@@ -25,21 +25,21 @@ class SendList(BaseModel):
     A menu from which the recipient chooses a row.
     """ # noqa: E501
     button_text: Annotated[str, Field(strict=True, max_length=20)] = Field(description="Label of the button that opens the menu.")
-    client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for this message. Returned in every response about it.")
+    client_ref: Optional[Annotated[str, Field(strict=True, max_length=128)]] = Field(default=None, description="Your reference for this message. Returned in every response about it.")
     contact_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a contact to send to.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
     description: Annotated[str, Field(strict=True, max_length=1024)] = Field(description="Text of the message.")
     footer_text: Optional[Annotated[str, Field(strict=True, max_length=60)]] = Field(default=None, description="Text at the end of the message.")
-    instance: StrictStr = Field(description="Id or name of the instance that sends the list.", json_schema_extra={"examples": ["my-instance"]})
+    instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
-    purpose: Optional[Purpose] = Field(default=None, description="What the list is for: `service` (default) or `marketing`, which recipients can opt out of.")
-    recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id. Set either `recipient` or `contact_id`.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
+    recipient: Optional[StrictStr] = Field(default=None, description="Phone number, user id or group. Set either `recipient` or `contact_id`.", json_schema_extra={"examples": ["+966501234567"]})
     reply_to: Optional[StrictStr] = Field(default=None, description="The `message_key` of the message to quote, or the `id` in it.")
     sections: Annotated[List[ListSection], Field(min_length=1)] = Field(description="Groups of rows.")
-    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the list is sent (RFC 3339), at most 30 days ahead.")
+    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
     title: Annotated[str, Field(strict=True, max_length=255)] = Field(description="Title above the description.")
-    ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.")
+    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["button_text", "client_ref", "contact_id", "country", "description", "footer_text", "instance", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "sections", "send_at", "title", "ttl"]
 

@@ -34,11 +34,11 @@ class SendMedia(BaseModel):
     media_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a stored file. Set either `media_id` or `link`.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
-    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number, user id or group. Set either `recipient` or `contact_id`.", json_schema_extra={"examples": ["+966501234567"]})
     reply_to: Optional[StrictStr] = Field(default=None, description="The `message_key` of the message to quote, or the `id` in it.")
     send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
-    ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
+    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     type: Optional[MediaKind] = Field(default=None, description="How WhatsApp shows the file: `image`, `video`, `audio`, `document` or `sticker`. Default: by the type of the file.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["caption", "client_ref", "contact_id", "country", "filename", "instance", "link", "media_id", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl", "type"]

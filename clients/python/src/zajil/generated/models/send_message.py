@@ -32,7 +32,7 @@ class SendMessage(BaseModel):
     message_type: Optional[StrictStr] = Field(default=None, description="`text`. Other types have routes of their own, such as `/messages/send-media`.", json_schema_extra={"examples": ["text"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
-    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number, user id or group. Set either `recipient` or `contact_id`.", json_schema_extra={"examples": ["+966501234567"]})
     reply_to: Optional[StrictStr] = Field(default=None, description="The `message_key` of the message to quote, or the `id` in it.")
     send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")

@@ -23,19 +23,19 @@ class SendPoll(BaseModel):
     """
     A poll.
     """ # noqa: E501
-    client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for this message. Returned in every response about it.")
+    client_ref: Optional[Annotated[str, Field(strict=True, max_length=128)]] = Field(default=None, description="Your reference for this message. Returned in every response about it.")
     contact_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of a contact to send to.")
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `recipient` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
-    instance: StrictStr = Field(description="Id or name of the instance that sends the poll.", json_schema_extra={"examples": ["my-instance"]})
+    instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
     name: Annotated[str, Field(strict=True, max_length=255)] = Field(description="Question of the poll.", json_schema_extra={"examples": ["What's your favorite color?"]})
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
-    purpose: Optional[Purpose] = Field(default=None, description="What the poll is for: `service` (default) or `marketing`, which recipients can opt out of.")
-    recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id. Set either `recipient` or `contact_id`.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
+    recipient: Optional[StrictStr] = Field(default=None, description="Phone number, user id or group. Set either `recipient` or `contact_id`.", json_schema_extra={"examples": ["+966501234567"]})
     reply_to: Optional[StrictStr] = Field(default=None, description="The `message_key` of the message to quote, or the `id` in it.")
     selectable_count: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Maximum number of options that a person may choose. 0 means any number.", json_schema_extra={"examples": [1]})
-    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the poll is sent (RFC 3339), at most 30 days ahead.")
-    ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.")
+    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
+    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     values: Annotated[List[StrictStr], Field(min_length=2, max_length=12)] = Field(description="2 to 12 different options of 1 to 100 characters.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["client_ref", "contact_id", "country", "instance", "name", "on_ambiguous", "priority", "purpose", "recipient", "reply_to", "selectable_count", "send_at", "ttl", "values"]

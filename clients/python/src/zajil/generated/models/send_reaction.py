@@ -8,11 +8,14 @@ import pprint
 import re  # noqa: F401
 import json
 
+from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.message_key import MessageKey
 from zajil.generated.models.on_ambiguous import OnAmbiguous
+from zajil.generated.models.priority import Priority
+from zajil.generated.models.purpose import Purpose
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -21,13 +24,17 @@ class SendReaction(BaseModel):
     """
     A reaction to an earlier message.
     """ # noqa: E501
-    client_ref: Optional[StrictStr] = Field(default=None, description="Your reference for this reaction. Returned in every response about it.")
-    instance: StrictStr = Field(description="Id or name of the instance that sends the reaction.", json_schema_extra={"examples": ["my-instance"]})
+    client_ref: Optional[Annotated[str, Field(strict=True, max_length=128)]] = Field(default=None, description="Your reference for this message. Returned in every response about it.")
+    instance: StrictStr = Field(description="Id or name of the instance that sends the message.", json_schema_extra={"examples": ["my-instance"]})
     message_key: MessageKey = Field(description="The message to react to.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
+    priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
     reaction: Annotated[str, Field(strict=True, max_length=10)] = Field(description="One emoji. An empty text removes the reaction.")
+    send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
+    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "instance", "message_key", "on_ambiguous", "reaction"]
+    __properties: ClassVar[List[str]] = ["client_ref", "instance", "message_key", "on_ambiguous", "priority", "purpose", "reaction", "send_at", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -89,6 +96,26 @@ class SendReaction(BaseModel):
         if self.on_ambiguous is None and "on_ambiguous" in self.model_fields_set:
             _dict['on_ambiguous'] = None
 
+        # set to None if priority (nullable) is None
+        # and model_fields_set contains the field
+        if self.priority is None and "priority" in self.model_fields_set:
+            _dict['priority'] = None
+
+        # set to None if purpose (nullable) is None
+        # and model_fields_set contains the field
+        if self.purpose is None and "purpose" in self.model_fields_set:
+            _dict['purpose'] = None
+
+        # set to None if send_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.send_at is None and "send_at" in self.model_fields_set:
+            _dict['send_at'] = None
+
+        # set to None if ttl (nullable) is None
+        # and model_fields_set contains the field
+        if self.ttl is None and "ttl" in self.model_fields_set:
+            _dict['ttl'] = None
+
         return _dict
 
     @classmethod
@@ -105,7 +132,11 @@ class SendReaction(BaseModel):
             "instance": obj.get("instance"),
             "message_key": MessageKey.from_dict(obj["message_key"]) if obj.get("message_key") is not None else None,
             "on_ambiguous": obj.get("on_ambiguous"),
-            "reaction": obj.get("reaction")
+            "priority": obj.get("priority"),
+            "purpose": obj.get("purpose"),
+            "reaction": obj.get("reaction"),
+            "send_at": obj.get("send_at"),
+            "ttl": obj.get("ttl")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

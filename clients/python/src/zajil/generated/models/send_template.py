@@ -14,6 +14,7 @@ from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.on_ambiguous import OnAmbiguous
 from zajil.generated.models.priority import Priority
+from zajil.generated.models.purpose import Purpose
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -32,12 +33,13 @@ class SendTemplate(BaseModel):
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
     parameters: Optional[Dict[str, StrictStr]] = Field(default=None, description="Values of the template variables. Keys: `1`, `2` … or a name for a variable of the body, `header` for that of the header, or for its file: the id of a stored one, or a URL. `header.filename` names a document. `button.0` is the URL, code or payload of the first button.")
     priority: Optional[Priority] = Field(default=None, description="`normal` (default) or `high`.")
+    purpose: Optional[Purpose] = Field(default=None, description="What the message is for: `service` (default) or `marketing`, which recipients can opt out of. A marketing template is always `marketing`.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number, user id or group. Set either `recipient` or `contact_id`.", json_schema_extra={"examples": ["+966501234567"]})
     reply_to: Optional[StrictStr] = Field(default=None, description="The `message_key` of the message to quote, or the `id` in it.")
     send_at: Optional[datetime] = Field(default=None, description="Earliest time at which the message is sent (RFC 3339), at most 30 days ahead.")
-    ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
+    ttl: Optional[Annotated[int, Field(le=604800, strict=True, ge=60)]] = Field(default=None, description="Time to live in seconds, counted from `send_at` or acceptance. 60 to 604,800.", json_schema_extra={"examples": [86400]})
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["client_ref", "components", "contact_id", "country", "instance", "language", "name", "on_ambiguous", "parameters", "priority", "recipient", "reply_to", "send_at", "ttl"]
+    __properties: ClassVar[List[str]] = ["client_ref", "components", "contact_id", "country", "instance", "language", "name", "on_ambiguous", "parameters", "priority", "purpose", "recipient", "reply_to", "send_at", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -126,6 +128,11 @@ class SendTemplate(BaseModel):
         if self.priority is None and "priority" in self.model_fields_set:
             _dict['priority'] = None
 
+        # set to None if purpose (nullable) is None
+        # and model_fields_set contains the field
+        if self.purpose is None and "purpose" in self.model_fields_set:
+            _dict['purpose'] = None
+
         # set to None if recipient (nullable) is None
         # and model_fields_set contains the field
         if self.recipient is None and "recipient" in self.model_fields_set:
@@ -168,6 +175,7 @@ class SendTemplate(BaseModel):
             "on_ambiguous": obj.get("on_ambiguous"),
             "parameters": obj.get("parameters"),
             "priority": obj.get("priority"),
+            "purpose": obj.get("purpose"),
             "recipient": obj.get("recipient"),
             "reply_to": obj.get("reply_to"),
             "send_at": obj.get("send_at"),

@@ -83,7 +83,7 @@ impl EventFormat for ApiEventFormat {
                     instance,
                     event: change,
                 } => encode(event, show_instance_data(event, *instance, change)),
-                AccountEvent::Batch(report) => encode(event, show_batch_data(&**report)),
+                AccountEvent::Batch(report) => encode(event, show_batch_data(report)),
                 AccountEvent::EndpointDisabled {
                     endpoint,
                     url,

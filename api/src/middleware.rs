@@ -226,17 +226,20 @@ mod tests {
     async fn code(
         inner: impl Future<Output = Response>,
         method: Method,
-    ) -> (u16, Option<&'static str>) {
+    ) -> (u16, Option<ErrorCode>) {
         let limit = TimeLimit::new(Duration::from_secs(1));
         let response = run_with_timeout(inner, &method, Some(&limit)).await;
-        (response.status().as_u16(), error_code(&response))
+        (response.status().as_u16(), error_code(&response).cloned())
     }
 
     #[tokio::test]
     async fn panic_becomes_an_error_response() {
         let panics = async { panic!("a fault of ours") };
 
-        assert_eq!(code(panics, Method::POST).await, (500, Some("internal")));
+        assert_eq!(
+            code(panics, Method::POST).await,
+            (500, Some(ErrorCode::Internal))
+        );
     }
 
     #[tokio::test(start_paused = true)]
@@ -245,9 +248,12 @@ mod tests {
 
         assert_eq!(
             code(never(), Method::POST).await,
-            (503, Some("outcome_unknown"))
+            (503, Some(ErrorCode::OutcomeUnknown))
         );
-        assert_eq!(code(never(), Method::GET).await, (503, Some("unavailable")));
+        assert_eq!(
+            code(never(), Method::GET).await,
+            (503, Some(ErrorCode::Unavailable))
+        );
     }
 
     #[tokio::test]
@@ -256,11 +262,11 @@ mod tests {
 
         assert_eq!(
             code(failed(), Method::GET).await,
-            (503, Some("unavailable"))
+            (503, Some(ErrorCode::Unavailable))
         );
         assert_eq!(
             code(failed(), Method::POST).await,
-            (503, Some("outcome_unknown"))
+            (503, Some(ErrorCode::OutcomeUnknown))
         );
     }
 }

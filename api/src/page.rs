@@ -342,7 +342,7 @@ mod tests {
             next: None,
         };
 
-        let page = Paged::new(&url(), query("page=2&per_page=2").unwrap(), page);
+        let page = paged(&url(), query("page=2&per_page=2").unwrap(), page);
         let json = serde_json::to_value(&page).unwrap();
 
         assert_eq!(json["from"], 3);
@@ -366,7 +366,7 @@ mod tests {
             next: None,
         };
 
-        let json = serde_json::to_value(Paged::new(&url(), query("").unwrap(), page)).unwrap();
+        let json = serde_json::to_value(paged(&url(), query("").unwrap(), page)).unwrap();
 
         assert!(json["from"].is_null() && json["to"].is_null() && json["next_page_url"].is_null());
         assert_eq!(

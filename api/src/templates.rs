@@ -66,7 +66,7 @@ async fn create_template(
             caller
                 .audit(&api, template.id, Some(template.name.clone()))
                 .await;
-            envelope::data(show_template(&*template))
+            envelope::data(show_template(&template))
                 .status(StatusCode::CREATED)
                 .message("Template created successfully")
                 .warnings(warnings)

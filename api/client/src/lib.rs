@@ -13,6 +13,9 @@ mod reply;
 
 pub use reply::{Refusal, Reply, ReplyError};
 
+/// The entries of the list that the route `R` returns in pages.
+pub type Entries<R> = Vec<<<R as Route>::Data as PageOf>::Entry>;
+
 /// A request without its address and its credentials.
 #[derive(Debug)]
 pub struct Outgoing {
@@ -71,8 +74,7 @@ pub trait Client: Sync {
         &self,
         call: Call<R>,
         limit: usize,
-    ) -> impl Future<Output = Result<Reply<Vec<<R::Data as PageOf>::Entry>>, Self::Error>> + Send
-    {
+    ) -> impl Future<Output = Result<Reply<Entries<R>>, Self::Error>> + Send {
         async move {
             let (mut all, mut cursor) = (Reply::empty(), None);
             loop {

@@ -114,7 +114,8 @@ fn peer_state(peer: &PeerStatus) -> NodeState {
 }
 
 #[cfg(test)]
-pub(super) mod tests {
+pub(crate) mod tests {
+    use serde_json::Value;
     use std::net::SocketAddr;
 
     use zajil_actors::engine::{Problem, ShardsStatus};
@@ -128,7 +129,7 @@ pub(super) mod tests {
     }
 
     /// A node that holds its lease, in a cluster where no shard has an owner yet.
-    pub(in super::super) fn status(node: u64) -> ClusterStatus {
+    pub(crate) fn status(node: u64) -> ClusterStatus {
         ClusterStatus {
             node: NodeId(node),
             link: link(node),
@@ -144,7 +145,7 @@ pub(super) mod tests {
     }
 
     /// Node 2 of three nodes that own all shards.
-    pub(in super::super) fn second_of_three() -> ClusterStatus {
+    pub(crate) fn second_of_three() -> ClusterStatus {
         let shares = [(1, 341), (2, 341), (3, 342)];
         let mut status = status(2);
         status.shards.here = 341;
@@ -156,7 +157,7 @@ pub(super) mod tests {
         status
     }
 
-    fn other(node: u64, state: NodeState) -> PeerStatus {
+    fn other(node: u64, state: lease::NodeState) -> PeerStatus {
         PeerStatus {
             node: NodeId(node),
             heard: true,
@@ -182,7 +183,7 @@ pub(super) mod tests {
 
     #[test]
     fn nodes_are_sorted_and_show_their_shards() {
-        let shown = multi_node(&second_of_three(), 7, false);
+        let shown = json!(multi_node(&second_of_three(), 7, false));
 
         let live = |node: u64| (node, "live".to_owned());
         assert_eq!(states(&shown), [live(1), live(2), live(3)]);
@@ -205,7 +206,7 @@ pub(super) mod tests {
         status.peers[0].heard = false;
         status.peers[1] = other(3, lease::NodeState::Dead);
 
-        let shown = multi_node(&status, 0, true);
+        let shown = json!(multi_node(&status, 0, true));
 
         let expected = [(1, "silent"), (2, "draining"), (3, "dead")];
         assert_eq!(
@@ -222,7 +223,7 @@ pub(super) mod tests {
             what: "a takeover failed".to_owned(),
         }];
 
-        let shown = multi_node(&status, 0, false);
+        let shown = json!(multi_node(&status, 0, false));
 
         let problem = json!({"at": "2027-01-15T08:00:00.000000Z", "what": "a takeover failed"});
         assert_eq!(shown["troubles"], json!([problem]));

@@ -221,7 +221,7 @@ mod tests {
 
         let steps = history(created, None, &state);
 
-        let statuses: Vec<_> = steps.iter().map(|step| step.status).collect();
+        let statuses: Vec<_> = steps.iter().map(|step| step.status.as_str()).collect();
         let expected = ["pending", "processing", "sent", "delivered", "read"];
         assert_eq!(statuses, expected);
         assert!(steps.iter().all(|step| step.at == ApiTime(created)));

@@ -112,8 +112,8 @@ fn of_cluster(status: &ClusterStatus) -> [(&'static str, Check); 2] {
 
 #[cfg(test)]
 mod tests {
-    use super::super::cluster::tests::{second_of_three, status};
     use super::*;
+    use crate::cluster::status::tests::{second_of_three, status};
 
     fn ready(status: &ClusterStatus) -> bool {
         of_cluster(status).iter().all(|(_, check)| check.ok)

@@ -182,9 +182,15 @@ mod tests {
             panic!("two deliveries")
         };
 
-        assert_eq!((first.message_id, first.result), (Some(1), "delivered"));
+        assert_eq!(
+            (first.message_id, first.result.as_str()),
+            (Some(1), "delivered")
+        );
         assert_eq!((first.attempts.len(), first.next_attempt_at), (2, None));
-        assert_eq!((second.message_id, second.result), (Some(2), "failed"));
+        assert_eq!(
+            (second.message_id, second.result.as_str()),
+            (Some(2), "failed")
+        );
         assert_eq!(second.next_attempt_at, Some(ApiTime(NEXT)));
         let failed = serde_json::to_value(&first.attempts[1]).unwrap();
         assert_eq!(failed["error"], "no connection");

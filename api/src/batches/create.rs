@@ -96,6 +96,14 @@ pub(super) async fn complete_batch(
         auto_pause: body.auto_pause.without_null(),
     };
     let rules = rules.applied_to(base, &mut report);
+    let of_template = text.as_ref().filter(|text| text.channel_template.is_some());
+    if body
+        .purpose
+        .zip(of_template)
+        .is_some_and(|(asked, text)| asked != text.purpose())
+    {
+        report.add_ignored("purpose");
+    }
     let warnings = report.into_warnings()?;
     let text = text.or_else(|| file.as_ref().map(|_| BatchText::default()));
     let mut text = text.ok_or(ApiError::Internal)?;

@@ -147,3 +147,23 @@ async fn marketing_template_cannot_be_called_service() {
         assert_refused_as_opted_out(path, &server.post(path, body).await);
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn batch_warns_if_its_template_has_another_purpose() {
+    let server = TestServer::new().await;
+
+    for (purpose, warnings) in [
+        ("marketing", json!(["ignored: purpose"])),
+        ("service", Value::Null),
+    ] {
+        let batch = json!({
+            "name": "Orders", "instance": "my-instance", "purpose": purpose,
+            "channel_template": { "name": "order_update" },
+        });
+
+        let created = server.post("/batches", batch).await;
+
+        assert_eq!(created.status, 201, "{}", created.text);
+        assert_eq!(created.json()["warnings"], warnings);
+    }
+}

@@ -34,8 +34,8 @@ pub enum RequestError {
     #[error("{url} is not a Zajil node")]
     NotZajil { url: String },
     #[error(
-        "cannot read the response from {url}: {cause}; the request may have been carried out. Use \
-         the version of zajil that the node runs"
+        "cannot read the response from {url} ({cause}). Check the address, and use the version of \
+         zajil that the node runs. If the command changes something, check before you repeat it"
     )]
     Unreadable {
         url: String,

@@ -13,11 +13,11 @@ use zajil_model::message::{Chunk, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::phone::Phone;
 use zajil_model::time::{Clock, Mono, Timestamp};
 use zajil_storage::{
-    Append, Budgets, Cursor, EmbeddedConfig, EmbeddedStore, Entry, MemoryStore, MessageLog as _,
-    StatusChange, Store, StoreError,
+    Append, Budgets, Cursor, EmbeddedConfig, EmbeddedStore, Entry, MemoryStore, StatusChange,
+    Store, StoreError,
 };
 #[cfg(feature = "cql")]
-use zajil_storage::{CqlConfig, CqlStore};
+use zajil_storage::{CqlConfig, CqlStore, MessageLog as _};
 
 /// Monday, 2026-11-23 00:00 UTC.
 pub(crate) const START: Timestamp = Timestamp::from_seconds(1_795_392_000);
@@ -298,7 +298,7 @@ fn open(kind: Kind, dir: &TempDir) -> Arc<dyn Store> {
         Kind::Memory(budgets) => Arc::new(MemoryStore::with_budgets(budgets)),
         Kind::Embedded(budgets) => Arc::new(open_embedded(dir.path(), budgets)),
         #[cfg(not(feature = "cql"))]
-        Kind::Cql(_) => unreachable!("only with a database"),
+        Kind::Cql(budgets) => unreachable!("{budgets:?} need a database"),
         #[cfg(feature = "cql")]
         Kind::Cql(budgets) => Arc::new(open_cql(&keyspace(dir), budgets)),
     }

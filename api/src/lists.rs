@@ -7,6 +7,7 @@ use zajil_lists::ListOptions;
 
 pub(crate) mod block;
 mod columns;
+pub(crate) mod consent;
 pub(crate) mod import;
 mod media_type;
 mod recipient;

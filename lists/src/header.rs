@@ -1,6 +1,8 @@
 //! Finds the header of a list: the row with the column names, and the column with the phone
 //! numbers.
 
+use zajil_model::phone::Phone;
+
 use crate::corrections::{FIELD_COLUMNS, own_columns};
 use crate::error::ListError;
 use crate::limits::MAX_COLUMNS;
@@ -35,6 +37,15 @@ impl HeadRow {
         self.cells.iter().any(|cell| phone::looks_like_number(cell))
     }
 
+    fn is_bare_number(&self) -> bool {
+        let is_number = |cell: &String| {
+            // A tab may separate two cells with digits.
+            !cell.trim().contains('\t')
+                && (phone::looks_like_number(cell) || Phone::read(cell, None).is_ok())
+        };
+        self.width() == 1 && self.cells.first().is_some_and(is_number)
+    }
+
     /// Returns the cells as column names, without the empty ones at the end.
     pub(crate) fn names(&self) -> Vec<String> {
         let names = self.cells.iter().map(|cell| clean_name(cell));
@@ -55,7 +66,7 @@ pub(crate) fn clean_name(name: &str) -> String {
 /// The header of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Header {
-    /// Number of rows up to and including the header.
+    /// Number of rows up to and including the header. 0 in a list without names.
     pub(crate) rows: usize,
     pub(crate) columns: Vec<String>,
     pub(crate) recipient: usize,
@@ -65,6 +76,11 @@ pub(crate) struct Header {
 impl Header {
     /// Finds the header among the first rows of a list.
     pub(crate) fn find(rows: &[HeadRow], requested: Option<&str>) -> Result<Self, ListError> {
+        if requested.is_none()
+            && let Some(header) = Self::of_bare_numbers(rows)
+        {
+            return Ok(header);
+        }
         let mut widest: Option<&HeadRow> = None;
         for (index, row) in rows.iter().take(HEAD_ROWS).enumerate() {
             if row.has_number() {
@@ -89,6 +105,19 @@ impl Header {
             }
         }
         Err(widest.map_or(ListError::Empty, |row| Self::missing_column(row, requested)))
+    }
+
+    /// A single column of phone numbers needs no name. A title may have a number too, so most rows
+    /// must be one.
+    fn of_bare_numbers(rows: &[HeadRow]) -> Option<Self> {
+        let numbers = rows.iter().filter(|row| row.is_bare_number()).count();
+        let name = FIELD_COLUMNS[0];
+        (rows.first()?.is_bare_number() && numbers * 2 > rows.len()).then(|| Self {
+            rows: 0,
+            columns: vec![name.to_owned()],
+            recipient: 0,
+            choice: RecipientColumn::new(name, ColumnReason::Alone),
+        })
     }
 
     fn new(

@@ -39,4 +39,7 @@ pub use names::{CallingCodeName, is_time_of_sending};
 pub use reader::{ListOptions, ListReader};
 pub use row::{FlaggedCells, Row, RowContent, RowError};
 pub use summary::{Format, HiddenRows, Summary};
-pub use warnings::{NATIONAL_NUMBERS, empty_values_warning};
+pub use warnings::{
+    DOUBTED_CONSENT, NATIONAL_NUMBERS, RepeatedWarnings, TWO_MOBILE_NUMBERS, empty_values_warning,
+    ignored_columns_warning, left_out_warning,
+};

@@ -1,10 +1,12 @@
 //! Assigns the cells of a row to the columns of the list, for CSV and worksheets.
 
+use zajil_model::column::are_same;
+
 use crate::cell_fault::CellFault;
 use crate::corrections::{FIELD_COLUMNS, own_columns};
 use crate::header::Header;
 use crate::limits::MAX_CELL_BYTES;
-use crate::names::{are_same, is_instruction};
+use crate::names::{is_consent, is_instruction};
 use crate::row::{RowContent, RowError};
 
 /// The columns of a list.
@@ -17,6 +19,7 @@ pub(crate) struct Table {
     client_ref: Option<usize>,
     /// For each column.
     is_instruction: Vec<bool>,
+    consent: Vec<usize>,
 }
 
 impl Table {
@@ -28,6 +31,9 @@ impl Table {
             own: own_columns(&header.columns),
             client_ref: names().position(|name| are_same(name, "client_ref")),
             is_instruction: names().map(|name| is_instruction(name)).collect(),
+            consent: (0..header.columns.len())
+                .filter(|column| is_consent(&header.columns[*column]))
+                .collect(),
         }
     }
 
@@ -61,7 +67,10 @@ impl Table {
             .with_text(&cells.join(" | ")));
         }
         let mut row = RowContent::default();
-        for (column, cell) in cells.into_iter().enumerate().take(named) {
+        let present = cells.len();
+        let missing = self.consent.iter().filter(|column| **column >= present);
+        let missing = missing.map(|column| (*column, String::new()));
+        for (column, cell) in cells.into_iter().enumerate().take(named).chain(missing) {
             let name = &self.columns[column];
             check_length(name, &cell)?;
             if column == self.recipient {

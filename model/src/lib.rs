@@ -15,6 +15,7 @@ pub mod batch;
 pub mod channel_template;
 pub mod channel_warning;
 pub mod clock_watch;
+pub mod column;
 pub mod counted_reports;
 pub mod erasure;
 pub mod failure_counts;

@@ -133,6 +133,10 @@ impl RowConverter<'_> {
                 return;
             }
             Ok(row) => self.message(row, ListPosition::new(number, source.line), filler),
+            Err(_) if source.is_left_out => {
+                converted.progress.suppressed += 1;
+                return;
+            }
             Err(errors) => Err(errors.clone()),
         };
         let assigned = message.and_then(|message| {

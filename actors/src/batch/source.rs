@@ -34,6 +34,10 @@ pub struct RowSource {
     /// Other cells by column name. A column may have the same name as a field.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub cells: Vec<(String, String)>,
+    /// Whether a column says that the person wants no messages. The row then counts as suppressed.
+    /// It also has an error, so that an owner of version 0.3 refuses it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_left_out: bool,
 }
 
 impl From<Result<NewRow, RowErrors>> for UploadRow {

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::LocalHours;
+use zajil_model::column::is_time_zone;
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
@@ -119,27 +120,26 @@ impl BatchRecord {
         zones
     }
 
-    /// The column `time_zone` comes before the phone number.
+    /// A column such as `time_zone` comes before the phone number.
     pub(super) fn zone_of(&self, row: &NewRow) -> Result<Option<Zone>, RowErrors> {
         if !self.has_zones {
             return Ok(None);
         }
-        let is_zone = |(name, text): &&(String, String)| {
-            let letters = name.bytes().filter(|byte| !b" _-".contains(byte));
-            letters
-                .map(|letter| letter.to_ascii_lowercase())
-                .eq(*b"timezone")
-                && !text.trim().is_empty()
-        };
-        let wrong = || {
-            fault(
-                "time_zone",
-                &format!("The time zone field {}", Zone::EXPECTED),
-            )
-        };
-        match row.variables.iter().find(is_zone) {
-            Some((_, name)) => Zone::named(name).map(Some).ok_or_else(wrong),
-            None => Ok(row.recipient.phone().and_then(Zone::of)),
+        let wrong = |rule: &str| fault("time_zone", &format!("The time zone field {rule}"));
+        let cells = row.variables.iter();
+        let cells = cells.filter(|(name, text)| !text.trim().is_empty() && is_time_zone(name));
+        let mut cells = cells.peekable();
+        if cells.peek().is_none() {
+            return Ok(row.recipient.phone().and_then(Zone::of));
+        }
+        // Exports can have a label such as `Pacific Time` beside the IANA name.
+        let mut zones = cells.filter_map(|(_, text)| Zone::named(text));
+        let zone = zones.next().ok_or_else(|| wrong(Zone::EXPECTED))?;
+        match zones.find(|other| *other != zone) {
+            Some(other) => Err(wrong(&format!(
+                "is both {zone} and {other}: keep one column."
+            ))),
+            None => Ok(Some(zone)),
         }
     }
 }

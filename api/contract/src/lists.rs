@@ -18,13 +18,19 @@ pub struct UploadResult {
     pub taken: u64,
     /// Rows that were skipped because their recipient has an earlier row.
     pub duplicates: u64,
-    /// Rows whose recipient opted out.
+    /// Rows whose recipient opted out, or has not consented according to the list.
     pub suppressed: u64,
     /// Rows that were refused because of errors.
     pub refused: u64,
     /// Hidden or filtered rows that this upload left out. They are not among `rows_received`.
     #[schema(required = false)]
     pub hidden: u64,
+    /// Rows of this upload that a column of consent left out. They are among `suppressed`.
+    #[serde(default)]
+    pub left_out: u64,
+    /// Columns that were read as consent.
+    #[serde(default)]
+    pub consent_columns: Vec<String>,
     /// Rows of this upload in which a placeholder gets an empty value, by column.
     #[schema(required = false)]
     pub empty_values: BTreeMap<String, u64>,
@@ -60,6 +66,15 @@ pub struct Imported {
     /// Hidden or filtered rows that were left out. They are not among `rows`.
     #[schema(required = false)]
     pub hidden: u64,
+    /// Rows that a column of consent left out: contacts without consent, or opt-outs with it.
+    #[serde(default)]
+    pub left_out: u64,
+    /// Columns that were read as consent.
+    #[serde(default)]
+    pub consent_columns: Vec<String>,
+    /// Columns for which the import has no use, at most 200.
+    #[serde(default)]
+    pub ignored_columns: Vec<String>,
     /// The first refused rows, at most 100.
     pub first_refusals: Vec<RefusedRowBody>,
     /// With status 202: the instances and nodes that have not confirmed the import yet.

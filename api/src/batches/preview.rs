@@ -4,7 +4,7 @@ use std::ops::ControlFlow;
 
 use axum::extract::{Request, State};
 use tokio_util::sync::CancellationToken;
-use zajil_actors::batch::{BatchPreview, Progress, Wording};
+use zajil_actors::batch::{BatchPreview, Progress};
 use zajil_contract::batches::{Cost, Preview, PreviewBatch, PreviewCounts, read_new_batch};
 use zajil_lists::{ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
@@ -19,6 +19,7 @@ use crate::auth::Authorized;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::lists::block::RowBlock;
+use crate::lists::consent::ConsentCheck;
 use crate::lists::rows::{RowReader, refused_list};
 use crate::lists::show_refused_row;
 use crate::state::ApiState;
@@ -28,7 +29,13 @@ use sample::show_sample;
 mod form;
 mod sample;
 
-fn show_preview(list: Summary, preview: BatchPreview, cost: Cost, now: Timestamp) -> Preview {
+fn show_preview(
+    list: Summary,
+    consent: ConsentCheck,
+    preview: BatchPreview,
+    cost: Cost,
+    now: Timestamp,
+) -> Preview {
     let Progress {
         rows_received,
         accepted,
@@ -51,6 +58,8 @@ fn show_preview(list: Summary, preview: BatchPreview, cost: Cost, now: Timestamp
         recipient_column: list.recipient.name,
         rows: rows_received,
         hidden: list.hidden.left_out(),
+        left_out: consent.left_out,
+        consent_columns: consent.columns,
         counts: PreviewCounts {
             taken: accepted,
             duplicates,
@@ -83,7 +92,7 @@ pub(super) async fn preview_batch(
     let charges = charges(&preview);
     warnings.extend(united_states(&charges));
     let cost = estimate_cost(&api, caller.account, charges).await;
-    envelope::data(show_preview(list, preview, cost, api.now()))
+    envelope::data(show_preview(list, reader.consent, preview, cost, api.now()))
         .warnings(warnings)
         .answer()
 }
@@ -114,7 +123,7 @@ async fn try_out(
     let converting = tokio::task::spawn_blocking(move || {
         let _permit = permit;
         let (mut block, batch) = (RowBlock::default(), preview.record());
-        let mut reader = RowReader::new(batch.country, Some(Wording::parse(&batch.text)));
+        let mut reader = RowReader::for_batch(batch.country, &batch.text);
         let mut add = |rows: Vec<Row>| {
             preview.add_rows(rows.into_iter().map(|row| reader.read(row)).collect())
         };

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use axum::extract::{Request, State};
-use zajil_actors::batch::{BatchRecord, UploadProgress, Wording};
+use zajil_actors::batch::{BatchRecord, UploadProgress};
 use zajil_contract::batches::UploadRecipients;
 use zajil_contract::lists::UploadResult;
 use zajil_contract::validate::{ObjectReader, field};
@@ -42,6 +42,8 @@ pub(super) fn show_upload_result(
         suppressed: progress.suppressed,
         refused: progress.refused,
         hidden,
+        left_out: 0,
+        consent_columns: Vec::new(),
         empty_values,
         first_refusals: first_refusals.into_iter().map(show_refused_row).collect(),
     }
@@ -70,10 +72,10 @@ impl UploadQuery {
         mut self,
         api: &ApiState,
         caller: &Caller,
-        batch: BatchRecord,
+        batch: &BatchRecord,
     ) -> Result<Self, ApiError> {
         let column = &mut self.options.recipient_column;
-        *column = column.take().or(batch.recipient_column);
+        *column = column.take().or_else(|| batch.recipient_column.clone());
         self.country = self.country.or(batch.country);
         if self.country.is_none() {
             self.country = default_country(api, caller).await?;
@@ -91,9 +93,9 @@ pub(super) async fn upload_recipients(
 ) -> HandlerResult<UploadResult> {
     let query = validate::query(url.uri(), UploadQuery::read)?;
     let batch = find_record(&api, &caller, &id).await?;
-    let (id, wording) = (batch.id, Wording::parse(&batch.text));
-    let query = query.complete(&api, &caller, batch).await?;
-    let mut reader = RowReader::new(query.country, Some(wording));
+    let id = batch.id;
+    let query = query.complete(&api, &caller, &batch).await?;
+    let mut reader = RowReader::for_batch(query.country, &batch.text);
     let mut list = ListSource::open(&api, request, query.options).await?;
     let batches = api.engine.batches();
     let mut upload = batches.upload(caller.account, id, query.from_row).await?;
@@ -114,11 +116,11 @@ pub(super) async fn upload_recipients(
         0 => "No recipients added",
         _ => "Recipients uploaded",
     };
-    envelope::data(show_upload_result(
-        uploaded,
-        list.hidden(),
-        reader.empty_values,
-    ))
+    envelope::data(UploadResult {
+        left_out: reader.consent.left_out,
+        consent_columns: reader.consent.columns,
+        ..show_upload_result(uploaded, list.hidden(), reader.empty_values)
+    })
     .message(message)
     .warnings(warnings)
     .answer()

@@ -7,13 +7,13 @@ use zajil_actors::directory::NewContact;
 use zajil_contract::contacts::{ImportContacts, MAX_WORDS};
 use zajil_contract::lists::Imported;
 use zajil_contract::validate::field;
+use zajil_model::column::{are_same, is_among};
 
 use crate::accounts::country::{self, default_country};
 use crate::auth::Authorized;
 use crate::envelope::{self, HandlerResult};
-use crate::lists::import::count_row;
+use crate::lists::import::{Import, Subject};
 use crate::lists::list_options;
-use crate::lists::rows::RowReader;
 use crate::lists::source::ListSource;
 use crate::request::RequestUrl;
 use crate::state::ApiState;
@@ -38,10 +38,11 @@ pub(super) async fn import_contacts(
         )
     })?;
     let mut list = ListSource::open(&api, request, options).await?;
-    let mut imported = Imported::default();
-    let mut reader = RowReader::new(country, None);
+    let reads =
+        |name: &str| is_among(name, &NAME_COLUMNS) || is_among(name, &["label", "group_id"]);
+    let mut import = Import::new(Subject::Contacts, country, reads);
     while let Some(block) = list.next_block().await? {
-        let read = |row| count_row(&mut imported, row, &mut reader, |row| contact(&row, group));
+        let read = |row| import.read(row, |row| contact(&row, group));
         let contacts: Vec<_> = block.into_iter().filter_map(read).collect();
         let count = contacts.len() as u64;
         api.engine
@@ -53,17 +54,17 @@ pub(super) async fn import_contacts(
             .directory()
             .create_contacts(caller.account, contacts);
         let added = added.await? as u64;
-        imported.added += added;
-        imported.existing += count - added;
+        import.result.added += added;
+        import.result.existing += count - added;
     }
-    imported.hidden = list.hidden();
+    let (imported, warnings) = import.finish(&list)?;
     caller
         .audit(&api, format!("{} contacts", imported.added), None)
         .await;
     envelope::data(imported)
         .status(StatusCode::CREATED)
         .message("Contacts imported")
-        .warnings(list.warnings())
+        .warnings(warnings)
         .answer()
 }
 
@@ -73,7 +74,7 @@ fn contact(row: &NewRow, default_group: Option<i64>) -> Result<NewContact, RowEr
         vec![(name.to_owned(), vec![sentence])]
     };
     let cell = |name: &str| {
-        let is_named = |(column, _): &&(String, String)| column.trim().eq_ignore_ascii_case(name);
+        let is_named = |(column, _): &&(String, String)| are_same(column, name);
         let text = row
             .variables
             .iter()

@@ -1,7 +1,9 @@
 //! Matches the columns of a list with the fields and placeholders of a batch.
 
 use zajil_actors::batch::Wording;
+use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CallingCodeName, RowContent};
+use zajil_model::column::ConsentColumn;
 use zajil_model::template::ColumnUse;
 
 use super::recipient::CodeCell;
@@ -11,6 +13,7 @@ pub(super) struct Column {
     pub(super) name: String,
     pub(super) usage: ColumnUse,
     pub(super) calling_code: Option<CallingCodeName>,
+    pub(super) consent: Option<ConsentColumn>,
 }
 
 impl Column {
@@ -58,6 +61,9 @@ impl Columns {
             name: name.to_owned(),
             usage,
             calling_code: CallingCodeName::of(name),
+            // A `status` that the message shows is its subject.
+            consent: ConsentColumn::named(name)
+                .filter(|consent| consent.is_certain() || usage == ColumnUse::Unused),
         };
         self.0 = names.into_iter().zip(uses).map(column).collect();
     }
@@ -71,6 +77,13 @@ impl Columns {
     }
 }
 
-fn cells(row: &RowContent) -> impl Iterator<Item = &(String, String)> {
+/// Adds a name to those for a response. Each JSON row can have new ones.
+pub(super) fn note_name(names: &mut Vec<String>, name: &str) {
+    if names.len() < MAX_COLUMNS && !names.iter().any(|known| known == name) {
+        names.push(name.to_owned());
+    }
+}
+
+pub(super) fn cells(row: &RowContent) -> impl Iterator<Item = &(String, String)> {
     row.variables.iter().chain(&row.flagged.faulty)
 }

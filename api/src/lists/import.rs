@@ -1,35 +1,107 @@
-//! Counts the rows of an imported list, and keeps the first that were refused.
+//! What the imports of contacts and opt-outs share: they count their rows, and name the refused
+//! ones and the ignored columns.
 
 use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
 use zajil_contract::lists::Imported;
-use zajil_lists::Row;
+use zajil_lists::{ListError, Row, ignored_columns_warning};
+use zajil_model::phone::Country;
 
-use super::rows::RowReader;
+use super::columns::{cells, note_name};
+use super::consent::Wanted;
+use super::rows::{RowReader, refused_list};
 use super::show_refused_row;
+use super::source::ListSource;
+use crate::error::ApiError;
 
 /// Number of refused rows that a response shows.
 const SHOWN_REFUSALS: usize = 100;
 
-/// Counts a row, and returns what `convert` makes of it unless it is refused.
-pub(crate) fn count_row<T>(
-    imported: &mut Imported,
-    row: Row,
-    reader: &mut RowReader,
-    convert: impl FnOnce(NewRow) -> Result<T, RowErrors>,
-) -> Option<T> {
-    let (number, read) = (row.number, reader.read(row));
-    imported.rows += 1;
-    let errors = match read.row.and_then(convert) {
-        Ok(row) => return Some(row),
-        Err(errors) => errors,
-    };
-    imported.refused += 1;
-    if imported.first_refusals.len() < SHOWN_REFUSALS {
-        imported.first_refusals.push(show_refused_row(RefusedRow {
-            row: number,
-            errors,
-            source: read.source,
-        }));
+#[derive(Clone, Copy)]
+pub(crate) enum Subject {
+    Contacts,
+    OptOuts,
+}
+
+pub(crate) struct Import {
+    pub(crate) result: Imported,
+    reader: RowReader,
+    reads: fn(&str) -> bool,
+    columns: Vec<String>,
+}
+
+impl Import {
+    /// `reads` returns whether the caller uses the column with a name.
+    pub(crate) fn new(subject: Subject, country: Option<Country>, reads: fn(&str) -> bool) -> Self {
+        let mut reader = RowReader::new(country, None);
+        reader.consent.wanted = match subject {
+            Subject::Contacts => Wanted::ForMarketing,
+            Subject::OptOuts => Wanted::OptedOut,
+        };
+        Self {
+            result: Imported::default(),
+            reader,
+            reads,
+            columns: Vec::new(),
+        }
     }
-    None
+
+    /// Counts a row, and returns what `convert` makes of it unless it is refused or left out.
+    pub(crate) fn read<T>(
+        &mut self,
+        row: Row,
+        convert: impl FnOnce(NewRow) -> Result<T, RowErrors>,
+    ) -> Option<T> {
+        for (at, (name, _)) in row.content.iter().flat_map(cells).enumerate() {
+            // Nearly all rows have the columns of the first, which saves the search.
+            if self.columns.get(at) != Some(name) {
+                note_name(&mut self.columns, name);
+            }
+        }
+        let (number, read) = (row.number, self.reader.read(row));
+        self.result.rows += 1;
+        let errors = match read.row.and_then(convert) {
+            Ok(row) => return Some(row),
+            Err(_) if read.source.is_left_out => return None,
+            Err(errors) => errors,
+        };
+        self.result.refused += 1;
+        if self.result.first_refusals.len() < SHOWN_REFUSALS {
+            self.result
+                .first_refusals
+                .push(show_refused_row(RefusedRow {
+                    row: number,
+                    errors,
+                    source: read.source,
+                }));
+        }
+        None
+    }
+
+    /// Returns the result and its warnings. Fails if the body was empty.
+    pub(crate) fn finish(self, list: &ListSource<'_>) -> Result<(Imported, Vec<String>), ApiError> {
+        if list.is_empty() {
+            return Err(refused_list(&ListError::Empty));
+        }
+        let Self {
+            result,
+            reader,
+            reads,
+            mut columns,
+        } = self;
+        let used = [&reader.code_columns, &reader.consent.columns];
+        columns.retain(|name| !reads(name) && !used.iter().any(|names| names.contains(name)));
+        let mut warnings = list.warnings();
+        warnings.extend(reader.warnings().chain(ignored_columns_warning(&columns)));
+        if result.rows == 0 {
+            warnings.push("The list has no rows, so nothing is imported.".to_owned());
+        }
+        let result = Imported {
+            hidden: list.hidden(),
+            left_out: reader.consent.left_out,
+            consent_columns: reader.consent.columns,
+            ignored_columns: columns,
+            ..result
+        };
+        Ok((result, warnings))
+    }
 }

@@ -2,17 +2,19 @@
 
 use std::collections::BTreeMap;
 
-use zajil_actors::batch::{NewRow, RowErrors, RowSource, UploadRow, Wording};
+use zajil_actors::batch::{BatchText, NewRow, RowErrors, RowSource, UploadRow, Wording};
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{
-    CellFault, FIELD_COLUMNS, ListError, NATIONAL_NUMBERS, Row, RowContent, empty_values_warning,
-    is_time_of_sending,
+    CellFault, FIELD_COLUMNS, ListError, NATIONAL_NUMBERS, Row, RowContent, TWO_MOBILE_NUMBERS,
+    empty_values_warning, is_time_of_sending,
 };
 use zajil_model::address::Address;
+use zajil_model::message::Purpose;
 use zajil_model::phone::{Country, Phone};
 use zajil_model::template::ColumnUse;
 
-use super::columns::Columns;
+use super::columns::{Columns, note_name};
+use super::consent::{ConsentCheck, Wanted};
 use super::recipient;
 use crate::error::ApiError;
 
@@ -37,6 +39,11 @@ pub(crate) struct RowReader {
     columns: Columns,
     /// A column that may name the countries of numbers which were read as those of `country`.
     ignored_countries: Option<String>,
+    /// The first recipient whose digits are also a mobile number abroad, and that number.
+    two_readings: Option<(Phone, Phone)>,
+    /// Columns from which a calling code was taken.
+    pub(super) code_columns: Vec<String>,
+    pub(crate) consent: ConsentCheck,
     /// Number of rows in which a placeholder gets no text, by column.
     pub(crate) empty_values: BTreeMap<String, u64>,
 }
@@ -50,13 +57,21 @@ impl RowReader {
         }
     }
 
+    pub(crate) fn for_batch(country: Option<Country>, text: &BatchText) -> Self {
+        let mut reader = Self::new(country, Some(Wording::parse(text)));
+        if text.purpose() != Purpose::Marketing {
+            reader.consent.wanted = Wanted::ForService;
+        }
+        reader
+    }
+
     pub(crate) fn read(&mut self, row: Row) -> UploadRow {
         let mut source = RowSource {
             line: Some(row.line),
             ..RowSource::default()
         };
         let row = match row.content {
-            Ok(content) => match self.check(&content) {
+            Ok(content) => match self.check(&content, &mut source) {
                 Ok(recipient) => {
                     self.count_empty_values(&content);
                     Ok(new_row(recipient, content))
@@ -87,13 +102,26 @@ impl RowReader {
                 )
             });
         let empty = self.empty_values.iter();
-        countries.chain(empty.map(|(column, rows)| empty_values_warning(column, *rows)))
+        let abroad = self.two_readings.map(|(taken, other)| {
+            format!(
+                "{TWO_MOBILE_NUMBERS}: the first is read as {taken}, not as {other}. Write foreign \
+                 numbers with a plus."
+            )
+        });
+        countries
+            .chain(empty.map(|(column, rows)| empty_values_warning(column, *rows)))
+            .chain(abroad)
+            .chain(self.consent.warnings())
     }
 
     /// Returns the recipient, or all errors of the row.
-    fn check(&mut self, row: &RowContent) -> Result<Address, RowErrors> {
+    fn check(&mut self, row: &RowContent, source: &mut RowSource) -> Result<Address, RowErrors> {
         self.columns.adopt(row, self.wording.as_ref());
         let mut errors = self.faulty_cells(row);
+        if let Some(objection) = self.consent.check(self.columns.with_cells(row)) {
+            source.is_left_out = objection.is_left_out;
+            errors.extend(objection.errors);
+        }
         errors.extend(self.ignored_instruction(row));
         // A batch sends its rows in order, so a row cannot have its own time of sending. If the
         // field were ignored, the message would be sent too early.
@@ -128,7 +156,17 @@ impl RowReader {
             let named = named.filter(|_| Phone::is_national(&row.recipient));
             self.ignored_countries = named.map(|code| code.column.to_owned());
         }
-        recipient::read(row.recipient.trim(), &codes, self.country)
+        let address = recipient::read(row.recipient.trim(), &codes, self.country)?;
+        match (codes.iter().find(|code| code.is_certain), address.phone()) {
+            (Some(code), _) => note_name(&mut self.code_columns, code.column),
+            (None, Some(phone)) if self.two_readings.is_none() => {
+                self.two_readings = phone
+                    .other_reading(&row.recipient)
+                    .map(|other| (phone, other));
+            }
+            _ => {}
+        }
+        Ok(address)
     }
 
     fn faulty_cells(&self, row: &RowContent) -> RowErrors {

@@ -78,6 +78,11 @@ impl<'a> ListSource<'a> {
         Ok(block)
     }
 
+    /// After the last block: whether the body had not even a header.
+    pub(super) const fn is_empty(&self) -> bool {
+        self.summary.is_none()
+    }
+
     /// Returns the number of hidden rows that were left out.
     pub(crate) fn hidden(&self) -> u64 {
         self.summary

@@ -13,9 +13,8 @@ use crate::accounts::country::{self, default_country};
 use crate::auth::{Authorized, Caller};
 use crate::envelope::{self, HandlerResult, status};
 use crate::error::ApiError;
-use crate::lists::import::count_row;
+use crate::lists::import::{Import, Subject};
 use crate::lists::list_options;
-use crate::lists::rows::RowReader;
 use crate::lists::source::ListSource;
 use crate::request::RequestUrl;
 use crate::state::ApiState;
@@ -43,12 +42,10 @@ pub(super) async fn import_suppressions(
         )
     })?;
     let mut list = ListSource::open(&api, request, options).await?;
-    let (mut imported, mut group) = (Imported::default(), Vec::new());
-    let mut reader = RowReader::new(country, None);
+    let mut import = Import::new(Subject::OptOuts, country, |_| false);
+    let mut group = Vec::new();
     while let Some(block) = list.next_block().await? {
-        let rows = block
-            .into_iter()
-            .filter_map(|row| count_row(&mut imported, row, &mut reader, Ok));
+        let rows = block.into_iter().filter_map(|row| import.read(row, Ok));
         group.extend(rows.map(|row| Suppression {
             recipient: row.recipient,
             scope: scope.unwrap_or_default(),
@@ -57,18 +54,24 @@ pub(super) async fn import_suppressions(
             created_at: api.now(),
         }));
         if group.len() >= GROUP {
-            store(&api, &caller, &std::mem::take(&mut group), &mut imported).await?;
+            store(
+                &api,
+                &caller,
+                &std::mem::take(&mut group),
+                &mut import.result,
+            )
+            .await?;
         }
     }
+    let (mut imported, warnings) = import.finish(&list)?;
     store(&api, &caller, &group, &mut imported).await?;
     let subject = format!("{} recipients", imported.added);
     caller.audit(&api, subject, None).await;
     let missing = imported.missing.clone();
-    imported.hidden = list.hidden();
     envelope::data(imported)
         .status(status(&Barrier { missing }, StatusCode::CREATED))
         .message("Recipients suppressed")
-        .warnings(list.warnings())
+        .warnings(warnings)
         .answer()
 }
 

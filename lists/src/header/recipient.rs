@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use zajil_model::column::are_same;
+
 use super::HeadRow;
 use crate::error::ListError;
 use crate::{corrections, names, phone};
@@ -31,6 +33,8 @@ pub enum ColumnReason {
     UsualName,
     /// Other columns have such names, too, but no phone numbers in their first cells.
     Cells,
+    /// The list has no names, and nothing but phone numbers.
+    Alone,
 }
 
 impl fmt::Display for ColumnReason {
@@ -39,6 +43,7 @@ impl fmt::Display for ColumnReason {
             Self::Named => "it was named as the column with the phone numbers",
             Self::Documented => "`recipient` and `phone` are the documented names",
             Self::UsualName => "no other column has a usual name for phone numbers",
+            Self::Alone => "the list has nothing but phone numbers",
             Self::Cells => "no other column with a usual name begins with phone numbers",
         })
     }
@@ -103,7 +108,7 @@ impl RecipientColumn {
 fn named(columns: &[String], requested: &str) -> Result<Vec<usize>, ListError> {
     let exact = matching(columns, |name| name == requested.trim());
     let similar = matching(columns, |name| {
-        !name.is_empty() && names::are_same(name, requested)
+        !name.is_empty() && are_same(name, requested)
     });
     let found = [exact, similar].into_iter().find(|found| !found.is_empty());
     found.ok_or_else(|| ListError::UnknownColumn {
@@ -119,7 +124,7 @@ fn may_have_numbers(name: &str, column: usize, rows: &[HeadRow]) -> bool {
         .filter(|cell| cell.contains(char::is_alphanumeric))
         .peekable();
     // A mobile phone in Turkey, and a postal code of eight digits in Brazil.
-    if names::are_same(name, "cep") {
+    if are_same(name, "cep") {
         return cells.any(|cell| phone::looks_like_number(cell));
     }
     let is_number =

@@ -4,8 +4,9 @@ use std::fmt;
 
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
+use zajil_model::column::are_same;
 
-use crate::names::{UNSUPPORTED, are_same, is_time_of_sending};
+use crate::names::{UNSUPPORTED, is_consent, is_time_of_sending};
 use crate::row::{RowContent, RowError, SOURCE_MEMBER, Source};
 use crate::table::check_length;
 
@@ -148,6 +149,7 @@ fn text(name: &str, value: &RawValue) -> Result<Option<String>, RowError> {
 fn read(name: &str, value: &RawValue) -> Result<Value, RowError> {
     let json = value.get();
     let text = match json.as_bytes().first() {
+        Some(b'n') if is_consent(name) => String::new(),
         Some(b'n') => return Ok(Value::Absent),
         Some(b'{' | b'[') => return Ok(Value::Nested),
         Some(b'"') => serde_json::from_str(json).map_err(|error| {

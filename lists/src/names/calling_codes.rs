@@ -1,6 +1,6 @@
 //! Names of columns that have the calling codes of the phone numbers.
 
-use super::are_same;
+use zajil_model::column::is_among;
 
 #[rustfmt::skip]
 const CERTAIN: &[&str] = &[
@@ -52,10 +52,9 @@ impl CallingCodeName {
     #[must_use]
     pub fn of(name: &str) -> Option<Self> {
         let name = name.split('(').next()?;
-        let is_in = |names: &[&str]| names.iter().any(|other| are_same(other, name));
-        if is_in(CERTAIN) {
+        if is_among(name, CERTAIN) {
             return Some(Self::Certain);
         }
-        is_in(POSSIBLE).then_some(Self::Possible)
+        is_among(name, POSSIBLE).then_some(Self::Possible)
     }
 }

@@ -16,6 +16,22 @@ const HEAD_BYTES: usize = 64 * 1_024;
 /// Possible delimiters between cells, the most common one first.
 const DELIMITERS: [u8; 4] = [b',', b';', b'\t', b'|'];
 
+/// Beginnings of HTML and XML. A `<` alone may begin the name of a column.
+const MARKUP: [&str; 12] = [
+    "<!",
+    "<?xml",
+    "<html",
+    "<head",
+    "<meta",
+    "<style",
+    "<body",
+    "<div",
+    "<table",
+    "<h1",
+    "<h2",
+    "<workbook",
+];
+
 impl ListReader {
     /// Detects the format and creates the reader for it. Returns `false` if this needs more text.
     pub(super) fn detect(&mut self) -> Result<bool, ListError> {
@@ -45,6 +61,9 @@ impl ListReader {
         let head = self
             .text
             .head(if is_complete { length } else { HEAD_BYTES });
+        if let Some(reason) = other_text(head.rest()) {
+            return Err(ListError::NotText { reason });
+        }
         match json_layout(&head, is_complete) {
             Some(layout) => self.begin_json(&head, is_complete, layout)?,
             None => self.begin_csv(&head, is_complete)?,
@@ -104,6 +123,22 @@ impl ListReader {
             ..header.into_summary(Format::Csv)
         });
         Ok(())
+    }
+}
+
+/// Recognizes exports that are text, but neither CSV nor JSON. Many have the extension .xls.
+fn other_text(text: &str) -> Option<&'static str> {
+    let text = text.trim_start();
+    let begins = |start: &str| {
+        text.get(..start.len())
+            .is_some_and(|own| own.eq_ignore_ascii_case(start))
+    };
+    if begins("BEGIN:VCARD") {
+        Some("it is an address book (vCard)")
+    } else if begins("MIME-Version:") || MARKUP.into_iter().any(begins) {
+        Some("it is a web page or XML, which a spreadsheet may be able to open")
+    } else {
+        None
     }
 }
 

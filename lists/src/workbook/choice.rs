@@ -66,6 +66,7 @@ impl Survey<'_> {
         let has_numbers = head.iter().filter(|row| row.has_number()).count() > 1;
         *content = match Header::find(&head, requested) {
             Err(ListError::Empty) => Content::Nothing,
+            Ok(header) if header.rows == 0 && !has_numbers => Content::Notes,
             Ok(_) | Err(ListError::SeveralRecipientColumns { .. } | ListError::TooManyColumns) => {
                 Content::PhoneNumbers
             }

@@ -99,7 +99,8 @@ impl<'e> SheetRows<'e> {
         let head: Vec<_> = rows.iter().map(RowCells::to_head_row).collect();
         let header = Header::find(&head, self.options.recipient_column.as_deref())?;
         let (below, table) = (header.rows, Table::new(&header));
-        self.merges.set_header(head[below - 1].line, table.width());
+        let line = head[..below].last().map_or(0, |row| row.line);
+        self.merges.set_header(line, table.width());
         self.name_bytes = header.columns.iter().map(|name| name.len() as u64).sum();
         let mut summary = header.into_summary(self.format);
         summary.worksheet = Some(self.sheet.name.clone());

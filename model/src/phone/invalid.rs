@@ -1,8 +1,8 @@
 //! Errors for texts that are not valid phone numbers.
 
-use super::Country;
 use super::calling_code::lengths_in_words;
 use super::written::MAX_TEXT;
+use super::{Country, Phone};
 
 /// Reason why a text is not a phone number.
 ///
@@ -66,4 +66,7 @@ pub enum InvalidPhone {
          country code, like +966501234567"
     )]
     NotInCountry(Country),
+    /// The digits are one number within the country, and another one behind a plus.
+    #[error("must start with + and the country code, because it can mean {0} or {1}")]
+    TwoReadings(Phone, Phone),
 }

@@ -1,6 +1,6 @@
 //! Parser for phone numbers in the notations that people and spreadsheets use.
 
-use rlibphonenumber::{PHONE_NUMBER_UTIL, PhoneNumber, PhoneNumberType};
+use rlibphonenumber::{PHONE_NUMBER_UTIL, PhoneNumber, PhoneNumberFormat, PhoneNumberType};
 
 use super::calling_code::{self, Parts};
 use super::written::Written;
@@ -14,7 +14,7 @@ impl Phone {
     /// and microseconds for other notations.
     ///
     /// # Errors
-    /// The number is impossible, or the text contains several numbers.
+    /// The number is impossible, or the text contains or can mean several numbers.
     pub fn read(text: &str, country: Option<Country>) -> Result<Self, InvalidPhone> {
         let clean = text
             .strip_prefix('+')
@@ -23,6 +23,15 @@ impl Phone {
             Some(phone) if calling_code::check(phone).is_ok() => Ok(phone),
             _ => read_written(text, country),
         }
+    }
+
+    /// Returns another mobile number that `text`, which was read as this one, would be with a plus.
+    pub fn other_reading(self, text: &str) -> Option<Self> {
+        if text.starts_with(['+', '0']) {
+            return None;
+        }
+        let digits = Written::scan(text).ok()?.digits;
+        with_calling_code(&digits, Some(self)).filter(|other| is_mobile(*other))
     }
 }
 
@@ -70,27 +79,67 @@ fn without_prefix(phone: Phone) -> Option<Phone> {
     is_right.then_some(stripped)
 }
 
-/// Parses digits without an international prefix. They may begin with a calling code, but the
-/// reading as a number of `country` takes precedence, because a person chose that country.
+/// Parses digits without an international prefix. They may begin with a calling code.
 fn national(digits: &str, country: Country) -> Result<Phone, InvalidPhone> {
     let home = PHONE_NUMBER_UTIL.parse(digits, Some(country.region())).ok();
     let home = home.and_then(|parsed| Phone::parse(&parsed.to_string()).ok());
-    home.filter(|phone| is_assigned(*phone))
-        .or_else(|| {
-            international(digits)
-                .ok()
-                .filter(|phone| is_assigned(*phone))
-        })
-        .ok_or(InvalidPhone::NotInCountry(country))
+    let home = home.filter(|phone| is_assigned(*phone));
+    match (home, with_calling_code(digits, home)) {
+        (Some(home), Some(whole)) => {
+            choose(digits, home, whole).ok_or(InvalidPhone::TwoReadings(home, whole))
+        }
+        (home, whole) => home.or(whole).ok_or(InvalidPhone::NotInCountry(country)),
+    }
+}
+
+/// Returns the number in use that the digits are behind a plus, unless that is `home` again.
+fn with_calling_code(digits: &str, home: Option<Phone>) -> Option<Phone> {
+    let whole = international(digits).ok()?;
+    let is_other = home.is_none_or(|home| home.duplicate_key() != whole.duplicate_key());
+    (is_other && is_assigned(whole)).then_some(whole)
+}
+
+/// Chooses between two readings of digits: `whole` takes the first ones as a calling code.
+fn choose(digits: &str, home: Phone, whole: Phone) -> Option<Phone> {
+    let parts = Parts::of(home)?;
+    let is_abroad = parts.code() != Parts::of(whole)?.code();
+    match (is_mobile(home), is_mobile(whole), is_abroad) {
+        // A person chose the country. Most mobile numbers of Porto Alegre also exist in Peru.
+        (true, false, _) | (true, true, true) => Some(home),
+        (false, true, false) => Some(whole),
+        (false, false, true) => is_dialled_as(parts, digits).then_some(home),
+        // A shop can have WhatsApp on a landline, so a mobile number abroad is not certain either.
+        _ => None,
+    }
+}
+
+/// Returns whether people in the country of a number write it with exactly these digits.
+fn is_dialled_as(parts: Parts, digits: &str) -> bool {
+    let number = PhoneNumber::from(parts);
+    let usual = PHONE_NUMBER_UTIL.format(&number, PhoneNumberFormat::National);
+    usual
+        .chars()
+        .filter(char::is_ascii_digit)
+        .eq(digits.chars())
 }
 
 /// Returns whether the number is in a range that is in use.
 pub(super) fn is_assigned(phone: Phone) -> bool {
+    number_type(phone) != PhoneNumberType::Unknown
+}
+
+fn is_mobile(phone: Phone) -> bool {
+    matches!(
+        number_type(phone),
+        PhoneNumberType::Mobile | PhoneNumberType::FixedLineOrMobile
+    )
+}
+
+fn number_type(phone: Phone) -> PhoneNumberType {
     // The library knows only the current form of Mexican and Brazilian numbers. This is the form of
     // `duplicate_key`.
-    let parts = Parts::of(phone.duplicate_key());
-    parts.is_some_and(|parts| {
-        PHONE_NUMBER_UTIL.get_number_type(&PhoneNumber::from(parts)) != PhoneNumberType::Unknown
+    Parts::of(phone.duplicate_key()).map_or(PhoneNumberType::Unknown, |parts| {
+        PHONE_NUMBER_UTIL.get_number_type(&PhoneNumber::from(parts))
     })
 }
 

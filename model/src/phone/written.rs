@@ -40,7 +40,9 @@ impl Written {
         let text = text.trim_matches(is_blank);
         // Spreadsheets put an apostrophe before text that looks like a number.
         let text = text.trim_start_matches(['\'', '’', '‘', '`']);
-        let text = without_scheme(text);
+        let text = without_prefix(text, &["tel:", "whatsapp:"]).unwrap_or(text);
+        let in_chat = number_of_chat(text);
+        let text = in_chat.unwrap_or(text);
         if is_scientific(text) {
             return Err(InvalidPhone::Spreadsheet);
         }
@@ -50,6 +52,7 @@ impl Written {
         for (at, character) in text.char_indices() {
             written.read(character, &text[at..])?;
         }
+        written.has_plus |= in_chat.is_some();
         let has_two = written.long_runs > 1 && written.digits.len() > MAX_DIGITS;
         if has_two {
             Err(InvalidPhone::TwoNumbers)
@@ -115,10 +118,19 @@ pub(crate) fn digit(character: char) -> Option<char> {
         .next()
 }
 
-fn without_scheme(text: &str) -> &str {
-    match text.split_at_checked(4) {
-        Some((scheme, rest)) if scheme.eq_ignore_ascii_case("tel:") => rest,
-        _ => text,
+fn without_prefix<'t>(text: &'t str, prefixes: &[&str]) -> Option<&'t str> {
+    prefixes.iter().find_map(|prefix| {
+        let (start, rest) = text.split_at_checked(prefix.len())?;
+        start.eq_ignore_ascii_case(prefix).then_some(rest)
+    })
+}
+
+/// Returns the number in the id of a chat or in a link to it, which always has its calling code.
+fn number_of_chat(text: &str) -> Option<&str> {
+    match text.split_once('@') {
+        // The number of a device may follow a colon.
+        Some((user, "s.whatsapp.net" | "c.us")) => user.split(':').next(),
+        _ => without_prefix(text, &["https://wa.me/", "http://wa.me/", "wa.me/"]),
     }
 }
 

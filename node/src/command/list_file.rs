@@ -113,6 +113,15 @@ impl RecipientFile {
     }
 }
 
+/// Adds the names in the response to a block to those of earlier blocks.
+pub(super) fn add_names(all: &mut Vec<String>, names: Vec<String>) {
+    for name in names {
+        if !all.contains(&name) {
+            all.push(name);
+        }
+    }
+}
+
 /// Sends the rows in blocks until the list ends. Returns the number of rows.
 fn read(
     input: Box<dyn Read + Send>,

@@ -29,6 +29,12 @@ pub struct Preview {
     /// Hidden or filtered rows that would be left out. They are not among `rows`.
     #[schema(required = false)]
     pub hidden: u64,
+    /// Rows that a column of consent would leave out. They are among `counts.suppressed`.
+    #[serde(default)]
+    pub left_out: u64,
+    /// Columns that were read as consent.
+    #[serde(default)]
+    pub consent_columns: Vec<String>,
     /// Number of rows by result.
     pub counts: PreviewCounts,
     /// The first messages that would be sent, at most 10.
@@ -49,7 +55,7 @@ pub struct PreviewCounts {
     pub taken: u64,
     /// Rows whose recipient has an earlier row.
     pub duplicates: u64,
-    /// Rows whose recipient opted out.
+    /// Rows whose recipient opted out, or has not consented according to the list.
     pub suppressed: u64,
     /// Rows that would be refused.
     pub refused: u64,

@@ -9,7 +9,7 @@ use std::str::FromStr;
 use zajil_egress::{InvalidTarget, Target};
 use zajil_model::address::{Address, InvalidAddress};
 use zajil_model::id::InvalidId;
-use zajil_model::phone::{Country, Phone};
+use zajil_model::phone::{Country, InvalidPhone, Phone};
 use zajil_model::time::{Day, Timestamp};
 
 use crate::json::{JsonValue, Member};
@@ -185,7 +185,10 @@ pub fn stored_address(text: &str, country: Option<Country>) -> Result<Address, F
         None => Address::read(&format!("+{text}"), None),
     };
     let address = Address::read_chat(text, country);
-    address.or_else(|error| other_form().map_err(|_| not_valid(error)))
+    address.or_else(|error| match error {
+        InvalidAddress::Phone(InvalidPhone::TwoReadings(..)) => Err(not_valid(error)),
+        _ => other_form().map_err(|_| not_valid(error)),
+    })
 }
 
 /// Like [`stored_address`], for a query. If the client did not encode the plus sign, it arrives as

@@ -6,12 +6,12 @@ use std::path::Path;
 use anyhow::{Context, Result};
 use zajil_contract::batches::{BatchDetail, UploadRecipients};
 use zajil_contract::lists::RefusedRowBody;
-use zajil_lists::{ListOptions, NATIONAL_NUMBERS, empty_values_warning};
+use zajil_lists::{ListOptions, RepeatedWarnings, empty_values_warning, left_out_warning};
 
 use super::send::SendArgs;
 use crate::client::{NodeClient, with_options};
 use crate::command::list_file::upload::upload_block;
-use crate::command::list_file::{HiddenRows, RecipientFile};
+use crate::command::list_file::{HiddenRows, RecipientFile, add_names};
 use crate::output::{self, shown};
 use crate::progress::Progress;
 
@@ -54,7 +54,8 @@ impl ListUpload {
     ) -> Result<Vec<RefusedRowBody>> {
         let call = UploadRecipients::call(id).recipient_column(self.recipient_column);
         let (mut refusals, mut empty_values) = (Vec::new(), BTreeMap::<String, u64>::new());
-        let mut countries = None;
+        let mut warnings = RepeatedWarnings::default();
+        let (mut left_out, mut consent_columns) = (0, Vec::new());
         let mut progress = Progress::new(None, "rows uploaded");
         while let Some(block) = self.rows.block().await? {
             let uploaded = upload_block(client, &call.clone().from_row(block.first), &block).await;
@@ -62,8 +63,9 @@ impl ListUpload {
                 .with_context(|| format!("cannot upload the rows from {} on", block.first))?;
             refusals.extend(uploaded.data.first_refusals);
             refusals.truncate(SHOWN_REFUSALS);
-            let mut warnings = uploaded.warnings.into_iter();
-            countries = countries.or(warnings.find(|text| text.starts_with(NATIONAL_NUMBERS)));
+            warnings.add(&uploaded.warnings);
+            left_out += uploaded.data.left_out;
+            add_names(&mut consent_columns, uploaded.data.consent_columns);
             for (column, count) in uploaded.data.empty_values {
                 *empty_values.entry(column).or_default() += count;
             }
@@ -71,7 +73,10 @@ impl ListUpload {
         }
         progress.finish();
         self.rows.print_warnings();
-        countries.inspect(|warning| output::warning(warning));
+        let left_out = left_out_warning(left_out, &consent_columns);
+        for warning in warnings.into_texts().chain(left_out) {
+            output::warning(&warning);
+        }
         for (column, count) in empty_values {
             output::warning(&empty_values_warning(&column, count));
         }

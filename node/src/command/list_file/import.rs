@@ -7,10 +7,11 @@ use clap::Args;
 use serde_json::json;
 use zajil_contract::lists::{Imported, RefusedRowBody};
 use zajil_contract::route::{Call, JsonRoute};
-use zajil_lists::ListOptions;
+use zajil_lists::limits::MAX_COLUMNS;
+use zajil_lists::{ListOptions, RepeatedWarnings, left_out_warning};
 
 use super::upload::upload_block;
-use super::{HiddenRows, RecipientFile};
+use super::{HiddenRows, RecipientFile, add_names};
 use crate::client::NodeClient;
 use crate::output::{self, Column, shown};
 use crate::progress::Progress;
@@ -21,6 +22,8 @@ const COLUMNS: &[Column<Imported>] = &[
     ("existed already", |total| shown(&total.existing)),
     ("refused", |total| shown(&total.refused)),
     ("hidden", |total| shown(&total.hidden)),
+    ("left out", |total| shown(&total.left_out)),
+    ("ignored columns", |total| shown(&total.ignored_columns)),
     ("not confirmed", |total| shown(&total.missing)),
 ];
 
@@ -64,14 +67,21 @@ impl ImportFile {
         };
         let mut rows = RecipientFile::open(&self.file, options, 0).await?;
         let (mut total, mut progress) = (Imported::default(), Progress::new(None, "rows read"));
+        let mut warnings = RepeatedWarnings::default();
         while let Some(block) = rows.block().await? {
             let reply = upload_block(client, &call, &block).await;
             let stopped = || format!("stopped after {} rows: run the command again", block.first);
-            add(&mut total, reply.with_context(stopped)?.data, block.first);
+            let reply = reply.with_context(stopped)?;
+            warnings.add(&reply.warnings);
+            add(&mut total, reply.data, block.first);
             progress.set(block.first + block.rows, "");
         }
         progress.finish();
         rows.print_warnings();
+        let left_out = left_out_warning(total.left_out, &total.consent_columns);
+        for warning in warnings.into_texts().chain(left_out) {
+            output::warning(&warning);
+        }
         total.hidden = rows.hidden;
         let (mut text, refused) = (output::record(&total, COLUMNS), total.refused);
         if refused > 0 {
@@ -99,9 +109,12 @@ fn add(total: &mut Imported, block: Imported, first: u64) {
         total.first_refusals.push(refusal);
     }
     total.first_refusals.truncate(SHOWN_REFUSALS);
-    for name in block.missing {
-        if !total.missing.contains(&name) {
-            total.missing.push(name);
-        }
-    }
+    add_names(&mut total.missing, block.missing);
+    total.left_out += block.left_out;
+    add_names(&mut total.consent_columns, block.consent_columns);
+    add_names(&mut total.ignored_columns, block.ignored_columns);
+    total
+        .ignored_columns
+        .retain(|name| !total.consent_columns.contains(name));
+    total.ignored_columns.truncate(MAX_COLUMNS);
 }

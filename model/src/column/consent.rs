@@ -1,0 +1,119 @@
+//! Columns that say whether a person wants messages, as the exports of other tools have them.
+
+use super::consent_words::{
+    ACTIVE, DECLINED, MARKETING, NO, OPT_IN, OPT_OUT, PERHAPS_OPT_IN, PERHAPS_OPT_OUT, QUALIFIERS,
+    STATUS, SUBSCRIBED, TIMES, YES,
+};
+use super::key;
+
+/// A longer name is no label or question of a form. Each JSON row can have new names to search.
+const MAX_NAME_BYTES: usize = 512;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ConsentColumn {
+    kind: Kind,
+    /// Whether the column says nothing about service messages.
+    pub is_for_marketing: bool,
+}
+
+/// What a cell says. Of several in a row, the greatest counts.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Consent {
+    /// The cell may be a refusal, or be about something else, such as emails.
+    Doubted,
+    /// A state such as `active`: no obstacle to a message, but no reason for an opt-out either.
+    Probable,
+    Given,
+    Unclear,
+    Denied,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Kind {
+    OptIn,
+    OptOut,
+    /// As in `Unsubscribed at`.
+    OptOutTime,
+    Status,
+    PerhapsOptIn,
+    PerhapsOptOut,
+}
+
+impl ConsentColumn {
+    pub fn named(name: &str) -> Option<Self> {
+        if name.len() > MAX_NAME_BYTES {
+            return None;
+        }
+        let (name, qualifiers) = (key(name), [&*MARKETING, &*QUALIFIERS]);
+        let kind = if OPT_OUT.stands_among(&name, &qualifiers) {
+            Kind::OptOut
+        } else if OPT_OUT.stands_among(&name, &[&MARKETING, &QUALIFIERS, &TIMES]) {
+            Kind::OptOutTime
+        } else if OPT_IN.stands_among(&name, &qualifiers) {
+            Kind::OptIn
+        } else if STATUS.stands_among(&name, &qualifiers) {
+            Kind::Status
+        } else if OPT_OUT.occurs_in(&name) || PERHAPS_OPT_OUT.occurs_in(&name) {
+            Kind::PerhapsOptOut
+        } else if OPT_IN.occurs_in(&name) || PERHAPS_OPT_IN.occurs_in(&name) {
+            Kind::PerhapsOptIn
+        } else {
+            return None;
+        };
+        Some(Self {
+            kind,
+            is_for_marketing: MARKETING.occurs_in(&name),
+        })
+    }
+
+    /// Whether the name alone shows that the column is about consent.
+    pub const fn is_certain(self) -> bool {
+        matches!(self.kind, Kind::OptIn | Kind::OptOut | Kind::OptOutTime)
+    }
+
+    /// Returns `None` if the cell says nothing about consent.
+    pub fn read(self, cell: &str) -> Option<Consent> {
+        let (cell, word) = (cell.trim(), key(cell));
+        let answer = answer(cell, &word);
+        Some(match self.kind {
+            Kind::PerhapsOptIn if answer == Some(false) => Consent::Doubted,
+            Kind::PerhapsOptOut if answer == Some(true) || word == "x" => Consent::Doubted,
+            Kind::PerhapsOptIn | Kind::PerhapsOptOut => {
+                return OPT_OUT.has(&word).then_some(Consent::Doubted);
+            }
+            _ if OPT_OUT.has(&word) => Consent::Denied,
+            _ if SUBSCRIBED.has(&word) => Consent::Given,
+            Kind::Status if ACTIVE.has(&word) => Consent::Probable,
+            Kind::Status => {
+                let is_doubted = PERHAPS_OPT_OUT.has(&word) || OPT_OUT.occurs_in(&word);
+                return is_doubted.then_some(Consent::Doubted);
+            }
+            Kind::OptIn if answer == Some(true) || ACTIVE.has(&word) => Consent::Given,
+            Kind::OptIn if answer == Some(false) || DECLINED.has(&word) => Consent::Denied,
+            // An `x` is a tick or a cross, and an empty cell a refusal or a question never asked.
+            Kind::OptIn => Consent::Unclear,
+            // In a list of opt-outs, the time may only be unknown.
+            Kind::OptOutTime if cell.is_empty() => Consent::Probable,
+            _ if answer == Some(true) || word == "x" => Consent::Denied,
+            _ if answer == Some(false) || cell.is_empty() => Consent::Given,
+            Kind::OptOut | Kind::OptOutTime => Consent::Unclear,
+        })
+    }
+}
+
+/// Reads yes or no. A date says when the answer was yes.
+fn answer(cell: &str, word: &str) -> Option<bool> {
+    match cell.trim_end_matches('\u{fe0f}') {
+        "1" | "1.0" | "١" | "✓" | "✔" | "✅" | "☑" => Some(true),
+        "0" | "0.0" | "٠" | "☐" => Some(false),
+        _ if NO.has(word) => Some(false),
+        _ => (YES.has(word) || is_date(cell)).then_some(true),
+    }
+}
+
+/// Databases write the years 0, 1899 or 1970 in place of no date.
+fn is_date(cell: &str) -> bool {
+    let parts = cell.split(['-', '/', '.', ' ', 'T']);
+    let mut numbers = parts.take(3).map_while(|part| part.parse::<u16>().ok());
+    numbers.clone().count() == 3 && numbers.any(|year| (2000..2100).contains(&year))
+}

@@ -28,6 +28,7 @@ mod retention;
 mod server;
 pub(crate) mod shards;
 mod start;
+mod upgrade;
 
 pub use earlier::JoinError;
 pub use server::OwnerRequestServer;
@@ -164,6 +165,7 @@ impl Engine {
 
     pub fn on_joined(&self, cluster: Cluster) {
         self.0.node.cluster.get_or_init(|| cluster);
+        self.watch_upgrade();
     }
 
     /// `None` on a single node, and until this node has joined its cluster.

@@ -29,6 +29,7 @@ pub mod directory;
 pub mod engine;
 pub mod feed;
 pub mod idempotency;
+pub mod identity;
 pub mod inbound;
 pub mod instance;
 pub mod key_quota;

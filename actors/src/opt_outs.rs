@@ -14,8 +14,8 @@ use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
-use zajil_storage::StoreError;
 
+use crate::identity::Identity;
 use crate::runtime::context::NodeContext;
 use crate::runtime::{Barrier, EngineError};
 use announcer::{Announcement, Announcer};
@@ -24,7 +24,7 @@ mod announcer;
 pub(crate) mod apply;
 mod by_recipient;
 pub(crate) mod earlier;
-mod links;
+mod follow;
 mod list;
 mod pending;
 mod record;
@@ -61,6 +61,7 @@ pub enum Lifted {
 pub struct OptOuts {
     node: Arc<NodeContext>,
     list: OptOutList,
+    pub(crate) identity: Identity,
     senders: Arc<dyn Senders>,
     announcer: Arc<Announcer>,
 }
@@ -68,6 +69,7 @@ pub struct OptOuts {
 impl OptOuts {
     pub(crate) fn new(node: Arc<NodeContext>, list: OptOutList, senders: Arc<dyn Senders>) -> Self {
         Self {
+            identity: Identity::new(node.store.clone(), node.clock.clone()),
             node,
             list,
             senders,
@@ -162,31 +164,6 @@ impl OptOuts {
         })
     }
 
-    /// Returns an address and those that are linked to it, each in one notation.
-    pub async fn addresses_of(
-        &self,
-        account: AccountId,
-        address: &Address,
-    ) -> Result<Vec<Address>, StoreError> {
-        let mut addresses = vec![address.clone()];
-        for link in links::read(self.list.store(), account, address).await?.0 {
-            let is_known = |known: &Address| known.opt_out_key() == link.to.opt_out_key();
-            if link.moved_at.is_none() && !addresses.iter().any(is_known) {
-                addresses.push(link.to);
-            }
-        }
-        Ok(addresses)
-    }
-
-    /// Deletes the links of an address. The requests that they have carried stay.
-    pub(crate) async fn unlink(
-        &self,
-        account: AccountId,
-        address: &Address,
-    ) -> Result<(), StoreError> {
-        links::delete(self.list.store(), account, address).await
-    }
-
     /// Stores requests and what follows from them for linked addresses, and waits until all nodes
     /// have applied them. Continues if the caller disconnects.
     pub(crate) async fn enter(
@@ -206,7 +183,7 @@ impl OptOuts {
                 missing.extend(barrier?.missing);
                 all.append(&mut new);
                 // Read the links after the barrier. Whoever stores a link later finds the requests.
-                new = links::follow(opt_outs.list.store(), account, &all, &[]).await?;
+                new = opt_outs.follow(account, &all, &[]).await?;
             }
             let missing = missing.into_iter().collect();
             Ok::<_, EngineError>(Barrier { missing })

@@ -63,7 +63,7 @@ async fn get_person(
         account,
         addresses: api
             .engine
-            .opt_outs()
+            .identity()
             .addresses_of(account, &address)
             .await?,
         ids: instances.iter().map(|instance| instance.id).collect(),

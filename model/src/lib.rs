@@ -24,6 +24,7 @@ pub mod fold;
 pub mod hold;
 pub mod id;
 pub mod id_reservation;
+pub mod identity;
 pub mod inbound;
 pub mod instance;
 pub mod intake;

@@ -16,7 +16,7 @@ mod consent;
 mod request;
 
 pub use consent::{Consent, Wishes};
-pub use request::{AddressLink, CHANNEL, OptOutRequest, REPLY, Wish};
+pub use request::{CHANNEL, OptOutRequest, REPLY, Wish};
 
 /// Proof that the recipient of `T` has not opted out.
 #[derive(Clone, Debug)]

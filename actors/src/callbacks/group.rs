@@ -7,10 +7,11 @@ use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use zajil_model::id::{Epoch, MessageId};
+use zajil_model::identity::AddressLink;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Outcome;
 use zajil_model::opt_out::StopWords;
-use zajil_model::suppression::{AddressLink, OptOutRequest, Wish};
+use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Mono;
 use zajil_storage::{Entry, RowWrite, StoreError};
 

@@ -1,7 +1,7 @@
 //! Meets earlier versions: refuses to join nodes of 0.1 or 0.2, and converts what they stored.
 //!
-//! This version always writes format 3. A node of 0.3 begins to write it when the store has a mark,
-//! or when all live nodes have said that they read it.
+//! This version writes at least format 3. A node of 0.3 begins to write it when the store has a
+//! mark, or when all live nodes have said that they read it.
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -17,10 +17,13 @@ use crate::rows::TypedTable;
 use crate::runtime::context::NodeContext;
 use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy, StoredOwnership};
 
-/// Number of the stored format of versions 0.3 and 0.4.
+/// Number of the stored format of version 0.3.
 const FORMAT: u32 = 3;
 
-/// Number of the newest format that any node has begun to write. Versions 0.1 and 0.2 store none.
+/// Number of the stored format of this version.
+pub(super) const NEWEST_FORMAT: u32 = 4;
+
+/// The format that nodes of 0.3 write. Versions 0.1 and 0.2 store none.
 const WRITTEN_FORMAT: TypedTable<(), (), u32> =
     TypedTable::plain(Table::Meta, "stored format").prefixed("written_format");
 
@@ -56,7 +59,7 @@ impl OwnerRequest for GetStoredFormat {
     type Owner = NodeContext;
 
     async fn execute(self, _node: &NodeContext) -> Self::Response {
-        FORMAT
+        NEWEST_FORMAT
     }
 }
 

@@ -13,6 +13,7 @@ use crate::channel_templates::ChannelTemplates;
 use crate::directory::Directory;
 use crate::feed::Feed;
 use crate::idempotency::Idempotency;
+use crate::identity::Identity;
 use crate::instance::Instances;
 use crate::key_quota::KeyQuotas;
 use crate::media::MediaLibrary;
@@ -54,6 +55,7 @@ features! {
     directory: Directory,
     feed: Feed,
     idempotency: Idempotency,
+    identity: Identity,
     instances: Instances,
     key_quotas: KeyQuotas,
     media: MediaLibrary,

@@ -11,6 +11,7 @@ use crate::channel;
 use crate::devices;
 use crate::directory::DirectoryError;
 use crate::feed;
+use crate::identity;
 use crate::inbound;
 use crate::instance::counted_people;
 
@@ -53,6 +54,7 @@ impl Engine {
             channel::ids::delete_expired(self.rows(), now.day()).await?;
             channel::errors::delete_before(self.rows(), (now - retention).day()).await?;
             counted_people::delete_expired(self.rows(), now).await?;
+            identity::passing::delete_expired(self.rows(), now, retention).await?;
             devices::delete_expired(self.rows(), now).await?;
             inbound::delete_old_indexes(self.rows(), now, (now - retention).day()).await?;
             // Requests with a key do this, too, but there may be none for weeks.

@@ -15,7 +15,7 @@ use zajil_storage::transfer::wa_key_row_key;
 use zajil_storage::{Condition, MessageQueries, RowStore, RowWrite, StoreError, WriteResult};
 
 use super::features::Features;
-use super::{EnginePorts, StartError};
+use super::{EnginePorts, StartError, upgrade};
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
 use crate::batch::{BatchPorts, BatchReporter, Batches};
@@ -27,6 +27,7 @@ use crate::devices::Devices;
 use crate::directory::{Directory, InstanceFeeds};
 use crate::feed::Feed;
 use crate::idempotency::Idempotency;
+use crate::identity::Identity;
 use crate::instance::context::InstanceContext;
 use crate::instance::{Instances, restore_hold};
 use crate::key_quota::KeyQuotas;
@@ -124,6 +125,7 @@ impl Features {
             feed.resume(Shard::all().collect());
         }
         Ok(Self {
+            identity: Identity::new(node.store.clone(), node.clock.clone()),
             people: People {
                 node: node.clone(),
                 directory: directory.clone(),
@@ -160,6 +162,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         OpenMode::ByOwner => Arc::new(RoutedStore::new(store.clone(), shard_router.clone())),
     };
     let main = Handle::current();
+    let is_upgraded = shard_router.ownership().is_alone() || upgrade::is_marked(&*store).await?;
     Ok(NodeContext {
         runtimes: Runtimes { sending, main },
         clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
@@ -167,6 +170,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         sending_held: AtomicBool::new(restore_hold::is_restored(store.as_ref()).await?),
         ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
+        upgraded: AtomicBool::new(is_upgraded),
         changes: Arc::new(Semaphore::new(MAX_CHANGES)),
         stop: CancellationToken::new(),
         metrics: Metrics::new(),

@@ -9,14 +9,13 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::time::sleep;
-use zajil_model::barrier::Confirmations;
 use zajil_model::id::{AccountId, MessageId, Shard};
 use zajil_model::lease::NodeId;
 use zajil_model::suppression::OptOutRequest;
 use zajil_storage::RowWrite;
 
 use super::unconfirmed::Unconfirmed;
-use super::{OptOuts, links, pending};
+use super::{OptOuts, pending};
 use crate::runtime::EngineError;
 
 /// Maximum number of requests in memory that some node has not confirmed: about 40 MiB. Further ones
@@ -143,13 +142,8 @@ impl OptOuts {
     }
 
     async fn confirm_once(&self) -> Result<(), EngineError> {
-        let (me, end) = (
-            self.node.ownership.node(),
-            self.announcer.0.lock().queue.end(),
-        );
-        let required = Confirmations::required(&self.node.lease_rows().await?);
-        let nodes = required.missing().map(|(node, _)| node);
-        let nodes: Vec<_> = nodes.filter(|node| *node != me).collect();
+        let end = self.announcer.0.lock().queue.end();
+        let nodes = self.node.other_live_nodes().await?;
         self.start_telling(nodes.iter().copied());
         let confirmed = self.announcer.0.lock().queue.take_confirmed(&nodes, end);
         let finished = self.finish(&confirmed).await;
@@ -180,7 +174,7 @@ impl OptOuts {
 
     async fn finish_one(&self, confirmed: &Announcement) -> Result<Option<RowWrite>, EngineError> {
         let (account, requests) = (confirmed.account, &confirmed.requests);
-        let mut further = links::follow(self.list.store(), account, requests, &[]).await?;
+        let mut further = self.follow(account, requests, &[]).await?;
         let set = self.list.suppressions(account).await?;
         further.retain(|request| !request.is_copy || set.is_changed_by(request));
         if further.is_empty() {

@@ -5,12 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
-use zajil_model::suppression::{AddressLink, Consent, OptOutRequest, Wish};
+use zajil_model::identity::AddressLink;
+use zajil_model::suppression::{Consent, OptOutRequest, Wish};
 use zajil_storage::{RowWrite, StoreError};
 
 use super::announcer::Announcement;
-use super::{OptOuts, SuppressionSet, links, pending, requests};
+use super::{OptOuts, SuppressionSet, pending, requests};
 use crate::feed::events::AccountEvent;
+use crate::identity::lasting;
 use crate::rows::read_all;
 use crate::runtime::EngineError;
 
@@ -60,11 +62,11 @@ impl OptOuts {
         rows: &mut Vec<RowWrite>,
         events: &mut Vec<AccountEvent>,
     ) -> Result<PlannedRequests, StoreError> {
-        rows.extend(new_links.iter().map(|link| links::put(account, link)));
+        rows.extend(lasting::rows_of(account, new_links));
         if !requests.is_empty() {
             let set = self.list.suppressions(account).await?;
             self.hold_back(account, &requests);
-            let further = links::follow(self.list.store(), account, &requests, new_links).await?;
+            let further = self.follow(account, &requests, new_links).await?;
             self.hold_back(account, &further);
             requests.extend(further);
             rows.extend(requests::rows_of(account, &requests));

@@ -7,12 +7,11 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
-use zajil_model::suppression::{AddressLink, OptOutRequest, OptOutScope, REPLY, Wish};
-use zajil_model::time::Timestamp;
+use zajil_model::suppression::OptOutRequest;
 use zajil_storage::{RowStore, StoreError, Table};
 
 use super::{OptOuts, Suppression, requests};
-use crate::rows::{self, SCAN_ROWS, TypedTable};
+use crate::rows::{SCAN_ROWS, TypedTable};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
 const OPT_OUTS: TypedTable<AccountId, Address, Suppression> =
@@ -22,57 +21,12 @@ const OPT_OUTS: TypedTable<AccountId, Address, Suppression> =
 const CONVERTED: TypedTable<AccountId, (), ()> =
     TypedTable::plain(Table::People, "mark of converted opt-outs").prefixed("converted");
 
-/// What format 2 stores about an address besides its opt-out.
-#[derive(Debug, Deserialize)]
-pub(super) struct Person {
-    /// The user id in the row of the phone number, and the reverse.
-    #[serde(default)]
-    other: Option<Address>,
-    /// When the person last opted in to all messages, by the channel's clock.
-    #[serde(default)]
-    all_since: Option<Timestamp>,
-    #[serde(default)]
-    marketing_since: Option<Timestamp>,
-}
-
 /// Tells that an address has a new request, which the called node has to read.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ApplySuppression {
     pub account: AccountId,
     #[serde(rename = "phone")]
     pub recipient: Address,
-}
-
-impl Person {
-    pub(super) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
-        rows::decode("person", bytes)
-    }
-
-    pub(super) fn link(&self, from: &Address) -> Option<AddressLink> {
-        Some(AddressLink {
-            from: from.clone(),
-            to: self.other.clone()?,
-            moved_at: None,
-        })
-    }
-
-    pub(super) fn opt_ins(&self, recipient: &Address) -> Vec<OptOutRequest> {
-        let times = [
-            (OptOutScope::All, self.all_since),
-            (OptOutScope::Marketing, self.marketing_since),
-        ];
-        let opt_in = |(scope, at): (_, Option<_>)| {
-            Some(OptOutRequest {
-                recipient: recipient.clone(),
-                wish: Wish::Start(scope),
-                at: at?,
-                source: REPLY.to_owned(),
-                reason: None,
-                is_copy: false,
-            })
-        };
-        times.into_iter().filter_map(opt_in).collect()
-    }
 }
 
 impl OwnerRequest for ApplySuppression {

@@ -51,7 +51,11 @@ impl People {
     ) -> Result<Erased, ChangeError> {
         self.ensure_indexed(account).await?;
         let mut erasure = Erasure {
-            addresses: self.opt_outs.addresses_of(account, address).await?,
+            addresses: self
+                .opt_outs
+                .identity
+                .addresses_of(account, address)
+                .await?,
             at: until.unwrap_or_else(|| self.node.clock.now()),
             source: source.to_owned(),
         };
@@ -62,8 +66,9 @@ impl People {
             row.set(&*people.node.store, &erasure).await?;
             let erased = people.carry_out(account, &erasure).await?;
             let cancelled = people.cancel(account, waiting).await?;
-            for address in &erasure.addresses {
-                people.opt_outs.unlink(account, address).await?;
+            // The address that was asked for goes last: a repetition finds the others through it.
+            for address in erasure.addresses.iter().rev() {
+                people.opt_outs.identity.unlink(account, address).await?;
             }
             Ok(Erased {
                 outbound,

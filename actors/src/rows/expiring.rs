@@ -49,6 +49,12 @@ impl<S: ToBytes, V: ToBytes + FromBytes> ExpiringTable<S, V> {
         self.periods.row((), self.period_of(day))
     }
 
+    /// Returns the periods that are in use, oldest first.
+    pub(crate) async fn periods(&self, store: &dyn RowStore) -> Result<Vec<Day>, StoreError> {
+        let rows = self.periods.scan(()).entries(store).await?;
+        Ok(rows.into_iter().map(|(period, ())| period).collect())
+    }
+
     /// Deletes the periods that end before a day.
     pub(crate) async fn delete_before(
         &self,

@@ -12,6 +12,7 @@ use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use zajil_cluster::{Cluster, Ownership};
+use zajil_model::barrier::Confirmations;
 use zajil_model::id::{InstanceId, Shard};
 use zajil_model::lease::{LeaseRow, NodeId};
 use zajil_model::time::Clock;
@@ -58,6 +59,7 @@ pub struct NodeContext {
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
+    pub(crate) upgraded: AtomicBool,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,
@@ -90,6 +92,11 @@ impl NodeContext {
         let (ownership, now) = (&self.ownership, self.clock.mono());
         let is_owner = |epoch| ownership.may_answer_for(shard, epoch, now);
         ownership.is_alone() || self.clocks.epoch(shard).is_some_and(is_owner)
+    }
+
+    /// Whether no node of version 0.3 is live any more, so that format 4 may be stored and sent.
+    pub fn is_upgraded(&self) -> bool {
+        self.upgraded.load(Ordering::Acquire)
     }
 
     pub fn is_sending_held(&self) -> bool {
@@ -129,6 +136,15 @@ impl NodeContext {
             work.as_mut().poll(context)
         });
         self.tasks.spawn_on(polled, &self.runtimes.sending);
+    }
+
+    /// Returns the other nodes that may send, by their leases.
+    pub(crate) async fn other_live_nodes(&self) -> Result<Vec<NodeId>, EngineError> {
+        let required = Confirmations::required(&self.lease_rows().await?);
+        let nodes = required.missing().map(|(node, _)| node);
+        Ok(nodes
+            .filter(|node| *node != self.ownership.node())
+            .collect())
     }
 
     /// Reads the lease rows of all nodes, also of one that has just joined. Returns none if this

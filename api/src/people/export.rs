@@ -47,7 +47,7 @@ pub(super) async fn export_person(
     let export = Arc::new(Export {
         addresses: api
             .engine
-            .opt_outs()
+            .identity()
             .addresses_of(account, &address)
             .await?,
         instances: instances_of(&api, &caller).await?,

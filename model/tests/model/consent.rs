@@ -2,8 +2,9 @@
 
 use proptest::prelude::*;
 use zajil_model::address::Address;
+use zajil_model::identity::AddressLink;
 use zajil_model::suppression::{
-    AddressLink, CHANNEL, Consent, OptOutRequest, OptOutScope, REPLY, Suppressions, Wish,
+    CHANNEL, Consent, OptOutRequest, OptOutScope, REPLY, Suppressions, Wish,
 };
 use zajil_model::time::Timestamp;
 

@@ -1,0 +1,224 @@
+//! Who a person is: the addresses that channels have named together, within one account.
+//!
+//! A channel names a user id for nearly every message that is sent, and few of these are ever
+//! needed. So such a link [expires](passing), unless the person writes or opts out. All other links
+//! are [lasting].
+
+use std::sync::Arc;
+
+use zajil_model::address::Address;
+use zajil_model::id::AccountId;
+use zajil_model::identity::AddressLink;
+use zajil_model::suppression::OptOutRequest;
+use zajil_model::time::{Clock, Day};
+use zajil_storage::{RowStore, StoreError};
+
+use crate::rows::read_all;
+
+mod earlier;
+pub(crate) mod lasting;
+pub(crate) mod passing;
+
+/// Maximum number of links of an address that are followed. People have one to three.
+const MAX_LINKS: usize = 64;
+
+#[derive(Clone, Debug)]
+pub struct Identity {
+    store: Arc<dyn RowStore>,
+    clock: Arc<dyn Clock>,
+}
+
+/// What leads from one address.
+#[derive(Debug)]
+pub(crate) struct Links {
+    pub(crate) lasting: Vec<AddressLink>,
+    /// Without those that are also lasting.
+    pub(crate) passing: Vec<AddressLink>,
+    /// Format 2 stored these with the links.
+    pub(crate) opt_ins: Vec<OptOutRequest>,
+}
+
+impl Identity {
+    pub fn new(store: Arc<dyn RowStore>, clock: Arc<dyn Clock>) -> Self {
+        Self { store, clock }
+    }
+
+    /// Returns an address and then the others of its person, each in one notation.
+    pub async fn addresses_of(
+        &self,
+        account: AccountId,
+        address: &Address,
+    ) -> Result<Vec<Address>, StoreError> {
+        self.collect(account, address, &self.periods().await?).await
+    }
+
+    /// Returns for each address the one that stands for its person among the rows of lists.
+    pub async fn people(
+        &self,
+        account: AccountId,
+        addresses: &[Address],
+    ) -> Result<Vec<Address>, StoreError> {
+        let mut people: Vec<_> = addresses.iter().map(Address::duplicate_key).collect();
+        for (index, linked) in self.with_other_numbers(account, addresses).await? {
+            // Phone numbers sort before user ids.
+            if let Some(first) = linked.iter().map(Address::duplicate_key).min() {
+                people[index] = first;
+            }
+        }
+        Ok(people)
+    }
+
+    /// Like [`Self::addresses_of`] for many.
+    pub(crate) async fn all_addresses(
+        &self,
+        account: AccountId,
+        addresses: &[Address],
+    ) -> Result<Vec<Vec<Address>>, StoreError> {
+        let periods = self.periods().await?;
+        read_all(
+            addresses
+                .iter()
+                .map(|address| self.collect(account, address, &periods)),
+        )
+        .await
+    }
+
+    /// Like [`Self::all_addresses`], but may leave out linked user ids. As a rule, that takes one
+    /// read for all phone numbers together.
+    pub(crate) async fn all_numbers(
+        &self,
+        account: AccountId,
+        addresses: &[Address],
+    ) -> Result<Vec<Vec<Address>>, StoreError> {
+        let mut all: Vec<_> = addresses
+            .iter()
+            .map(|address| vec![address.clone()])
+            .collect();
+        for (index, linked) in self.with_other_numbers(account, addresses).await? {
+            all[index] = linked;
+        }
+        Ok(all)
+    }
+
+    /// Returns the links that lead from each address.
+    pub(crate) async fn links(
+        &self,
+        account: AccountId,
+        addresses: &[Address],
+    ) -> Result<Vec<Links>, StoreError> {
+        if addresses.is_empty() {
+            return Ok(Vec::new());
+        }
+        let periods = self.periods().await?;
+        read_all(
+            addresses
+                .iter()
+                .map(|address| self.read(account, address, &periods)),
+        )
+        .await
+    }
+
+    /// Makes links lasting, in both directions.
+    pub(crate) async fn keep(
+        &self,
+        account: AccountId,
+        links: impl IntoIterator<Item = AddressLink>,
+    ) -> Result<(), StoreError> {
+        let both = |link: AddressLink| AddressLink::between(&[link.from, link.to]);
+        let links: Vec<_> = links.into_iter().flat_map(both).collect();
+        if !links.is_empty() {
+            self.store.write(lasting::rows_of(account, &links)).await?;
+        }
+        Ok(())
+    }
+
+    /// Deletes the links of an address. The requests that they have carried stay.
+    pub(crate) async fn unlink(
+        &self,
+        account: AccountId,
+        address: &Address,
+    ) -> Result<(), StoreError> {
+        passing::delete(&*self.store, account, address).await?;
+        lasting::delete(&*self.store, account, address).await
+    }
+
+    /// Looks up those addresses that may be linked to a further phone number, by their index.
+    async fn with_other_numbers(
+        &self,
+        account: AccountId,
+        addresses: &[Address],
+    ) -> Result<Vec<(usize, Vec<Address>)>, StoreError> {
+        if addresses.is_empty() {
+            return Ok(Vec::new());
+        }
+        let ranges = lasting::JoinedRanges::read(&*self.store, account).await?;
+        let has_users = addresses.iter().any(|address| address.phone().is_none());
+        let periods = if has_users {
+            self.periods().await?
+        } else {
+            Vec::new()
+        };
+        let mut reads = Vec::new();
+        for (index, address) in addresses.iter().enumerate() {
+            let periods = match address {
+                Address::User(_) => &periods[..],
+                Address::Phone(phone) if ranges.contain(*phone) => &[],
+                Address::Phone(_) => continue,
+            };
+            reads.push(async move { Ok((index, self.collect(account, address, periods).await?)) });
+        }
+        read_all(reads).await
+    }
+
+    async fn collect(
+        &self,
+        account: AccountId,
+        address: &Address,
+        periods: &[Day],
+    ) -> Result<Vec<Address>, StoreError> {
+        let (mut found, mut unread) = (vec![address.clone()], vec![address.clone()]);
+        while found.len() <= MAX_LINKS
+            && let Some(next) = unread.pop()
+        {
+            // The other user ids of a number may be those of its former owner.
+            let takes_users = next == *address || address.phone().is_some();
+            let links = self
+                .read(account, &next, if takes_users { periods } else { &[] })
+                .await?;
+            for link in links.lasting.into_iter().chain(links.passing) {
+                let is_new = found
+                    .iter()
+                    .all(|known| known.opt_out_key() != link.to.opt_out_key());
+                if is_new && link.moved_at.is_none() && (takes_users || link.joins_numbers()) {
+                    unread.extend(link.to.phone().map(Address::Phone));
+                    found.push(link.to);
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    async fn read(
+        &self,
+        account: AccountId,
+        address: &Address,
+        periods: &[Day],
+    ) -> Result<Links, StoreError> {
+        let (lasting, opt_ins) = lasting::read(&*self.store, account, address).await?;
+        let mut passing = passing::read(&*self.store, account, address, periods).await?;
+        passing.retain(|link| {
+            !lasting
+                .iter()
+                .any(|other| other.to == link.to && other.moved_at.is_none())
+        });
+        Ok(Links {
+            lasting,
+            passing,
+            opt_ins,
+        })
+    }
+
+    async fn periods(&self) -> Result<Vec<Day>, StoreError> {
+        passing::periods(&*self.store, self.clock.now()).await
+    }
+}

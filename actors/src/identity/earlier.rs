@@ -1,0 +1,55 @@
+//! Links in format 2: one row for each address, which also has its opt-ins.
+
+use serde::Deserialize;
+use zajil_model::address::Address;
+use zajil_model::identity::AddressLink;
+use zajil_model::suppression::{OptOutRequest, OptOutScope, REPLY, Wish};
+use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
+
+use crate::rows;
+
+/// What format 2 stores about an address besides its opt-out.
+#[derive(Debug, Deserialize)]
+pub(super) struct Person {
+    /// The user id in the row of the phone number, and the reverse.
+    #[serde(default)]
+    other: Option<Address>,
+    /// When the person last opted in to all messages, by the channel's clock.
+    #[serde(default)]
+    all_since: Option<Timestamp>,
+    #[serde(default)]
+    marketing_since: Option<Timestamp>,
+}
+
+impl Person {
+    pub(super) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
+        rows::decode("person", bytes)
+    }
+
+    pub(super) fn link(&self, from: &Address) -> Option<AddressLink> {
+        Some(AddressLink {
+            from: from.clone(),
+            to: self.other.clone()?,
+            moved_at: None,
+        })
+    }
+
+    pub(super) fn opt_ins(&self, recipient: &Address) -> Vec<OptOutRequest> {
+        let times = [
+            (OptOutScope::All, self.all_since),
+            (OptOutScope::Marketing, self.marketing_since),
+        ];
+        let opt_in = |(scope, at): (_, Option<_>)| {
+            Some(OptOutRequest {
+                recipient: recipient.clone(),
+                wish: Wish::Start(scope),
+                at: at?,
+                source: REPLY.to_owned(),
+                reason: None,
+                is_copy: false,
+            })
+        };
+        times.into_iter().filter_map(opt_in).collect()
+    }
+}

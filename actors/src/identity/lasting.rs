@@ -1,0 +1,120 @@
+//! Links that last until their person is erased.
+
+use std::collections::BTreeSet;
+
+use zajil_model::address::Address;
+use zajil_model::id::AccountId;
+use zajil_model::identity::AddressLink;
+use zajil_model::phone::Phone;
+use zajil_model::suppression::OptOutRequest;
+use zajil_model::time::Timestamp;
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+
+use super::{MAX_LINKS, earlier};
+use crate::rows::{PersonKey, TypedTable};
+
+/// Leading digits that make a range of numbers: about a country and its carrier.
+const RANGE_DIGITS: u32 = 5;
+
+/// By the address that they lead from, then the one that they lead to and the time of a move. The
+/// row with an empty sort key is that of format 2.
+const LINKS: TypedTable<(AccountId, Address), (PersonKey, Timestamp), AddressLink> =
+    TypedTable::new(Table::People, "link between addresses");
+
+const JOINED_RANGES: TypedTable<AccountId, u64, ()> =
+    TypedTable::plain(Table::People, "range with linked numbers").prefixed("joined");
+
+/// The ranges in which a number is linked to another number. That happens where a country has
+/// changed its numbers, so most rows of a list need no lookup.
+pub(super) struct JoinedRanges(BTreeSet<u64>);
+
+impl JoinedRanges {
+    pub(super) async fn read(store: &dyn RowStore, account: AccountId) -> Result<Self, StoreError> {
+        let rows = JOINED_RANGES.scan(account).entries(store).await?;
+        Ok(Self(rows.into_iter().map(|(range, ())| range).collect()))
+    }
+
+    pub(super) fn contain(&self, phone: Phone) -> bool {
+        !self.0.is_empty() && self.0.contains(&range_of(phone))
+    }
+}
+
+pub(crate) fn rows_of(account: AccountId, links: &[AddressLink]) -> Vec<RowWrite> {
+    let mut rows = Vec::new();
+    for link in links {
+        let sort = (PersonKey::of(&link.to), link.moved_at.unwrap_or_default());
+        rows.push(
+            LINKS
+                .row((account, link.from.opt_out_key()), sort)
+                .put(link),
+        );
+        let joined = link.from.phone().filter(|_| link.joins_numbers());
+        rows.extend(joined.map(|phone| JOINED_RANGES.row(account, range_of(phone)).put(&())));
+    }
+    rows
+}
+
+pub(super) async fn delete(
+    store: &dyn RowStore,
+    account: AccountId,
+    address: &Address,
+) -> Result<(), StoreError> {
+    for notation in address.notations() {
+        LINKS.delete_partition(store, (account, notation)).await?;
+    }
+    Ok(())
+}
+
+/// Returns the links that lead from an address, and the opt-ins that format 2 stored with them.
+pub(super) async fn read(
+    store: &dyn RowStore,
+    account: AccountId,
+    address: &Address,
+) -> Result<(Vec<AddressLink>, Vec<OptOutRequest>), StoreError> {
+    let (mut links, mut opt_ins) = (Vec::new(), Vec::new());
+    for notation in address.notations() {
+        let mut scan = LINKS.scan((account, notation.clone()));
+        for row in scan.next(store, MAX_LINKS).await?.iter().flatten() {
+            if row.raw.key.sort.is_empty() {
+                let person = earlier::Person::decode(&row.raw.value)?;
+                links.extend(person.link(&notation));
+                opt_ins.extend(person.opt_ins(&notation));
+            } else {
+                links.push(row.value()?);
+            }
+        }
+    }
+    Ok((links, opt_ins))
+}
+
+fn range_of(phone: Phone) -> u64 {
+    let digits = phone.opt_out_key().digits();
+    digits / 10_u64.pow((digits.ilog10() + 1).saturating_sub(RANGE_DIGITS))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let link = AddressLink {
+            from: "+5215512340000".parse().unwrap(),
+            to: "MX.1".parse().unwrap(),
+            moved_at: Some(Timestamp::from_micros(3)),
+        };
+        let digits = 525_512_340_000_u64.to_be_bytes();
+        let range = JOINED_RANGES
+            .row(id(1), range_of(link.from.phone().unwrap()))
+            .key;
+        assert_key(
+            &range,
+            Table::People,
+            &[b"joined", ONE],
+            &[&52_551_u64.to_be_bytes()],
+        );
+        let key = rows_of(id(1), &[link]).remove(0).key;
+        assert_key(&key, Table::People, &[ONE, &digits], &[b"MX.1\0", THREE]);
+    }
+}

@@ -31,15 +31,17 @@ use crate::opt_outs::OptOuts;
 use crate::rows::KnownPeriods;
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
+use confirmation::Confirmed;
 use intake::Intakes;
 use report::ReportEvents;
 
 mod answered;
 mod attribution;
-mod confirmation;
+pub(crate) mod confirmation;
 mod group;
 mod intake;
 mod late_failures;
+mod recipients;
 mod reply;
 pub(crate) mod report;
 mod times;
@@ -193,6 +195,7 @@ pub struct Callbacks {
     acceptor: Acceptor,
     arrivals: Arc<Cache<InstanceId, Mono>>,
     apps: Arc<Apps>,
+    confirmed: Arc<Confirmed>,
     intakes: Arc<Intakes>,
     periods: Arc<KnownPeriods>,
     earlier_ids: Arc<EarlierIds>,
@@ -218,6 +221,7 @@ impl Callbacks {
             acceptor,
             arrivals: Arc::new(Cache::new(CACHED_ARRIVALS)),
             apps: Arc::default(),
+            confirmed: Arc::default(),
             intakes: Arc::default(),
             periods: Arc::default(),
             earlier_ids: Arc::default(),

@@ -18,6 +18,7 @@ use crate::rows::read_all;
 mod earlier;
 pub(crate) mod lasting;
 pub(crate) mod passing;
+pub(crate) mod recent;
 
 /// Maximum number of links of an address that are followed. People have one to three.
 const MAX_LINKS: usize = 64;

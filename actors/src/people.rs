@@ -8,6 +8,7 @@ mod erase;
 mod messages;
 mod restore;
 mod scrub;
+mod window;
 
 use std::sync::Arc;
 

@@ -163,11 +163,8 @@ impl Search<'_> {
             else {
                 continue;
             };
-            let mut last = None;
-            for address in &self.addresses {
-                let written = inbound::last_written(store, instance.id, address, (now, length));
-                last = last.max(written.await?);
-            }
+            let last =
+                inbound::last_written(store, instance.id, &self.addresses, (now, length)).await?;
             windows.extend(last.map(|last| ReplyWindow {
                 instance: self.names.name(instance.id),
                 last_message_at: ApiTime(last),

@@ -1,6 +1,7 @@
 //! What a transport reports: outcomes of messages, inbound messages, and changes of its session.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::address::Address;
 use zajil_model::channel_warning::ChannelWarning;
 use zajil_model::first_contacts::ChatQuota;
 use zajil_model::hold::{Hold, HoldScope};
@@ -116,12 +117,34 @@ pub enum TransportEvent {
     },
     /// The channel revealed that a hidden id and a phone number belong to one person.
     Linked(Sender),
+    /// The channel named the recipient of a message. Known from format 4 on, like the next event.
+    Identified {
+        /// WhatsApp id of the message.
+        wa_id: WaId,
+        /// Addresses of the person.
+        addresses: Vec<Address>,
+        /// Whether the address that the message was sent to is among them.
+        sent_to: SentTo,
+    },
+    /// The channel named these addresses for one person, apart from any sent message.
+    SamePerson(Vec<Address>),
     /// The channel rated the number or changed its limits.
     Quality(Quality),
     /// The channel warns that it may restrict the sender. Known from format 3 on.
     Warned(Box<ChannelWarning>),
     /// The status of the session changed.
     Session(SessionEvent),
+}
+
+/// What a report knows of the address that a message was sent to. A channel may name another.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum SentTo {
+    /// It is among the addresses of the report.
+    Included,
+    /// The report is the first status, so the message is read unless its response has told all.
+    ToRead,
+    /// The report is a later status. These come for days and in any order, so no message is read.
+    Unknown,
 }
 
 /// Change of an instance's session.

@@ -73,7 +73,10 @@ impl TransportMetrics {
                 TransportEvent::Quality(_) | TransportEvent::Warned(_) => 8,
                 // Comes with an ack or a refusal, which is already counted.
                 TransportEvent::Named { .. } | TransportEvent::Explained { .. } => continue,
-                TransportEvent::Linked(_) | TransportEvent::Billed { .. } => continue,
+                TransportEvent::Identified { .. }
+                | TransportEvent::SamePerson(_)
+                | TransportEvent::Linked(_)
+                | TransportEvent::Billed { .. } => continue,
                 // Comes with a refusal, which is already counted.
                 TransportEvent::Template { .. } => continue,
             };

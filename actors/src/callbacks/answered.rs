@@ -3,6 +3,7 @@
 use sha2::{Digest, Sha256};
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::message::{Payload, Poll};
+use zajil_model::wa_id::WaId;
 use zajil_storage::{MessageRecord, StoreError};
 
 use super::Callbacks;
@@ -23,7 +24,9 @@ impl Callbacks {
         let Some(text) = message.reply_to.as_deref() else {
             return Ok(None);
         };
-        if let Some(sent) = self.sent_by(instance, text).await? {
+        if let Ok(wa_id) = text.parse()
+            && let Some(sent) = self.sent_by(instance, wa_id).await?
+        {
             if let Payload::Poll(poll) = &sent.message().payload {
                 message.options = chosen(poll, &hashes);
             }
@@ -44,15 +47,12 @@ impl Callbacks {
     }
 
     /// Anybody can quote any WhatsApp id, so it must be that of a message of this instance.
-    async fn sent_by(
+    pub(super) async fn sent_by(
         &self,
         instance: InstanceId,
-        wa_id: &str,
+        wa_id: WaId,
     ) -> Result<Option<MessageRecord>, StoreError> {
-        let id = wa_id
-            .parse()
-            .ok()
-            .and_then(|id| self.node.wa_key.message_id(id));
+        let id = self.node.wa_key.message_id(wa_id);
         let Some(id) = id.filter(|id| id.issuing_shard() == instance.shard()) else {
             return Ok(None);
         };

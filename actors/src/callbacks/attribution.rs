@@ -1,6 +1,7 @@
 //! Finds the batch rows that replies and opt-outs belong to.
 
-use rustc_hash::FxHashSet;
+use rustc_hash::{FxHashMap, FxHashSet};
+use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
@@ -78,13 +79,30 @@ impl Callbacks {
             return Ok(Vec::new());
         };
         let from = recent_rows_from(&*self.node.store, instance, first - REPLY_WITHIN).await?;
+        let senders: Vec<_> = replies
+            .iter()
+            .filter_map(|reply| reply.addresses().into_iter().next())
+            .filter(|_| from.is_some())
+            .collect();
+        let linked = self
+            .opt_outs
+            .identity
+            .all_numbers(instance.account, &senders)
+            .await?;
+        let linked: FxHashMap<_, _> = senders.into_iter().zip(linked).collect();
         let mut reads = Vec::new();
         for (reply, quoted) in replies.iter().zip(quoted) {
+            let linked = reply
+                .addresses()
+                .first()
+                .and_then(|sender| linked.get(sender))
+                .cloned()
+                .unwrap_or_default();
             reads.push(async move {
                 let row = match (quoted, from) {
                     _ if !is_response(reply) => None,
                     (Some(id), _) => self.node.store.message(*id).await?,
-                    (None, Some(from)) => self.latest_row(instance.id, reply, from).await?,
+                    (None, Some(from)) => self.latest_row(instance.id, reply, linked, from).await?,
                     (None, None) => None,
                 };
                 Ok(row.filter(|row| row.chunk.queue.batch().is_some()))
@@ -97,13 +115,17 @@ impl Callbacks {
         &self,
         instance: InstanceId,
         reply: &Reply,
+        linked: Vec<Address>,
         from: Timestamp,
     ) -> Result<Option<MessageRecord>, StoreError> {
-        let (sender, is_choice) = match reply {
-            Reply::Message(message) => (&message.sender, false),
-            Reply::Notice { sender, .. } => (sender, true),
-        };
-        for address in sender.addresses() {
+        let is_choice = matches!(reply, Reply::Notice { .. });
+        let mut addresses = reply.addresses();
+        for address in linked {
+            if !addresses.contains(&address) {
+                addresses.push(address);
+            }
+        }
+        for address in addresses {
             let filter = ListFilter {
                 instances: vec![instance],
                 from: Some(from),
@@ -139,7 +161,9 @@ fn is_response(reply: &Reply) -> bool {
                 && it.group.is_none()
                 && ![InboundMessage::EDIT, InboundMessage::DELETE].contains(&&*it.kind)
         }
-        Reply::Notice { wish, .. } => matches!(wish, Some(Wish::Stop(_))),
+        Reply::Notice { request, .. } => request
+            .as_ref()
+            .is_some_and(|request| matches!(request.wish, Wish::Stop(_))),
     }
 }
 

@@ -1,22 +1,83 @@
 //! Sends the text with which an account confirms an opt-out.
 //!
 //! It is accepted after the reply is durable, and a repeated reply causes none. So a crash in between
-//! loses the confirmation, but nobody who asked for silence gets two.
+//! loses the confirmation, but nobody who asked for silence gets two. If a person writes to several
+//! numbers at once, the owner of the account's shard decides which of them answers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use rand::Rng as _;
-use zajil_model::id::RequestId;
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::address::Address;
+use zajil_model::id::{AccountId, InstanceId, RequestId};
 use zajil_model::instance::Instance;
 use zajil_model::message::{Lane, Message};
 use zajil_model::opt_out::{StopWords, confirmation};
+use zajil_model::suppression::Wish;
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
 use super::Callbacks;
 use super::reply::Reply;
 use crate::accept::AcceptRequest;
 use crate::rows::read_all;
+use crate::runtime::cache::Cache;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// Number of remembered opt-outs: those of many seconds. After that, the store shows them.
+const MAX_REMEMBERED: usize = 20_000;
+
+/// The instance that confirms each recent opt-out.
+#[derive(Debug)]
+pub(super) struct Confirmed(Cache<(AccountId, NewOptOut), InstanceId>);
+
+impl Default for Confirmed {
+    fn default() -> Self {
+        Self(Cache::new(MAX_REMEMBERED))
+    }
+}
+
+/// The same for all numbers that get a person's request before any of them has stored it.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(super) struct NewOptOut {
+    person: Address,
+    wish: Wish,
+    /// Just after the person's last stored request.
+    since: Timestamp,
+}
+
+/// Asks which of some opt-outs an instance may confirm.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ClaimConfirmations {
+    account: AccountId,
+    instance: InstanceId,
+    opt_outs: Vec<NewOptOut>,
+}
+
+impl OwnerRequest for ClaimConfirmations {
+    const METHOD: Method = Method(85);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    /// Short, because further replies wait meanwhile.
+    const TIMEOUT: Duration = Duration::from_millis(500);
+    type Response = Vec<bool>;
+    type Owner = Callbacks;
+
+    async fn execute(self, callbacks: &Callbacks) -> Self::Response {
+        let first = |opt_out| {
+            callbacks
+                .confirmed
+                .0
+                .get_or_insert((self.account, opt_out), || self.instance)
+        };
+        self.opt_outs
+            .into_iter()
+            .map(|opt_out| first(opt_out) == self.instance)
+            .collect()
+    }
+}
 
 impl Callbacks {
     /// Returns the confirmations for replies that are not stored yet.
@@ -26,7 +87,7 @@ impl Callbacks {
         replies: &[Reply],
         words: &StopWords,
         text: &str,
-    ) -> Result<Vec<Message>, StoreError> {
+    ) -> Result<Vec<(NewOptOut, Message)>, StoreError> {
         let mut latest = BTreeMap::new();
         for reply in replies {
             if let Reply::Message(message) = reply
@@ -41,13 +102,36 @@ impl Callbacks {
             let earlier = self
                 .opt_outs
                 .stored_consent(instance.account, &request.recipient);
-            let is_due = confirmation::is_due(earlier.await?, &request, now);
-            Ok::<_, StoreError>(is_due.then(|| confirmation::message(address, text)))
+            let earlier = earlier.await?;
+            let opt_out = NewOptOut {
+                person: address.opt_out_key(),
+                wish: request.wish,
+                since: earlier.person.next_time(Timestamp::default()),
+            };
+            let is_due = confirmation::is_due(earlier, &request, now);
+            Ok::<_, StoreError>(is_due.then(|| (opt_out, confirmation::message(address, text))))
         });
         Ok(read_all(decided).await?.into_iter().flatten().collect())
     }
 
-    pub(super) async fn confirm(&self, instance: &Instance, messages: Vec<Message>) {
+    pub(super) async fn confirm(&self, instance: &Instance, due: Vec<(NewOptOut, Message)>) {
+        let (opt_outs, mut messages): (Vec<_>, Vec<_>) = due.into_iter().unzip();
+        if !messages.is_empty() && self.node.is_upgraded() {
+            let claim = ClaimConfirmations {
+                account: instance.account,
+                instance: instance.id,
+                opt_outs,
+            };
+            let claimed = self
+                .node
+                .shard_router
+                .execute(instance.account.shard(), claim, self)
+                .await;
+            let mut claimed = claimed.inspect_err(|error| {
+tracing::warn!(instance = %instance.id, %error, "cannot send confirmations of opt-outs");
+}).into_iter().flatten();
+            messages.retain(|_| claimed.next() == Some(true));
+        }
         if messages.is_empty() {
             return;
         }

@@ -79,6 +79,7 @@ impl Callbacks {
         let new = with_ids.filter_map(|(reply, stored_id)| stored_id.is_none().then_some(reply));
         let new: Vec<_> = new.collect();
         if !new.is_empty() {
+            self.keep_hidden_numbers(instance, &new).await?;
             let words = &rules.words;
             let content = GroupAppend {
                 requests: new
@@ -110,6 +111,23 @@ impl Callbacks {
             self.append(instance, epoch, content).await?;
         }
         Ok(())
+    }
+
+    /// Makes the links of people lasting who write without their number, because their messages
+    /// are found through them.
+    async fn keep_hidden_numbers(
+        &self,
+        instance: &Instance,
+        replies: &[Reply],
+    ) -> Result<(), StoreError> {
+        let first = replies
+            .iter()
+            .filter_map(|reply| reply.addresses().into_iter().next());
+        let hidden: Vec<_> = first.filter(|address| address.phone().is_none()).collect();
+        let identity = &self.opt_outs.identity;
+        let links = identity.links(instance.account, &hidden).await?;
+        let passing: Vec<_> = links.into_iter().flat_map(|links| links.passing).collect();
+        identity.keep(instance.account, passing).await
     }
 
     /// Returns the number of messages that the instance has afterwards.

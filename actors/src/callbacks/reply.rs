@@ -1,5 +1,6 @@
 //! Something that a person sent to an instance, and what it means for their opt-outs.
 
+use zajil_model::address::Address;
 use zajil_model::id::InstanceId;
 use zajil_model::identity::AddressLink;
 use zajil_model::inbound::{InboundMessage, Sender};
@@ -14,8 +15,8 @@ pub(super) enum Reply {
     Message(Box<InboundMessage>),
     /// The addresses of a person, perhaps with their choice in the settings of the channel.
     Notice {
-        sender: Sender,
-        wish: Option<Wish>,
+        addresses: Vec<Address>,
+        request: Option<OptOutRequest>,
         at: Timestamp,
         /// Stands in for an id, which the channel does not give it.
         key: String,
@@ -23,7 +24,7 @@ pub(super) enum Reply {
 }
 
 impl Reply {
-    pub(super) fn preference(sender: Sender, stop_marketing: bool, at: Timestamp) -> Self {
+    pub(super) fn preference(sender: &Sender, stop_marketing: bool, at: Timestamp) -> Self {
         let addresses: Vec<_> = sender
             .addresses()
             .map(|address| address.to_string())
@@ -35,23 +36,28 @@ impl Reply {
             Wish::Start(OptOutScope::Marketing)
         };
         Self::Notice {
-            sender,
-            wish: Some(wish),
+            addresses: sender.addresses().collect(),
+            request: OptOutRequest::of_person(sender, wish, CHANNEL, at),
             at,
             key,
         }
     }
 
-    pub(super) fn link(sender: Sender, at: Timestamp) -> Self {
-        let addresses: Vec<_> = sender
-            .addresses()
-            .map(|address| address.to_string())
-            .collect();
+    pub(super) fn link(addresses: Vec<Address>, at: Timestamp) -> Self {
+        let written: Vec<_> = addresses.iter().map(Address::to_string).collect();
         Self::Notice {
-            sender,
-            wish: None,
+            addresses,
+            request: None,
             at,
-            key: addresses.join(" "),
+            key: written.join(" "),
+        }
+    }
+
+    /// Returns the addresses that the reply names, the phone number first.
+    pub(super) fn addresses(&self) -> Vec<Address> {
+        match self {
+            Self::Message(message) => message.sender.addresses().collect(),
+            Self::Notice { addresses, .. } => addresses.clone(),
         }
     }
 
@@ -82,16 +88,14 @@ impl Reply {
                 let wish = words.read_message(message)?;
                 OptOutRequest::of_person(&message.sender, wish, REPLY, message.at)
             }
-            Self::Notice {
-                sender, wish, at, ..
-            } => OptOutRequest::of_person(sender, (*wish)?, CHANNEL, *at),
+            Self::Notice { request, .. } => request.clone(),
         }
     }
 
     pub(super) fn links(&self) -> Vec<AddressLink> {
         match self {
             Self::Message(message) => AddressLink::of_message(message),
-            Self::Notice { sender, .. } => AddressLink::of_person(sender),
+            Self::Notice { addresses, .. } => AddressLink::between(addresses),
         }
     }
 

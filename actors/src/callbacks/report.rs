@@ -77,6 +77,9 @@ impl Callbacks {
         for warning in take_warnings(&mut events) {
             Box::pin(self.store_warning(instance, warning)).await?;
         }
+        if self.drop_known_recipients(&mut events) {
+            Box::pin(self.complete_recipients(instance, &mut events)).await?;
+        }
         let templates = self.read_templates(instance, take_templates(&mut events));
         let by_path = self.split(events);
         let stored = try_join(
@@ -91,7 +94,15 @@ impl Callbacks {
     ///
     /// # Errors
     /// Those of [`Self::store`], or the owner does not respond.
-    pub async fn send_to_owner(&self, request: ReportEvents) -> Result<(), EngineError> {
+    pub async fn send_to_owner(&self, mut request: ReportEvents) -> Result<(), EngineError> {
+        if !self.node.is_upgraded() {
+            request.events.retain(|event| {
+                !matches!(
+                    event,
+                    TransportEvent::Identified { .. } | TransportEvent::SamePerson(_)
+                )
+            });
+        }
         let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
         router.execute(shard, request, self).await?
     }
@@ -123,13 +134,19 @@ impl Callbacks {
                     stop_marketing,
                     at,
                 } => {
-                    let preference = Reply::preference(sender, stop_marketing, at);
+                    let preference = Reply::preference(&sender, stop_marketing, at);
                     by_path.replies.push(preference);
                 }
                 TransportEvent::Linked(sender) => {
+                    by_path.replies.push(Reply::link(
+                        sender.addresses().collect(),
+                        self.node.clock.now(),
+                    ));
+                }
+                TransportEvent::SamePerson(addresses) => {
                     by_path
                         .replies
-                        .push(Reply::link(sender, self.node.clock.now()));
+                        .push(Reply::link(addresses, self.node.clock.now()));
                 }
                 _ => by_path.for_actor.push(event),
             }

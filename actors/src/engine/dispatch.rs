@@ -39,6 +39,7 @@ requests! {
     batch::get::GetBatch,
     batch::part_append::AppendPartRows,
     batch::remote_upload::AppendBatchRows,
+    callbacks::confirmation::ClaimConfirmations,
     callbacks::report::ReportEvents,
     channel_management::support::SupportsChannel,
     channel_templates::read::ReadTemplates,

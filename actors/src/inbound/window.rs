@@ -38,8 +38,21 @@ pub(super) fn add(group: &mut RowGroup, record: &InboundRecord) {
 }
 
 /// Returns when a person last wrote to an instance, if that was within `window` before `now`. Finds
-/// them under every notation of their number.
+/// them under every notation of these addresses.
 pub async fn last_written(
+    store: &dyn RowStore,
+    instance: InstanceId,
+    addresses: &[Address],
+    window: (Timestamp, Duration),
+) -> Result<Option<Timestamp>, StoreError> {
+    let mut last = None;
+    for address in addresses {
+        last = last.max(last_from(store, instance, address, window).await?);
+    }
+    Ok(last)
+}
+
+async fn last_from(
     store: &dyn RowStore,
     instance: InstanceId,
     address: &Address,
@@ -101,7 +114,7 @@ mod tests {
 
     async fn last(store: &MemoryStore, person: &str) -> Option<Timestamp> {
         let person = person.parse().unwrap();
-        let last = last_written(store, id(7), &person, (NOW, 24 * HOUR));
+        let last = last_from(store, id(7), &person, (NOW, 24 * HOUR));
         last.await.unwrap()
     }
 

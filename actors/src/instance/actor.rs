@@ -24,6 +24,7 @@ use std::sync::Arc;
 use futures_util::future::try_join3;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::Mutex;
+use zajil_model::address::Address;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::{DesiredSession, Instance};
 use zajil_model::late_errors::LateErrors;
@@ -83,6 +84,7 @@ mod housekeeping;
 mod idle;
 mod in_flight;
 mod inbox;
+mod links;
 mod message;
 mod message_window;
 mod opt_outs;
@@ -147,6 +149,8 @@ pub struct InstanceState {
     cap: CapReservations,
     daily_limit: DailyLimit,
     notes: ChannelNotes,
+    /// The addresses of each person that this turn has linked.
+    linked: Vec<Vec<Address>>,
     late_errors: LateErrors,
     claims: OpenClaims,
     /// Messages without an answer, each with the time until which the channel may still report its
@@ -229,6 +233,7 @@ impl Actor for InstanceActor {
             cap,
             daily_limit,
             notes: ChannelNotes::default(),
+            linked: Vec::new(),
             late_errors: LateErrors::default(),
             claims: OpenClaims::new(me.context.node.metrics.claims.clone()),
             awaited_reports: VecDeque::new(),
@@ -435,6 +440,7 @@ impl InstanceState {
         if self.defers_events {
             self.me.events.suspend_notifications();
         }
+        self.finish_links();
         self.finish_appends(mono, can_send);
         let is_stuck = !has_sent && !is_braked && self.is_stuck(may_send);
         self.me.handle.set_stuck(is_stuck, mono);

@@ -18,6 +18,8 @@ use super::totals::TotalsByInstance;
 use crate::channel::Channels;
 use crate::devices::Devices;
 use crate::directory::Directory;
+use crate::identity::Identity;
+use crate::identity::recent::RecentLinks;
 use crate::media::MediaLibrary;
 use crate::opt_outs::OptOutList;
 use crate::runtime::context::NodeContext;
@@ -46,6 +48,8 @@ pub struct InstanceContext {
     pub(crate) devices: Arc<Devices>,
     pub media: MediaLibrary,
     pub opt_outs: OptOutList,
+    pub(crate) identity: Identity,
+    pub(crate) recent_links: RecentLinks,
     /// State that former owners of shards handed over.
     pub handovers: ReceivedHandovers,
     /// Size of the messages in all send windows, in bytes.
@@ -88,6 +92,8 @@ impl InstanceContext {
             devices: Arc::new(devices),
             media,
             opt_outs,
+            identity: Identity::new(node.store.clone(), node.clock.clone()),
+            recent_links: RecentLinks::default(),
             handovers: ReceivedHandovers::default(),
             window_bytes: AtomicUsize::new(0),
             expiry_scans: Semaphore::new(MAX_CONCURRENT_EXPIRY_SCANS),
@@ -98,6 +104,17 @@ impl InstanceContext {
             timelines: Timelines::default(),
             counted_reports: Mutex::default(),
             node,
+        }
+    }
+
+    /// Has an event stored like those of a callback.
+    pub(crate) fn report(&self, instance: &Arc<Instance>, event: TransportEvent) {
+        if self
+            .reports
+            .try_send((Arc::clone(instance), event))
+            .is_err()
+        {
+            tracing::error!(instance = %instance.id, "lost an event of the channel");
         }
     }
 

@@ -11,6 +11,7 @@ use zajil_transport::TransportEvent;
 use super::Instances;
 use super::actor::handle::InstanceHandle;
 use super::actor::pending_reports::Report;
+use crate::identity::recent::RecentLinks;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::CONFIRM_TIMEOUT;
 
@@ -21,6 +22,10 @@ impl Instances {
             let totals = self.context.totals.of(instance.id);
             totals.add_opt_outs(people as u64);
         }
+    }
+
+    pub(crate) fn recent_links(&self) -> &RecentLinks {
+        &self.context.recent_links
     }
 
     /// Returns when the outcomes that events report are durable.

@@ -50,6 +50,13 @@ impl SuppressionSet {
         self.0.read().consent(recipient)
     }
 
+    /// Whether one of the addresses has a request that another lacks.
+    pub(crate) fn tells_apart(&self, addresses: &[Address]) -> bool {
+        addresses
+            .windows(2)
+            .any(|pair| self.consent(&pair[0]) != self.consent(&pair[1]))
+    }
+
     /// Whether a request would add anything to the set.
     pub(crate) fn is_changed_by(&self, request: &OptOutRequest) -> bool {
         let known = self.consent(&request.recipient);

@@ -86,7 +86,12 @@ async fn message_is_stored_once_although_its_callers_leave() {
     assert_eq!(world.stored_count().await, 1);
     for address in messages[0].sender.addresses() {
         let (store, window) = (world.engine.rows(), (world.clock.now(), DAY));
-        let last = inbound::last_written(store, world.instance.id, &address, window);
+        let last = inbound::last_written(
+            store,
+            world.instance.id,
+            std::slice::from_ref(&address),
+            window,
+        );
         assert_eq!(last.await, Ok(Some(messages[0].at)));
     }
 }
@@ -288,7 +293,12 @@ async fn retention_deletes_messages_of_any_age_and_format_but_no_opt_out() {
         assert_eq!(left, Ok(Vec::new()), "{periods}");
     }
     let (user, window) = ("SA.1".parse().unwrap(), (now, DAY));
-    let last = inbound::last_written(world.engine.rows(), world.instance.id, &user, window);
+    let last = inbound::last_written(
+        world.engine.rows(),
+        world.instance.id,
+        std::slice::from_ref(&user),
+        window,
+    );
     assert_eq!(last.await, Ok(None));
     world.engine.opt_outs().list().forget_all();
     assert!(crate::support::people::suppresses(&world.engine, world.account, "SA.1").await);

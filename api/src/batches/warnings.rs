@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
-use zajil_actors::inbound::last_written;
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
 use zajil_model::id::InstanceId;
@@ -80,15 +79,18 @@ pub(super) async fn closed_windows(
     people: &[(InstanceId, Address)],
     rows: u64,
 ) -> Option<String> {
-    let (store, now) = (api.engine.rows(), api.now());
     let reads = people.iter().filter_map(|(instance, person)| {
         let length = window(api, record, *instance)?;
-        Some(last_written(store, *instance, person, (now, length)))
+        Some(
+            api.engine
+                .people()
+                .has_written(record.account, *instance, person, length),
+        )
     });
     let reads: Vec<_> = reads.collect();
     let written = try_join_all(reads).await.ok()?;
     let (closed, checked) = (
-        written.iter().filter(|at| at.is_none()).count(),
+        written.iter().filter(|has_written| !**has_written).count(),
         people.len(),
     );
     let sample = if rows > checked as u64 {

@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use zajil_actors::inbound;
 use zajil_contract::validate::ValidationReport;
 use zajil_model::instance::Instance;
 use zajil_model::message::{Message, Payload};
@@ -99,10 +98,10 @@ impl<'a> ChannelRules<'a> {
         if !is_free_form || !is_due || now.since(self.instance.created_at) < window {
             return Ok(true);
         }
-        let store = self.api.engine.rows();
-        let (instance, person) = (self.instance.id, &message.recipient);
-        let last = inbound::last_written(store, instance, person, (now, window));
-        Ok(last.await?.is_some())
+        let (account, people) = (self.instance.account, self.api.engine.people());
+        Ok(people
+            .has_written(account, self.instance.id, &message.recipient, window)
+            .await?)
     }
 }
 

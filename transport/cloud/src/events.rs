@@ -4,7 +4,7 @@ use zajil_model::address::Address;
 use zajil_model::inbound::Sender;
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
-use zajil_transport::{Outbound, TransportEvent};
+use zajil_transport::{Outbound, SentTo, TransportEvent};
 
 use crate::errors::{self, MARKETING_STOPPED, TEMPLATE_MISMATCH};
 use crate::outcome::{Outcome, Particulars};
@@ -52,9 +52,30 @@ pub(crate) fn of(
         channel_id,
         at,
     });
-    [explained, Some(event), named, preference, template]
-        .into_iter()
-        .flatten()
+    let (mut addresses, recipient) = (
+        particulars.addresses,
+        &frame.message.get().message().recipient,
+    );
+    let identified = (!addresses.is_empty()).then(|| {
+        if !addresses.contains(recipient) {
+            addresses.push(recipient.clone());
+        }
+        TransportEvent::Identified {
+            wa_id,
+            addresses,
+            sent_to: SentTo::Included,
+        }
+    });
+    [
+        explained,
+        Some(event),
+        named,
+        identified,
+        preference,
+        template,
+    ]
+    .into_iter()
+    .flatten()
 }
 
 fn person(address: &Address) -> Sender {

@@ -10,6 +10,7 @@ mod accounts;
 mod advice;
 mod callback;
 mod config;
+mod contact;
 mod errors;
 mod events;
 mod factory;

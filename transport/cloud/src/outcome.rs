@@ -7,9 +7,11 @@ use std::time::Duration;
 use http::header::RETRY_AFTER;
 use http::{HeaderMap, StatusCode};
 use serde::Deserialize;
+use zajil_model::address::Address;
 use zajil_model::hold::HoldScope;
 use zajil_model::refusal::{ChannelError, Refusal};
 
+use crate::contact::Contact;
 use crate::errors;
 use crate::graph::{NoReply, Reply};
 use crate::json::{Items, Lenient, Scalar};
@@ -75,6 +77,8 @@ struct Answer<'a> {
     error: Option<GraphError<'a>>,
     #[serde(borrow)]
     messages: Option<Vec<Lenient<Accepted<'a>>>>,
+    #[serde(borrow)]
+    contacts: Items<Contact<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -93,6 +97,8 @@ pub(crate) struct Particulars {
     pub(crate) id: Option<Box<str>>,
     /// Whether Meta waits for the reactions of earlier recipients before it sends the message.
     pub(crate) is_held_back: bool,
+    /// Those under which Meta knows the recipient.
+    pub(crate) addresses: Vec<Address>,
     pub(crate) error: Option<Box<ChannelError>>,
 }
 
@@ -170,6 +176,12 @@ impl Outcome {
             && let Some(accepted) = answer.messages.iter().flatten().next()
         {
             particulars.id = accepted.and_then(|accepted| accepted.id.boxed());
+            particulars.addresses = answer
+                .contacts
+                .items()
+                .take(1)
+                .flat_map(Contact::addresses)
+                .collect();
             let is_held =
                 |accepted: &Accepted<'_>| HELD_BACK.contains(&accepted.message_status.text());
             particulars.is_held_back = accepted.0.as_ref().is_some_and(is_held);

@@ -189,6 +189,8 @@ impl WireEvent {
             | TransportEvent::Template { .. }
             | TransportEvent::Inbound(_)
             | TransportEvent::Linked(_)
+            | TransportEvent::Identified { .. }
+            | TransportEvent::SamePerson(_)
             | TransportEvent::Preference { .. }
             | TransportEvent::Warned(_)
             | TransportEvent::Billed { .. }

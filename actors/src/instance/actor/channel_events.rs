@@ -1,8 +1,6 @@
 //! Processes events that the messaging channel reports: session changes, restrictions, limits and
 //! inbound messages. Passes reports about sent messages to `outcomes`.
 
-use std::sync::Arc;
-
 use zajil_model::first_contacts::UNLIMITED;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::CloseReason;
@@ -105,16 +103,19 @@ impl InstanceState {
                     self.outcome(id, now, MessageEvent::Result(MessageResult::Billed(charge)));
                 }
             }
+            TransportEvent::Identified {
+                wa_id,
+                addresses,
+                sent_to,
+            } => self.on_identified(wa_id, addresses, sent_to),
             TransportEvent::Quality(quality) => self.rated(quality),
             event @ (TransportEvent::Inbound(_)
             | TransportEvent::Linked(_)
+            | TransportEvent::SamePerson(_)
             | TransportEvent::Warned(_)
             | TransportEvent::Template { .. }
             | TransportEvent::Preference { .. }) => {
-                let report = (Arc::clone(&self.me.instance), event);
-                if self.me.context.reports.try_send(report).is_err() {
-                    tracing::error!(instance = %self.me.id(), "lost an event of the channel");
-                }
+                self.me.context.report(&self.me.instance, event);
             }
             TransportEvent::Session(event) => {
                 // A ban concerns the number, and WhatsApp explains it only once.

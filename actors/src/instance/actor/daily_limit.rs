@@ -236,13 +236,19 @@ impl InstanceState {
         };
         let (store, send) = (self.me.context.node.store.clone(), self.me.sender());
         let (instance, now) = (self.me.id(), self.me.now());
+        let (identity, account) = (self.me.context.identity.clone(), self.me.instance.account);
         self.me.context.node.tasks.spawn(async move {
-            let store = &*store;
-            let reads = unread.iter().map(|(id, person)| async move {
-                let written = last_written(store, instance, person, (now, length)).await?;
-                Ok::<_, StoreError>((*id, written.map(|at| at + length)))
-            });
-            match read_all(reads).await {
+            let (store, (ids, recipients)): (_, (Vec<_>, Vec<_>)) =
+                (&*store, unread.into_iter().unzip());
+            let read = async {
+                let people = identity.all_numbers(account, &recipients).await?;
+                let reads = ids.into_iter().zip(people).map(|(id, person)| async move {
+                    let written = last_written(store, instance, &person, (now, length)).await?;
+                    Ok::<_, StoreError>((id, written.map(|at| at + length)))
+                });
+                read_all(reads).await
+            };
+            match read.await {
                 Ok(windows) => send(InstanceMsg::WindowsRead(windows)),
                 Err(error) => tracing::warn!(%instance, %error, "cannot read windows"),
             }

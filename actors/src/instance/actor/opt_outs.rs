@@ -3,8 +3,10 @@
 
 use std::sync::Arc;
 
+use zajil_model::address::Address;
 use zajil_model::channel_template::MovedToMarketing;
 use zajil_model::send_window::WindowEntry;
+use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
 use zajil_transport::Outbound;
 
@@ -46,10 +48,13 @@ impl OptOutCheck {
     }
 
     pub(super) fn is_erased(&self, ready: &WindowEntry<QueuedMessage>) -> bool {
-        let accepted_at = ready.item.message.chunk().created_at;
+        self.is_erased_since(&ready.recipient, ready.item.message.chunk().created_at)
+    }
+
+    pub(super) fn is_erased_since(&self, address: &Address, since: Timestamp) -> bool {
         self.set
             .as_ref()
-            .is_some_and(|set| set.is_erased(&ready.recipient, accepted_at))
+            .is_some_and(|set| set.is_erased(address, since))
     }
 
     /// Creates the [`Outbound`] of a message, or returns `None` if the recipient has opted out. No

@@ -1,32 +1,16 @@
 //! Parses inbound messages in Meta's callbacks.
 
 use serde::Deserialize;
+use zajil_model::address::Address;
 use zajil_model::inbound::{InboundMessage, Selected, Sender};
 use zajil_model::phone::Phone;
 use zajil_model::time::Timestamp;
 
 use super::content::{Card, Interactive, Location, Media, NewAddress, QuickReply, Reaction, Text};
 use super::post::time;
+use crate::contact::Contact;
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub(super) struct Contact<'a> {
-    #[serde(borrow)]
-    wa_id: Scalar<'a>,
-    #[serde(borrow)]
-    user_id: Scalar<'a>,
-    #[serde(borrow)]
-    profile: Lenient<Profile<'a>>,
-}
-
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-struct Profile<'a> {
-    #[serde(borrow)]
-    name: Scalar<'a>,
-}
 
 /// A message. The field with its content is named after its type.
 #[derive(Debug, Default, Deserialize)]
@@ -88,6 +72,31 @@ pub(super) fn read(
 ) -> Option<InboundMessage> {
     let item: InboundItem<'_> = serde_json::from_str(json).ok()?;
     item.read(json, contacts, now)
+}
+
+/// Returns all addresses of a sender, if their contact has some that the message lacks.
+/// `is_only`: the callback has one message and one contact, so these belong together.
+pub(super) fn further_addresses(
+    message: &InboundMessage,
+    contacts: &Items<Contact<'_>>,
+    is_only: bool,
+) -> Option<Vec<Address>> {
+    let mut addresses: Vec<_> = message.sender.addresses().collect();
+    let is_writer = |contact: &&Contact<'_>| {
+        is_only
+            || contact
+                .addresses()
+                .any(|address| addresses.contains(&address))
+    };
+    let contact = contacts.items().find(is_writer)?;
+    let further: Vec<_> = contact
+        .addresses()
+        .filter(|address| !addresses.contains(address))
+        .collect();
+    (!further.is_empty() && message.is_by_person()).then(|| {
+        addresses.extend(further);
+        addresses
+    })
 }
 
 impl InboundItem<'_> {

@@ -11,10 +11,11 @@ use zajil_model::time::Timestamp;
 use zajil_transport::{Notice, SessionEvent, TransportEvent};
 
 use super::account::AccountChange;
-use super::inbound::{self, Contact};
+use super::inbound;
 use super::preference::PreferenceItem;
 use super::status::Status;
 use super::warning;
+use crate::contact::Contact;
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
 
@@ -56,6 +57,12 @@ struct NumberChange<'a> {
     statuses: Items<Status<'a>>,
     #[serde(borrow)]
     user_preferences: Items<PreferenceItem<'a>>,
+    /// Has the same content while another app or Meta's agent answers in the conversation.
+    #[serde(borrow)]
+    standby: Option<&'a RawValue>,
+    /// What that app has sent.
+    #[serde(borrow)]
+    message_echoes: Lenient<Vec<&'a RawValue>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -107,7 +114,17 @@ impl Read {
         };
         let metadata = change.metadata.0.as_ref();
         match metadata.and_then(|metadata| metadata.phone_number_id.get()) {
-            Some(number) => self.number_change(account, number, &change),
+            Some(number) => {
+                self.number_change(account, number, &change);
+                match change
+                    .standby
+                    .map(|standby| serde_json::from_str(standby.get()))
+                {
+                    Some(Ok(standby)) => self.number_change(account, number, &standby),
+                    Some(Err(_)) => Skipped::Malformed.count(),
+                    None => {}
+                }
+            }
             None => match serde_json::from_str::<AccountChange<'_>>(value.get()) {
                 Ok(change) => {
                     let warning = warning::read(value.get(), time(&entry.time, self.now), self.now);
@@ -121,16 +138,33 @@ impl Read {
     fn number_change(&mut self, account: &str, number: &str, change: &NumberChange<'_>) {
         let mut events = Vec::new();
         for status in change.statuses.items() {
+            events.extend(status.identified(&change.contacts));
             status.read(self.now, &mut events);
             if let Some((scope, hold)) = status.hold(self.now) {
                 let number = (scope != HoldScope::Account).then_some(number);
                 self.hold(account, number, hold);
             }
         }
-        for message in change.messages.0.iter().flatten() {
-            let inbound = inbound::read(message.get(), &change.contacts, self.now);
-            events.extend(inbound.map(|message| TransportEvent::Inbound(Box::new(message))));
+        let (messages, contacts) = (
+            change.messages.0.as_deref().unwrap_or_default(),
+            &change.contacts,
+        );
+        let is_only =
+            messages.len() == 1 && contacts.items().count() == 1 && change.statuses.0.is_none();
+        for message in messages
+            .iter()
+            .filter_map(|message| inbound::read(message.get(), contacts, self.now))
+        {
+            let further = inbound::further_addresses(&message, contacts, is_only);
+            events.push(TransportEvent::Inbound(Box::new(message)));
+            events.extend(further.map(TransportEvent::SamePerson));
         }
+        change
+            .message_echoes
+            .0
+            .iter()
+            .flatten()
+            .for_each(|_| Skipped::Foreign.count());
         let preferences = change.user_preferences.items();
         events.extend(preferences.filter_map(|item| item.event(self.now)));
         self.add(account, Some(number), events);

@@ -9,10 +9,11 @@ use zajil_model::refusal::{ChannelError, Failure, Reason, Refusal};
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
-use zajil_transport::TransportEvent;
+use zajil_transport::{SentTo, TransportEvent};
 
 use super::inbound::person;
 use super::post::time;
+use crate::contact::{self, Contact};
 use crate::errors::{self, DROPPED, MARKETING_STOPPED, TEMPLATE_MISMATCH};
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
@@ -34,6 +35,8 @@ pub(super) struct Status<'a> {
     recipient_id: Scalar<'a>,
     #[serde(borrow)]
     recipient_user_id: Scalar<'a>,
+    #[serde(borrow)]
+    recipient_parent_user_id: Scalar<'a>,
     #[serde(borrow)]
     errors: Items<StatusError<'a>>,
     #[serde(borrow)]
@@ -85,8 +88,8 @@ impl Status<'_> {
             self.charge()
                 .map(|charge| TransportEvent::Billed { wa_id, charge }),
         );
-        // The first status of a message is one of these. Its id is news if the response was lost.
-        if matches!(self.status.text(), "sent" | "failed") && !self.id.text().is_empty() {
+        // The id is news if the response was lost.
+        if self.is_first() && !self.id.text().is_empty() {
             events.push(TransportEvent::Named {
                 wa_id,
                 channel_id: self.id.text().into(),
@@ -103,6 +106,34 @@ impl Status<'_> {
                 at: time(&self.timestamp, now),
             });
         }
+    }
+
+    /// Returns the addresses under which Meta knows the recipient.
+    pub(super) fn identified(&self, contacts: &Items<Contact<'_>>) -> Option<TransportEvent> {
+        let users = [&self.recipient_user_id, &self.recipient_parent_user_id];
+        let mut addresses: Vec<_> = contact::addresses(&self.recipient_id, users).collect();
+        if addresses.len() == 1 {
+            let is_recipient =
+                |contact: &&Contact<'_>| contact.addresses().any(|address| address == addresses[0]);
+            if let Some(contact) = contacts.items().find(is_recipient) {
+                addresses = contact.addresses().collect();
+            }
+        }
+        let sent_to = if self.is_first() {
+            SentTo::ToRead
+        } else {
+            SentTo::Unknown
+        };
+        let wa_id = self.wa_id().filter(|_| !addresses.is_empty())?;
+        Some(TransportEvent::Identified {
+            wa_id,
+            addresses,
+            sent_to,
+        })
+    }
+
+    fn is_first(&self) -> bool {
+        matches!(self.status.text(), "sent" | "failed")
     }
 
     /// Meta states the pricing with `sent` too, but charges only for a delivery.

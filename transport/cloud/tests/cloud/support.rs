@@ -227,7 +227,9 @@ impl Events {
 pub(crate) const fn is_note(event: &TransportEvent) -> bool {
     matches!(
         event,
-        TransportEvent::Named { .. } | TransportEvent::Explained { .. }
+        TransportEvent::Named { .. }
+            | TransportEvent::Identified { .. }
+            | TransportEvent::Explained { .. }
     )
 }
 

@@ -121,6 +121,8 @@ fn describe(event: &Event) -> String {
         | Event::Billed { .. }
         | Event::Inbound(_)
         | Event::Linked(_)
+        | Event::Identified { .. }
+        | Event::SamePerson(_)
         | Event::Preference { .. }
         | Event::Warned(_)
         | Event::Quality(_)) => {

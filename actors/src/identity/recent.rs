@@ -1,0 +1,37 @@
+//! The addresses that were linked lately for sent messages. A response and three statuses name the
+//! same ones, and only the first of them needs work.
+
+use std::hash::BuildHasher as _;
+
+use rustc_hash::FxBuildHasher;
+use zajil_model::address::Address;
+use zajil_model::wa_id::WaId;
+
+use crate::runtime::cache::Cache;
+
+/// Those of at least half a minute at 1,000 messages a second, in 2 MiB. Later statuses write their
+/// links again.
+const MAX_ADDRESSES: usize = 200_000;
+
+#[derive(Debug)]
+pub(crate) struct RecentLinks(Cache<u64, ()>);
+
+impl Default for RecentLinks {
+    fn default() -> Self {
+        Self(Cache::new(MAX_ADDRESSES))
+    }
+}
+
+impl RecentLinks {
+    pub(crate) fn has(&self, message: WaId, address: &Address) -> bool {
+        self.0.get(&key(message, address)).is_some()
+    }
+
+    pub(crate) fn add(&self, message: WaId, address: &Address) {
+        self.0.insert_written(key(message, address), ());
+    }
+}
+
+fn key(message: WaId, address: &Address) -> u64 {
+    FxBuildHasher.hash_one((message, address))
+}

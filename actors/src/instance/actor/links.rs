@@ -1,0 +1,83 @@
+//! Links the addresses that the channel names for the recipient of a message. The rows share the
+//! append of its outcome.
+
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+use zajil_model::address::Address;
+use zajil_model::identity::AddressLink;
+use zajil_model::wa_id::WaId;
+use zajil_transport::{SentTo, TransportEvent};
+
+use crate::identity::{lasting, passing};
+use crate::instance::actor::InstanceState;
+use crate::rows::RowGroup;
+
+impl InstanceState {
+    pub(super) fn on_identified(
+        &mut self,
+        wa_id: WaId,
+        mut addresses: Vec<Address>,
+        sent_to: SentTo,
+    ) {
+        let (context, account) = (&self.me.context, self.me.instance.account);
+        let id = context
+            .node
+            .wa_key
+            .message_id(wa_id)
+            .filter(|id| id.issuing_shard() == self.me.handle.shard());
+        // An erasure by a node of 0.3 would miss the links.
+        let Some(id) = id.filter(|_| context.node.is_upgraded()) else {
+            return;
+        };
+        // A message still waits here if its response was lost.
+        let waiting = self.window.get(id).map(|entry| entry.recipient.clone());
+        let waiting = waiting.filter(|recipient| !addresses.contains(recipient));
+        addresses.extend(waiting);
+        let recent = &context.recent_links;
+        if addresses.iter().all(|address| recent.has(wa_id, address))
+            || addresses
+                .iter()
+                .any(|address| self.opt_outs.is_erased_since(address, id.tick().time()))
+        {
+            return;
+        }
+        if sent_to == SentTo::Included {
+            addresses
+                .iter()
+                .for_each(|address| recent.add(wa_id, address));
+        }
+        let mut rows = RowGroup::default();
+        for link in AddressLink::between(&addresses) {
+            if link.joins_numbers() {
+                rows.rows.extend(lasting::rows_of(account, &[link]));
+            } else {
+                passing::add(&mut rows, account, &link, self.me.now().day());
+            }
+        }
+        if !rows.rows.is_empty() {
+            self.outcomes.add_rows(rows);
+            self.linked.push(addresses);
+        }
+    }
+
+    /// Compares the links of this turn with the opt-outs, once they are durable. Those that have to
+    /// carry an opt-out, or whose append fails, are stored like replies.
+    pub(super) fn finish_links(&mut self) {
+        if self.linked.is_empty() {
+            return;
+        }
+        let (linked, (reply, durable)) = (std::mem::take(&mut self.linked), oneshot::channel());
+        self.outcomes.reply_when_durable(reply);
+        let (context, instance) = (Arc::clone(&self.me.context), Arc::clone(&self.me.instance));
+        self.me.context.node.tasks.spawn(async move {
+            let is_stored = durable.await.is_ok();
+            let set = context.opt_outs.suppressions(instance.account).await;
+            for addresses in linked {
+                if !is_stored || !set.as_ref().is_ok_and(|set| !set.tells_apart(&addresses)) {
+                    context.report(&instance, TransportEvent::SamePerson(addresses));
+                }
+            }
+        });
+    }
+}

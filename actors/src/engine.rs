@@ -183,8 +183,8 @@ impl Engine {
         })
     }
 
-    /// Regularly removes cached instances and checks whether sending is still on hold, because
-    /// other nodes may have changed both.
+    /// Regularly removes cached instances, and reads the hold of sending and the marketing caps,
+    /// because other nodes may have changed them.
     fn expire_caches(&self) {
         if self.ownership().is_alone() {
             return;
@@ -195,6 +195,9 @@ impl Engine {
             while stop.run_until_cancelled(ticks.tick()).await.is_some() {
                 engine.directory().evict_instances();
                 engine.instances().check_hold().await;
+                if let Err(error) = engine.marketing_caps().read_settings().await {
+                    tracing::debug!(%error, "cannot read the marketing caps again");
+                }
             }
         });
     }

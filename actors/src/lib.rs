@@ -33,6 +33,7 @@ pub mod identity;
 pub mod inbound;
 pub mod instance;
 pub mod key_quota;
+pub mod marketing_cap;
 pub mod media;
 pub mod metrics;
 pub mod opt_outs;

@@ -8,10 +8,13 @@ use zajil_contract::accounts::{
 use zajil_contract::batches::{AutoPauseRules, RuleFields, SendingHours};
 use zajil_contract::instances::Rate;
 use zajil_contract::validate::typed::read_strictly;
+use zajil_model::id::AccountId;
+use zajil_model::marketing_cap::MarketingCap;
 
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
 use crate::request::WriteRequest;
 use crate::router::Router;
 use crate::state::ApiState;
@@ -32,7 +35,7 @@ async fn get_account(
         .directory()
         .campaign_settings(caller.account)
         .await?;
-    envelope::data(show_account_settings(settings)).answer()
+    envelope::data(show_account_settings(&api, caller.account, settings)).answer()
 }
 
 async fn update_account(
@@ -55,7 +58,10 @@ async fn update_account(
         .prices
         .0
         .map(|prices| prices.map(|prices| prices.check(&mut report)));
-    report.into_warnings()?;
+    let mut warnings = report.into_warnings()?;
+    if let Some(cap) = body.marketing_cap.0 {
+        warnings.extend(set_marketing_cap(&api, caller.account, cap.map(Into::into)).await?);
+    }
     let change = |settings: &mut CampaignSettings| {
         if rules != before {
             settings.rules = rules.clone();
@@ -70,16 +76,48 @@ async fn update_account(
     caller
         .audit(&api, caller.account, request.field_names())
         .await;
-    envelope::data(show_account_settings(settings))
+    envelope::data(show_account_settings(&api, caller.account, settings))
+        .warnings(warnings)
         .message("Account updated successfully")
         .answer()
 }
 
-fn show_account_settings(CampaignSettings { rules, prices }: CampaignSettings) -> AccountSettings {
+/// Returns warnings.
+async fn set_marketing_cap(
+    api: &ApiState,
+    account: AccountId,
+    cap: Option<MarketingCap>,
+) -> Result<Vec<String>, ApiError> {
+    api.require_upgraded("The marketing cap")?;
+    let (caps, mut warnings) = (api.engine.marketing_caps(), Vec::new());
+    match (caps.of(account), cap) {
+        (None, Some(_)) => {
+            warnings.push("The marketing cap counts the messages from now on.".to_owned())
+        }
+        (Some(before), Some(cap)) if cap.days > before.days => warnings.push(format!(
+            "Messages that are older than the {} days of the former cap may no longer count.",
+            before.days
+        )),
+        _ => {}
+    }
+    if !caps.set(account, cap).await? {
+        warnings.push(
+            "A node has not confirmed the marketing cap. It reads it within 5 seconds.".to_owned(),
+        );
+    }
+    Ok(warnings)
+}
+
+fn show_account_settings(
+    api: &ApiState,
+    account: AccountId,
+    CampaignSettings { rules, prices }: CampaignSettings,
+) -> AccountSettings {
     AccountSettings {
         sending_hours: rules.hours.as_deref().map(SendingHours::from),
         rate: rules.rate.map(Rate::from),
         auto_pause: AutoPauseRules::of(&rules.auto_pause),
         prices: prices.map(Prices::from),
+        marketing_cap: api.engine.marketing_caps().of(account).map(Into::into),
     }
 }

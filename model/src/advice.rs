@@ -71,6 +71,10 @@ impl Advice {
                 "Add or correct the payment method in WhatsApp Manager. The number can then send \
                  within ten minutes.",
             ),
+            Reason::MarketingCap => (
+                OnRequest,
+                "Send it again when the days of the cap have passed. `zajil account show` shows the cap.",
+            ),
             Reason::Dropped => (
                 Yes,
                 "WhatsApp reviews the account after its first recipients have complained. Wait \
@@ -81,7 +85,10 @@ impl Advice {
             reason,
             remedy,
             resend,
-            is_about_person: matches!(reason, Reason::NoSuchRecipient | Reason::NotAllowed),
+            is_about_person: matches!(
+                reason,
+                Reason::NoSuchRecipient | Reason::NotAllowed | Reason::MarketingCap
+            ),
         }
     }
 }

@@ -32,6 +32,7 @@ mod invisible;
 pub mod late_errors;
 pub mod lease;
 pub mod lifecycle;
+pub mod marketing_cap;
 pub mod message;
 pub mod opt_out;
 pub mod pace;

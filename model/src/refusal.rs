@@ -13,6 +13,14 @@ pub struct Failure {
     pub code: u32,
 }
 
+impl Failure {
+    /// Not a fault: the account has asked to skip such messages.
+    pub const CAPPED: Self = Self {
+        reason: Reason::MarketingCap,
+        code: 0,
+    };
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[repr(u8)]
@@ -48,11 +56,13 @@ pub enum Reason {
     PaymentRequired = 13,
     /// The channel accepted the message, and dropped it later.
     Dropped = 14,
+    /// The person has had as much marketing as the account allows. Stored from format 4 on.
+    MarketingCap = 15,
 }
 
 impl Reason {
     /// Ordered by number: `from_number` uses the number as index.
-    pub const ALL: [Self; 15] = [
+    pub const ALL: [Self; 16] = [
         Self::Throttled,
         Self::Temporary,
         Self::NoSuchRecipient,
@@ -68,6 +78,7 @@ impl Reason {
         Self::MissingPermission,
         Self::PaymentRequired,
         Self::Dropped,
+        Self::MarketingCap,
     ];
 
     /// Reasons that stop an instance until somebody changes its credentials or its account.
@@ -95,6 +106,7 @@ impl Reason {
             Self::MissingPermission => "missing_permission",
             Self::PaymentRequired => "payment_required",
             Self::Dropped => "dropped",
+            Self::MarketingCap => "marketing_cap",
         }
     }
 
@@ -122,6 +134,9 @@ impl Reason {
             Self::MissingPermission => "The access token may not send from this number.",
             Self::PaymentRequired => "The business account has no valid payment method.",
             Self::Dropped => "WhatsApp accepted the message, and then dropped it.",
+            Self::MarketingCap => {
+                "Skipped: the person has reached the marketing cap of the account."
+            }
         }
     }
 

@@ -270,6 +270,13 @@ impl<T> SendWindow<T> {
         self.queues.ready_count_of(queue)
     }
 
+    /// Returns the messages of a queue that are ready, in the order in which they will be sent.
+    pub fn ready_of(&self, queue: Queue) -> impl Iterator<Item = &WindowEntry<T>> {
+        self.queues
+            .ready_of(queue)
+            .map(|at| &self.recipients.slot(at).entry)
+    }
+
     /// Returns the memory that waiting messages use.
     pub fn bytes(&self) -> usize {
         self.bytes

@@ -83,6 +83,8 @@ pub enum WaitDetail {
     Hold(Hold),
     /// See [`STALLED_AFTER`].
     Stalled,
+    /// The counts of the marketing cap cannot be read. Known from format 4 on.
+    CapUnread,
 }
 
 impl WaitStatus {
@@ -122,7 +124,8 @@ impl WaitStatus {
         match (self.reason, &self.detail) {
             (_, Some(WaitDetail::Hold(hold))) => hold.is_own_limit(),
             (_, Some(WaitDetail::AnswerLost)) => true,
-            (_, Some(WaitDetail::Stalled)) | (WaitReason::Offline | WaitReason::Paused, _) => false,
+            (_, Some(WaitDetail::Stalled | WaitDetail::CapUnread))
+            | (WaitReason::Offline | WaitReason::Paused, _) => false,
             _ => true,
         }
     }

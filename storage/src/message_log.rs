@@ -199,6 +199,17 @@ pub enum Entry {
     },
 }
 
+impl Entry {
+    /// Divides rows into entries of at most `each`, because an entry is one record of the log.
+    pub fn of_rows(rows: Vec<RowWrite>, each: usize) -> Vec<Self> {
+        let (mut rows, mut entries) = (rows.into_iter().peekable(), Vec::new());
+        while rows.peek().is_some() {
+            entries.push(Self::Rows(rows.by_ref().take(each).collect()));
+        }
+        entries
+    }
+}
+
 /// A chunk of a queue (messages that were accepted together) with the states of its messages.
 #[derive(Clone, Debug)]
 pub struct QueuedChunk {

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use async_trait::async_trait;
+use futures_util::future::try_join_all;
 
 use crate::{Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 
@@ -30,6 +31,19 @@ pub trait RowStore: Send + Sync + fmt::Debug {
         limit: usize,
         reverse: bool,
     ) -> Result<Vec<Row>, StoreError>;
+
+    /// Reads those of some rows of one partition that exist, in no order. A database needs one
+    /// request for each hundred. The table must be one that is never written with conditions.
+    async fn rows_at(
+        &self,
+        table: Table,
+        partition: &[u8],
+        sorts: Vec<Vec<u8>>,
+    ) -> Result<Vec<Row>, StoreError> {
+        let read = |sort| async move { self.row(&RowKey::new(table, partition, sort)).await };
+        let rows = try_join_all(sorts.into_iter().map(read)).await?;
+        Ok(rows.into_iter().flatten().collect())
+    }
 
     /// Deletes all rows of a partition. The table must be one that is never written with
     /// conditions.

@@ -216,11 +216,7 @@ impl Callbacks {
             .opt_outs
             .plan(account, id, requests, links, &mut rows, &mut events);
         let planned = planned.await?;
-        let mut rows = rows.into_iter().peekable();
-        let mut entries = Vec::new();
-        while rows.peek().is_some() {
-            entries.push(Entry::Rows(rows.by_ref().take(RECORD_ROWS).collect()));
-        }
+        let mut entries = Entry::of_rows(rows, RECORD_ROWS);
         if !content.outcomes.is_empty() {
             entries.push(Entry::Outcomes(content.outcomes));
         }

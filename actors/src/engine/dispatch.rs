@@ -71,6 +71,8 @@ requests! {
     instance::commands::wait_reason::GetWaitReason,
     instance::timeline::GetTimeline,
     key_quota::check::CheckQuota,
+    marketing_cap::change::ChangePlaces,
+    marketing_cap::setting::ApplyMarketingCap,
     media::upload_ahead::UploadAhead,
     opt_outs::apply::ApplyConsents,
     opt_outs::earlier::ApplySuppression,

@@ -16,6 +16,7 @@ use crate::idempotency::Idempotency;
 use crate::identity::Identity;
 use crate::instance::Instances;
 use crate::key_quota::KeyQuotas;
+use crate::marketing_cap::MarketingCaps;
 use crate::media::MediaLibrary;
 use crate::opt_outs::{OptOuts, WithoutErased};
 use crate::people::People;
@@ -58,6 +59,7 @@ features! {
     identity: Identity,
     instances: Instances,
     key_quotas: KeyQuotas,
+    marketing_caps: MarketingCaps,
     media: MediaLibrary,
     opt_outs: OptOuts,
     people: People,

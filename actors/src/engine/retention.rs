@@ -88,6 +88,9 @@ impl Engine {
         if let Err(error) = self.people().check_erasures(account).await {
             tracing::warn!(%account, %error, "cannot complete the erasures of an account yet");
         }
+        if let Err(error) = self.marketing_caps().delete_expired(account, now).await {
+            tracing::warn!(%account, %error, "cannot delete old places of the marketing cap yet");
+        }
         self.audit_log().delete_expired(account, now).await?;
         Ok(())
     }

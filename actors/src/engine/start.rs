@@ -31,6 +31,7 @@ use crate::identity::Identity;
 use crate::instance::context::InstanceContext;
 use crate::instance::{Instances, restore_hold};
 use crate::key_quota::KeyQuotas;
+use crate::marketing_cap::MarketingCaps;
 use crate::media::{MediaLibrary, MediaPorts};
 use crate::metrics::Metrics;
 use crate::opt_outs::{OptOutList, OptOuts, WithoutErased};
@@ -44,6 +45,8 @@ impl Features {
     /// Creates the features, and starts their work in the background.
     pub(super) async fn start(ports: EnginePorts, sending: Handle) -> Result<Self, StartError> {
         let node = Arc::new(create_context(&ports, sending).await?);
+        let marketing_caps = MarketingCaps::new(node.clone());
+        marketing_caps.read_settings().await?;
         let (feed, is_alone) = (Feed::new(node.clone()), node.ownership.is_alone());
         let feeds: Arc<dyn InstanceFeeds> = Arc::new(feed.clone());
         let directory = Directory::new(
@@ -73,6 +76,7 @@ impl Features {
             list.clone(),
             reports,
             devices,
+            marketing_caps.clone(),
         );
         let instances = Instances::new(context, channel_management.clone());
         let audit_log = AuditLog::new(node.clone());
@@ -146,6 +150,7 @@ impl Features {
             idempotency,
             instances,
             key_quotas,
+            marketing_caps,
             media,
             opt_outs,
             webhooks,

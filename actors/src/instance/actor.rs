@@ -53,6 +53,7 @@ use crate::instance::actor::opt_outs::OptOutCheck;
 use crate::instance::actor::outbox::Outbox;
 use crate::instance::actor::outcome_buffer::OutcomeBuffer;
 use crate::instance::actor::part_rates::PartRates;
+use crate::instance::actor::places::Places;
 use crate::instance::actor::queue_checks::QueueChecks;
 use crate::instance::actor::queue_reader::ChunkOrder;
 use crate::instance::actor::read_tracker::ReadTracker;
@@ -96,6 +97,7 @@ mod part_rates;
 mod part_status;
 mod parts;
 pub(crate) mod pending_reports;
+mod places;
 mod prepare;
 mod purge;
 mod queue_checks;
@@ -148,6 +150,7 @@ pub struct InstanceState {
     holds: ActiveHolds,
     cap: CapReservations,
     daily_limit: DailyLimit,
+    places: Places,
     notes: ChannelNotes,
     /// The addresses of each person that this turn has linked.
     linked: Vec<Vec<Address>>,
@@ -232,6 +235,7 @@ impl Actor for InstanceActor {
             opt_outs: OptOutCheck::new(moved),
             cap,
             daily_limit,
+            places: Places::default(),
             notes: ChannelNotes::default(),
             linked: Vec::new(),
             late_errors: LateErrors::default(),
@@ -350,6 +354,7 @@ impl InstanceState {
             }
             InstanceMsg::FirstContacts(people) => self.limit_first_contacts(people),
             InstanceMsg::WindowsRead(windows) => self.on_windows_read(windows),
+            InstanceMsg::PlacesAnswered(answers) => self.on_places_answered(answers),
             InstanceMsg::Probed(is_good) => {
                 let mono = self.me.mono();
                 self.outbox.lost_answers_mut().on_probed(is_good, mono);
@@ -435,6 +440,8 @@ impl InstanceState {
             .count_bytes(bytes, &self.me.context.window_bytes);
         // Check again, because a hold may have begun in this turn.
         let can_send = self.can_send(now, may_send);
+        self.ask_for_places(now, mono);
+        self.give_places_back(now, mono, can_send);
         self.wake_when_needed(now, mono, may_send, can_send);
         self.defers_events = can_send && !is_braked && self.outbox.submits_at_next_tick(mono);
         if self.defers_events {

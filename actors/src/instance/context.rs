@@ -20,6 +20,7 @@ use crate::devices::Devices;
 use crate::directory::Directory;
 use crate::identity::Identity;
 use crate::identity::recent::RecentLinks;
+use crate::marketing_cap::MarketingCaps;
 use crate::media::MediaLibrary;
 use crate::opt_outs::OptOutList;
 use crate::runtime::context::NodeContext;
@@ -48,6 +49,7 @@ pub struct InstanceContext {
     pub(crate) devices: Arc<Devices>,
     pub media: MediaLibrary,
     pub opt_outs: OptOutList,
+    pub(crate) marketing_caps: MarketingCaps,
     pub(crate) identity: Identity,
     pub(crate) recent_links: RecentLinks,
     /// State that former owners of shards handed over.
@@ -79,6 +81,7 @@ impl InstanceContext {
         opt_outs: OptOutList,
         reports: mpsc::Sender<Report>,
         devices: Devices,
+        marketing_caps: MarketingCaps,
     ) -> Self {
         let start_timer = || {
             let _sending = node.runtimes.sending.enter();
@@ -94,6 +97,7 @@ impl InstanceContext {
             opt_outs,
             identity: Identity::new(node.store.clone(), node.clock.clone()),
             recent_links: RecentLinks::default(),
+            marketing_caps,
             handovers: ReceivedHandovers::default(),
             window_bytes: AtomicUsize::new(0),
             expiry_scans: Semaphore::new(MAX_CONCURRENT_EXPIRY_SCANS),

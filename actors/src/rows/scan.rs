@@ -78,6 +78,24 @@ impl<S: ToBytes, V> Scan<S, V> {
         Ok(Some(rows.into_iter().map(typed).collect()))
     }
 
+    /// Reads those of some rows that exist, in no order and with few requests.
+    pub(crate) async fn at(
+        self,
+        store: &dyn RowStore,
+        sorts: Vec<S>,
+    ) -> Result<Vec<(S, V)>, StoreError>
+    where
+        S: FromBytes,
+    {
+        let sorts = sorts.iter().map(S::to_bytes).collect();
+        let mut found = Vec::new();
+        for row in store.rows_at(self.table, &self.partition, sorts).await? {
+            let value = self.format.decode(&row.value)?;
+            found.extend(S::from_bytes(&row.key.sort).map(|sort| (sort, value)));
+        }
+        Ok(found)
+    }
+
     /// Reads up to `limit` values with one request.
     pub(crate) async fn page(
         mut self,

@@ -17,7 +17,9 @@ use crate::support::{Frame, World, per_second};
 
 mod auto_pause;
 mod daily_limit;
+mod identity;
 mod listing;
+mod marketing_cap;
 mod results;
 mod retries;
 mod rules;

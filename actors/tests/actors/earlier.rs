@@ -13,7 +13,7 @@ use zajil_cluster::link::{Call, HandshakeError, Link, LinkError};
 use zajil_cluster::membership::Peer;
 use zajil_cluster::membership::fake::peer;
 use zajil_model::lease::{EXPIRY_TIMEOUT, NodeId};
-use zajil_storage::{RowKey, Table};
+use zajil_storage::{RowKey, RowWrite, Table};
 
 use crate::support::test_cluster::TestCluster;
 
@@ -133,4 +133,24 @@ async fn node_of_version_0_2_is_given_no_shards() {
     sleep(Duration::from_secs(120)).await;
 
     assert_eq!(cluster.engine(1).ownership().owned(), 1_024);
+}
+
+#[tokio::test(start_paused = true)]
+async fn format_4_waits_for_every_live_node() {
+    let mut cluster = TestCluster::new(1).await;
+    let mark = RowKey::new(Table::Meta, "format_4", []);
+    cluster
+        .store
+        .write(vec![RowWrite::delete(mark)])
+        .await
+        .unwrap();
+    cluster.network.crash(NodeId(1));
+    cluster.start(2).await;
+    sleep(Duration::from_secs(10)).await;
+    assert!(!cluster.engine(2).is_upgraded());
+
+    cluster.kill(1);
+    sleep(Duration::from_secs(30)).await;
+
+    assert!(cluster.engine(2).is_upgraded());
 }

@@ -24,6 +24,7 @@ use meta::{Callback, Fault, Meta};
 
 pub(crate) mod days;
 pub(crate) mod meta;
+pub(crate) mod people;
 
 const ROWS: u64 = 1_000;
 

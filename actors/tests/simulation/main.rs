@@ -194,6 +194,14 @@ fn campaign_keeps_its_sending_hours_for_days() {
     }
 }
 
+#[test]
+fn people_get_nothing_after_their_stop_or_above_the_cap() {
+    let (first, count) = seeds();
+    for seed in first..first + count.div_ceil(2 * SEEDS_PER_CAMPAIGN) {
+        campaign::people::run(seed).unwrap_or_else(|what| panic!("ZAJIL_TEST_SEED={seed}: {what}"));
+    }
+}
+
 /// Runs a seed in a new process and returns its trace. The lines are sorted because events at the
 /// same instant have no fixed order. For example, the actor library chooses the order in which
 /// actors stop.

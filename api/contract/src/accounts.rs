@@ -10,8 +10,10 @@ use crate::route::Access::User;
 use crate::route::routes;
 use crate::validate::typed::{Setting, request_body};
 
+mod marketing_cap;
 mod prices;
 
+pub use marketing_cap::*;
 pub use prices::*;
 
 routes! {
@@ -45,6 +47,8 @@ pub struct AccountSettings {
     pub auto_pause: Option<AutoPauseRules>,
     /// What you pay for a message.
     pub prices: Option<Prices>,
+    /// Limit of marketing messages for each person.
+    pub marketing_cap: Option<MarketingCap>,
 }
 
 request_body! {
@@ -69,5 +73,9 @@ request_body! {
         /// Replaces all prices. Estimates of existing batches follow.
         #[schema(value_type = Option<Prices>)]
         prices: Setting<PricesFields>,
+        /// Limit of marketing messages for each person. It applies at once, also to running batches,
+        /// and counts the messages from then on.
+        #[schema(value_type = Option<MarketingCap>)]
+        marketing_cap: Setting<MarketingCap>,
     }
 }

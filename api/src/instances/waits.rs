@@ -49,6 +49,9 @@ pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
         (Some(WaitDetail::Stalled), _) => {
             "Messages are due, but none was sent for a minute, and no reason is known."
         }
+        (Some(WaitDetail::CapUnread), _) => {
+            "Marketing waits, because the counts of the marketing cap cannot be read."
+        }
         (None, WaitReason::Pace) => "Messages go out in turn, at the rate of the instance.",
         (None, WaitReason::Order) => "An earlier message to the same person comes first.",
         (None, WaitReason::Offline) => {
@@ -72,6 +75,9 @@ pub(crate) fn remedy(
         (Some(WaitDetail::Stalled), _) => {
             Some("Read the log of the node, and restart it if the log names no cause.")
         }
+        (Some(WaitDetail::CapUnread), _) => Some(
+            "It continues by itself. If not, `zajil status` shows the node or store that fails.",
+        ),
         (None, WaitReason::Offline) => Some("`zajil instance show NAME` names the reason."),
         (None, WaitReason::Paused) => {
             Some("Start or resume the batch. If it runs already: `zajil instance resume NAME`.")

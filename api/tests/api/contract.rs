@@ -72,6 +72,7 @@ async fn shown_settings_can_be_sent_back() {
         },
         "rate": { "count": 600.0, "per": "minute" },
         "auto_pause": null,
+        "marketing_cap": { "messages": 2, "days": 7 },
         "prices": {
             "currency": "USD",
             "rates": [{ "category": "marketing", "country": "SA", "price": "0.05" }],

@@ -105,7 +105,12 @@ impl Window {
         let delivered = later.delivered.saturating_sub(earlier.delivered);
         Self {
             successes: later.sent.saturating_sub(earlier.sent).max(delivered),
-            failures: later.failures.iter().map(added).collect(),
+            failures: later
+                .failures
+                .iter()
+                .filter(|counted| counted.failure != Failure::CAPPED)
+                .map(added)
+                .collect(),
         }
     }
 

@@ -84,6 +84,12 @@ impl Queues {
         self.state(queue).map_or(0, |state| state.ready.len())
     }
 
+    pub(super) fn ready_of(&self, queue: Queue) -> impl Iterator<Item = SlotIndex> {
+        self.state(queue)
+            .into_iter()
+            .flat_map(|state| state.ready.slots())
+    }
+
     pub(super) fn on_added(&mut self, queue: Queue) {
         self.state_mut(queue).len += 1;
         self.bulk_len += usize::from(queue.lane() == Lane::Bulk);

@@ -33,6 +33,10 @@ impl<K: Copy + Ord> SortedSlots<K> {
         self.0.front().copied()
     }
 
+    pub(super) fn slots(&self) -> impl Iterator<Item = SlotIndex> {
+        self.0.iter().map(|(_, at)| *at)
+    }
+
     pub(super) fn insert(&mut self, key: K, at: SlotIndex) {
         if self.0.back().is_none_or(|(last, _)| *last < key) {
             self.0.push_back((key, at));

@@ -9,7 +9,7 @@ use super::statements::RequestKind;
 mod listing;
 mod packing;
 
-pub(super) use listing::rows;
+pub(super) use listing::{rows, rows_at};
 pub(super) use packing::{PlainWrite, pack};
 
 /// Tables without conditional writes: rows that one owner overwrites often, and rows that are only

@@ -294,6 +294,7 @@ impl KvStatements {
 pub(super) struct RowReads {
     pub(super) all: Prepared,
     pub(super) get: Prepared,
+    pub(super) get_many: Prepared,
     pub(super) get_serial: Prepared,
     pub(super) scan_up: Prepared,
     pub(super) scan_up_after: Prepared,
@@ -307,6 +308,8 @@ pub(super) struct RowReads {
 impl RowReads {
     async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
         let get = "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?";
+        let get_many =
+            "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort IN ?";
         let scan_up = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?";
         let scan_up_after =
             "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort > ?";
@@ -322,6 +325,7 @@ impl RowReads {
         Ok(Self {
             all: with.one(Scan, all).await?,
             get: with.one(Read, get).await?,
+            get_many: with.one(Read, get_many).await?,
             get_serial: with.one(Serial, get).await?,
             scan_up: with.one(Scan, scan_up).await?,
             scan_up_after: with.one(Scan, scan_up_after).await?,

@@ -136,6 +136,18 @@ impl RowStore for CqlStore {
         .await
     }
 
+    async fn rows_at(
+        &self,
+        table: Table,
+        partition: &[u8],
+        sorts: Vec<Vec<u8>>,
+    ) -> Result<Vec<Row>, StoreError> {
+        self.shared.check()?;
+        let (db, partition) = (Arc::clone(&self.shared.db), partition.to_vec());
+        self.run(async move { row_table::rows_at(&db, table, &partition, &sorts).await })
+            .await
+    }
+
     async fn delete_partition(&self, table: Table, partition: &[u8]) -> Result<(), StoreError> {
         self.shared.check()?;
         let (db, partition) = (Arc::clone(&self.shared.db), partition.to_vec());

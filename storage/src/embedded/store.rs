@@ -128,6 +128,24 @@ impl RowStore for EmbeddedStore {
         self.shared.projection.row(key)
     }
 
+    async fn rows_at(
+        &self,
+        table: Table,
+        partition: &[u8],
+        sorts: Vec<Vec<u8>>,
+    ) -> Result<Vec<Row>, StoreError> {
+        let keys: Vec<_> = sorts
+            .into_iter()
+            .map(|sort| RowKey::new(table, partition, sort))
+            .collect();
+        self.run_blocking(move |projection| {
+            keys.iter()
+                .filter_map(|key| projection.row(key).transpose())
+                .collect()
+        })
+        .await
+    }
+
     async fn rows(
         &self,
         table: Table,

@@ -236,6 +236,11 @@ impl InstanceState {
     fn on_lifted(&mut self, now: Timestamp) {
         self.me.publish_holds(self.holds.active(now));
         self.schedule.request_held_messages(now);
+        self.hasten_delayed(now);
+    }
+
+    /// Lets the messages of the window try again that wait only for a hold or a read.
+    pub(super) fn hasten_delayed(&mut self, now: Timestamp) {
         for id in self.window.waiting() {
             self.window
                 .hasten(id, now, |item| std::mem::take(&mut item.is_delayed));

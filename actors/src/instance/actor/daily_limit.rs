@@ -11,6 +11,7 @@ use zajil_model::hold::Hold;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::{MessageRef, Payload};
+use zajil_model::refusal::Failure;
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
@@ -192,7 +193,8 @@ impl InstanceState {
             MessageEvent::Delivered | MessageEvent::Read => people.on_delivered(id),
             // WhatsApp judges a linked phone by what it tries, also with numbers that do not exist.
             MessageEvent::Refused { .. } | MessageEvent::Rejected(_) | MessageEvent::Failed(_)
-                if self.session.budget().is_some() =>
+                if self.session.budget().is_some()
+                    && event != MessageEvent::Failed(Failure::CAPPED) =>
             {
                 people.on_delivered(id)
             }

@@ -28,6 +28,7 @@ impl InstanceState {
             }
         };
         sooner(self.outbox.times_out_at());
+        sooner(self.places.wakes_at());
         sooner(self.outbox.lost_answers().probes_at());
         sooner(self.awaited_reports.front().map(|(by, _)| from_wall(*by)));
         sooner(self.session.wakes_at(&self.me).map(from_wall));
@@ -56,7 +57,8 @@ impl InstanceState {
     fn sends_at(&self, now: Timestamp, mono: Mono) -> Option<Mono> {
         let submits = self.outbox.submits_at(mono);
         let prepares = self.window.next_wake_at(now).and_then(|wake| {
-            let ready = mono + wake.since(now);
+            let ready =
+                (mono + wake.since(now)).max(self.places.blocks_until(mono).unwrap_or(mono));
             let prepares = match self.cap.until(now) {
                 Some(until) => Some(mono + until.since(now)),
                 None => self.outbox.prepares_at(mono, &self.claims),
@@ -77,6 +79,7 @@ impl InstanceState {
             && self.outbox.is_empty()
             && self.outcomes.is_empty()
             && self.inbox.is_empty()
+            && self.places.is_idle()
             && self.schedule.is_empty()
             && !self.me.handle.missed(Lane::High)
             && !self.me.handle.missed(Lane::Normal)

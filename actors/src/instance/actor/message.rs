@@ -62,6 +62,8 @@ pub enum InstanceMsg {
     FirstContacts(u32),
     /// For each of these messages, until when its recipient's window is open.
     WindowsRead(Vec<(MessageId, Option<Timestamp>)>),
+    /// For each of these messages, whether it has a place in the marketing cap, if that is known.
+    PlacesAnswered(Vec<(MessageId, Option<bool>)>),
     /// Whether the channel has answered a probe.
     Probed(bool),
     CapWritten(Box<CapReservationWritten>),

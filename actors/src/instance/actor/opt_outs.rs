@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use zajil_model::address::Address;
 use zajil_model::channel_template::MovedToMarketing;
+use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 use zajil_model::wa_id::WaId;
@@ -32,6 +33,10 @@ impl OptOutCheck {
 
     pub(super) fn set(&mut self, set: Arc<SuppressionSet>) {
         self.set = Some(set);
+    }
+
+    pub(super) fn purpose_of(&self, message: &MessageRef) -> Purpose {
+        self.moved.purpose_of(message)
     }
 
     pub(super) const fn are_known(&self) -> bool {

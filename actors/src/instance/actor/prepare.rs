@@ -33,7 +33,7 @@ impl InstanceState {
         // be recorded.
         let record_at = self.outbox.prepares_at(mono, &self.claims).unwrap_or(mono);
         let mut prepared = 0;
-        while prepared < count {
+        while prepared < count && self.places.blocks_until(mono).is_none() {
             match self.window.dequeue(now) {
                 None => break,
                 Some(Dequeued::Expired(ready)) => {
@@ -57,8 +57,8 @@ impl InstanceState {
     }
 
     /// Checks whether a message may be sent: restrictions by the channel (holds), opt-outs, earlier
-    /// crashes, an earlier attempt without an outcome, and the daily cap. Returns `None` if the
-    /// message was settled or delayed.
+    /// crashes, an earlier attempt without an outcome, the marketing cap and the daily cap. Returns
+    /// `None` if the message was settled or delayed.
     fn clear(
         &mut self,
         ready: WindowEntry<QueuedMessage>,
@@ -69,7 +69,7 @@ impl InstanceState {
             return None;
         }
         let ready = self.decide_deferred(ready, now)?;
-        let mut ready = self.unless_held(ready, now)?;
+        let ready = self.unless_held(ready, now)?;
         if self.opt_outs.is_erased(&ready) {
             self.settle(&ready, MessageEvent::Cancelled, now);
             return None;
@@ -89,6 +89,7 @@ impl InstanceState {
             self.outcome(ready.id, now, MessageEvent::Failed(failure));
             return None;
         }
+        let mut ready = self.with_place(ready, now)?;
         let attempt = ready.attempts.saturating_add(1);
         if self.claims.claim(ready.id, attempt).is_err() {
             // The outcome of the previous attempt is not durable yet.
@@ -164,6 +165,16 @@ impl InstanceState {
             Admission::Reading(until) => Delayed::InQueue(until),
             Admission::Full(until) => Delayed::new(ready.queue, until, now),
         };
+        self.delay(ready, delayed, now);
+        None
+    }
+
+    pub(super) fn delay(
+        &mut self,
+        mut ready: WindowEntry<QueuedMessage>,
+        delayed: Delayed,
+        now: Timestamp,
+    ) {
         match delayed {
             Delayed::InQueue(until) => {
                 ready.not_before = until;
@@ -176,7 +187,6 @@ impl InstanceState {
                 self.schedule.due_at(until);
             }
         }
-        None
     }
 
     /// Processes the result of recording attempts. Only messages with durable attempts are
@@ -219,7 +229,7 @@ impl InstanceState {
 
     /// Puts a prepared message back into the window. Records that it was never submitted.
     /// Otherwise, a later owner would assume that it may have been sent.
-    fn requeue(&mut self, prepared: PreparedMessage, now: Timestamp) {
+    pub(super) fn requeue(&mut self, prepared: PreparedMessage, now: Timestamp) {
         self.cap.refund(prepared.counted_at);
         let mut ready = prepared.into_waiting();
         self.outcome(ready.id, now, MessageEvent::Due);

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use zajil_model::lifecycle::{MessageEvent, Status};
+use zajil_model::marketing_cap::MAX_GROUP;
 use zajil_model::message::{Chunk, MessageRef, Queue};
 use zajil_model::send_window::spread_window_size;
 use zajil_model::time::{Mono, Timestamp};
@@ -32,7 +33,13 @@ impl InstanceState {
             return;
         }
         let target = if self.me.context.has_window_room() {
-            spread_window_size(self.outbox.rate(), self.me.handle.shard())
+            // The messages that ask the marketing cap together have to be in the window.
+            let asking = if self.places.is_idle() {
+                0
+            } else {
+                MAX_GROUP.min(self.outbox.rate() as usize)
+            };
+            asking + spread_window_size(self.outbox.rate(), self.me.handle.shard())
         } else {
             MIN_WINDOW
         };

@@ -33,6 +33,7 @@ impl InstanceState {
         let claim = self.claims.get(id);
         self.outcomes.add(Outcome { id, at, event }, claim, ends);
         self.count_delivery(id, event);
+        self.settle_place(id, event);
     }
 
     /// Settles a message that was taken from the window. If the message may have been sent, it gets
@@ -88,6 +89,7 @@ impl InstanceState {
             for claim in content.resolved_claims.drain(..) {
                 self.claims.resolve(claim);
             }
+            self.note_failures(&content.outcomes);
             self.reads.on_durable(content.ends.drain(..));
             self.outcomes.on_durable(content);
         }

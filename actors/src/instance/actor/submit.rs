@@ -19,6 +19,10 @@ impl InstanceState {
             let Some(frame) = self.check_again(&prepared, now) else {
                 continue;
             };
+            if !self.use_place(&prepared.ready, now) {
+                self.requeue(prepared, now);
+                continue;
+            }
             self.measure_waits(&prepared, now, mono);
             if now.since(prepared.counted_at) > GRACE {
                 self.part_rates

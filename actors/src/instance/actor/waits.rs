@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::Status;
-use zajil_model::message::MessageRef;
+use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
@@ -30,7 +30,12 @@ const LOW_RATING: &str = "low";
 impl InstanceState {
     /// Returns what keeps the instance from sending any message.
     pub(super) fn instance_wait(&self) -> Option<WaitStatus> {
-        self.obstacle(self.me.may_send()).or_else(|| self.stall())
+        self.obstacle(self.me.may_send())
+            .or_else(|| {
+                self.place_wait(Purpose::Marketing)
+                    .filter(|_| !self.places.is_idle())
+            })
+            .or_else(|| self.stall())
     }
 
     /// Whether messages are due, and nothing explains why none is sent.
@@ -79,7 +84,10 @@ impl InstanceState {
             }
             Gate::Held | Gate::Cancelled => return Some(WaitStatus::new(WaitReason::Paused, None)),
         }
-        if let Some(wait) = self.obstacle(self.me.may_send()).or(held) {
+        let uncounted = self
+            .place_wait(self.opt_outs.purpose_of(&message))
+            .filter(|_| !is_on_its_way);
+        if let Some(wait) = self.obstacle(self.me.may_send()).or(held).or(uncounted) {
             return Some(wait);
         }
         let mono = self.me.mono();
@@ -108,6 +116,7 @@ impl InstanceState {
         let wait = obstacle
             .filter(|wait| !is_connecting || wait.reason != WaitReason::Offline)
             .or_else(|| hold.or(limited.as_ref()).map(WaitStatus::held))
+            .or_else(|| self.place_wait(content.purpose))
             .or_else(|| Some(self.paced(None)).filter(|wait| wait.detail.is_some()));
         let restriction = hold.filter(|hold| hold.until > now + BRIEF_HOLD);
         PartOutlook {

@@ -66,3 +66,28 @@ async fn late_reply_and_blocked_person_get_no_confirmation() {
 
     assert_eq!(sent(&world).await, [""; 0]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn stop_to_two_numbers_at_once_is_confirmed_once() {
+    let (faults, store) = store_with_faults();
+    let world = World::on(store, per_second(100.0)).await;
+    let confirm = |account: &mut Account| account.opt_out_confirmation = Some("Done.".into());
+    world
+        .engine
+        .directory()
+        .change_account(world.account, confirm)
+        .await
+        .unwrap();
+    let numbers = [world.instance.clone(), world.add_instance("other").await];
+    let stop = world.written(&person(Some(ANNA), Some("SA.1")), "STOP", 0);
+    faults.delay_row_reads(Duration::from_millis(10));
+
+    join_all(
+        numbers
+            .iter()
+            .map(|number| report(&world.engine, number, [stop.clone()])),
+    )
+    .await;
+
+    assert_eq!(sent(&world).await, ["Done."]);
+}

@@ -1,20 +1,21 @@
 //! A channel that behaves like Meta: it detects no repeats, reports failures after its ack, has
 //! outages and holds, and loses and repeats callbacks.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
+use zajil_model::address::Address;
 use zajil_model::hold::HoldScope;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::{Clock, Timestamp};
 use zajil_transport::{
-    Capabilities, EventSink, OpenError, Outbound, SessionEvent, StopMode, Transport,
+    Capabilities, EventSink, OpenError, Outbound, SentTo, SessionEvent, StopMode, Transport,
     TransportEvent, TransportFactory, TransportSpec,
 };
 
@@ -70,6 +71,10 @@ pub(crate) struct Meta {
     pub(crate) delivered: Mutex<BTreeSet<MessageId>>,
     /// Messages whose failure is reported by callback.
     pub(crate) failed: Mutex<BTreeSet<MessageId>>,
+    /// True times of the submissions.
+    pub(crate) times: Mutex<BTreeMap<MessageId, Duration>>,
+    /// The addresses under which Meta knows recipients.
+    pub(crate) known_as: Mutex<BTreeMap<Address, Address>>,
     /// Those that no node has confirmed yet.
     pub(crate) callbacks: Mutex<Vec<Callback>>,
 }
@@ -83,6 +88,8 @@ impl Meta {
             submitted: Mutex::default(),
             delivered: Mutex::default(),
             failed: Mutex::default(),
+            times: Mutex::default(),
+            known_as: Mutex::default(),
             callbacks: Mutex::default(),
         })
     }
@@ -129,6 +136,9 @@ impl Meta {
         if self.delivered.lock().contains(&id) || self.failed.lock().contains(&id) {
             self.oracle.fail(&format!("Meta accepts {id} twice"));
         }
+        if let Some(status) = self.identified(outbound, SentTo::ToRead) {
+            self.post(instance, &status);
+        }
         if fails {
             self.failed.lock().insert(id);
             self.post(instance, &refused(Refusal::Permanent(Reason::Dropped)));
@@ -139,6 +149,17 @@ impl Meta {
             }
         }
         Some(response)
+    }
+
+    fn identified(&self, outbound: &Outbound, sent_to: SentTo) -> Option<TransportEvent> {
+        let recipient = &outbound.message.get().message().recipient;
+        let mut addresses = vec![self.known_as.lock().get(recipient)?.clone()];
+        addresses.extend((sent_to == SentTo::Included).then(|| recipient.clone()));
+        Some(TransportEvent::Identified {
+            wa_id: outbound.wa_id,
+            addresses,
+            sent_to,
+        })
     }
 
     fn post(&self, instance: InstanceId, event: &TransportEvent) {
@@ -214,13 +235,18 @@ impl Transport for Connection {
             meta.oracle.check_submission(*process, id, clock.true_now());
             let recipient = outbound.message.get().message().recipient.to_string();
             meta.submitted.lock().push((recipient, clock.now()));
+            meta.times.lock().insert(id, clock.true_now());
             let Some(response) = meta.request(self.instance, &outbound) else {
                 continue;
             };
+            let named = meta
+                .identified(&outbound, SentTo::Included)
+                .filter(|_| matches!(response, TransportEvent::Acked { .. }));
+            let events = std::iter::once(response).chain(named).collect();
             let (sink, handle) = (self.sink.clone(), self.handle.clone());
             let at = meta.wire.now() + Duration::from_millis(meta.wire.dice(100..400));
             meta.wire.deliver(at, move || {
-                handle.spawn(async move { sink.push(vec![response]).await.ok() });
+                handle.spawn(async move { sink.push(events).await.ok() });
             });
         }
         Vec::new()

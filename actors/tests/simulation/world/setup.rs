@@ -88,6 +88,15 @@ pub(crate) async fn create_instances(
     let directory = engine.directory();
     let account = directory.create_account("Acme").await;
     let account = account.expect("an account is created").id;
+    (account, add_instances(engine, account, paces).await)
+}
+
+pub(crate) async fn add_instances(
+    engine: &Engine,
+    account: AccountId,
+    paces: Vec<PaceSpec>,
+) -> Vec<Arc<Instance>> {
+    let directory = engine.directory();
     let (mut instances, mut shards) = (Vec::new(), BTreeSet::new());
     for number in 0.. {
         let Some(pace) = paces.get(instances.len()) else {
@@ -102,7 +111,7 @@ pub(crate) async fn create_instances(
             instances.push(made);
         }
     }
-    (account, instances)
+    instances
 }
 
 /// Number of batch drafts that are created at the same time. More are created until one of them is

@@ -28,7 +28,7 @@ words! {
     FailureReason: refusal::Reason {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
         AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
-        MissingPermission, PaymentRequired, Dropped,
+        MissingPermission, PaymentRequired, Dropped, MarketingCap,
     }
     HoldScope: hold::HoldScope { Account, Instance, Recipient, Template, FirstContacts, Marketing }
     MessagePriority: message::Lane { High, Normal, Bulk }

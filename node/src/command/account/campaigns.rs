@@ -7,6 +7,7 @@ use zajil_contract::accounts::{
 };
 use zajil_contract::operations::{AccountDetail, ListAccounts};
 use zajil_contract::route::Fields;
+use zajil_model::marketing_cap::MarketingCap;
 use zajil_model::results::PriceCategory;
 
 use crate::client::{Client, Entry, NodeClient, entries};
@@ -22,6 +23,13 @@ const RULES: &[Column<AccountSettings>] = &[
     }),
     ("rate", |account| rate::describe(account.rate.as_ref())),
     ("auto pause", |account| shown(&account.auto_pause)),
+    ("marketing cap", |account| {
+        shown(
+            &account
+                .marketing_cap
+                .map(|cap| MarketingCap::from(cap).to_string()),
+        )
+    }),
     ("currency", |account| {
         shown(&account.prices.as_ref().map(|prices| &prices.currency))
     }),
@@ -39,6 +47,9 @@ pub struct CampaignOptions {
     /// Rules for new batches.
     #[command(flatten)]
     pub rules: RuleOptions,
+    /// Most marketing messages that one person gets in some days, such as 2/7d, or `none`.
+    #[arg(long, value_name = "MESSAGES/DAYSd", value_parser = marketing_cap)]
+    pub marketing_cap: Option<CapChoice>,
     /// Currency of the prices, such as USD. Another than before removes the earlier prices.
     #[arg(long, requires = "prices")]
     pub currency: Option<String>,
@@ -47,6 +58,9 @@ pub struct CampaignOptions {
     #[arg(long = "price", value_name = "CATEGORY[:COUNTRY]=PRICE", value_parser = price)]
     pub prices: Vec<Price>,
 }
+
+/// `None` removes the cap.
+type CapChoice = Option<MarketingCap>;
 
 impl CampaignOptions {
     pub(super) fn are_given(&self) -> bool {
@@ -66,6 +80,7 @@ impl CampaignOptions {
 
     fn rule_changes(&self) -> Fields<AccountSettingsChange> {
         AccountSettingsChange::fields()
+            .given(self.marketing_cap, |body, cap| body.marketing_cap(cap))
             .given(self.rules.sending_hours(), |body, hours| {
                 body.sending_hours(hours)
             })
@@ -119,6 +134,12 @@ async fn find(client: &NodeClient, named: Option<&str>) -> Result<Entry<AccountD
     };
     let found = entries(accounts).find(|account| is_meant(&account.data));
     found.context("name one of the accounts in `zajil account list`")
+}
+
+fn marketing_cap(text: &str) -> Result<CapChoice, String> {
+    let cap = (text != NONE).then(|| text.parse());
+    cap.transpose()
+        .map_err(|error| format!("{error}; or `{NONE}`"))
 }
 
 fn price(text: &str) -> Result<Price, String> {

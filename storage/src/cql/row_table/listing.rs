@@ -24,6 +24,10 @@ const MAX_SORT_KEY: usize = 64;
 /// Maximum initial page size of a listing.
 const INITIAL_PAGE_SIZE: usize = 256;
 
+/// Maximum number of sort keys that a request names. ScyllaDB refuses more by default
+/// (`max_clustering_key_restrictions_per_query`).
+const MAX_NAMED_ROWS: usize = 100;
+
 /// Rows of a partition, while they are read.
 struct Listing<'a> {
     db: &'a CqlDatabase,
@@ -54,6 +58,29 @@ impl Listing<'_> {
         let page = self.limit.min(INITIAL_PAGE_SIZE);
         self.db.scan(statement, page, values, visit).await
     }
+}
+
+pub(in crate::cql) async fn rows_at(
+    db: &CqlDatabase,
+    table: Table,
+    partition: &[u8],
+    sorts: &[Vec<u8>],
+) -> Result<Vec<Row>, StoreError> {
+    let mut listing = Listing {
+        db,
+        table,
+        partition,
+        limit: usize::MAX,
+        rows: Vec::new(),
+    };
+    for sorts in sorts.chunks(MAX_NAMED_ROWS) {
+        let read = listing.read(
+            &db.statements.row_reads.get_many,
+            (table as i8, partition, sorts),
+        );
+        read.await.map_err(|failed| failed.of("read rows"))?;
+    }
+    Ok(listing.rows)
 }
 
 pub(in crate::cql) async fn rows(

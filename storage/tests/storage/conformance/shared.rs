@@ -319,6 +319,28 @@ fn change_feed_merges_shards_without_skipping_changes() {
 }
 
 #[test]
+fn named_rows_are_read_together() {
+    with_database(async || {
+        let two = Two::new();
+        let put = |sort: u8| RowWrite::put(RowKey::new(Table::People, "pages", [sort]), vec![sort]);
+        two.second
+            .write((0..=255).step_by(2).map(put).collect())
+            .await
+            .unwrap();
+
+        let sorts = (0..250).map(|sort| vec![sort]).collect();
+        let rows = two
+            .second
+            .rows_at(Table::People, b"pages", sorts)
+            .await
+            .unwrap();
+
+        let values: Vec<_> = rows.iter().map(|row| row.value[0]).collect();
+        assert_eq!(values, Vec::from_iter((0..250).step_by(2)));
+    });
+}
+
+#[test]
 fn writes_to_several_partitions_are_atomic() {
     with_database(async || {
         let two = Two::new();

@@ -8,7 +8,7 @@ use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_transport::{
-    Callback, Notice, Quality, Secrets, SessionEvent, TransportEvent, TransportFactory,
+    Callback, Notice, Quality, Secrets, SentTo, SessionEvent, TransportEvent, TransportFactory,
 };
 
 use crate::support::{ACCOUNT, NUMBER, SECRET, TestClient, is_note, secrets, wa_id};
@@ -472,4 +472,42 @@ proptest! {
             drop(callback.read(new));
         }
     }
+}
+
+#[test]
+fn stop_in_a_conversation_of_another_app_is_read() {
+    let stop = json!({"id": "wamid.in", "from": "966501234567", "type": "text", "text": {"body": "STOP"}, "timestamp": AT});
+    let content = json!({"messages": [stop], "statuses": [status(1, "read")]});
+
+    let events = number_events(json!({"standby": content}));
+
+    assert!(
+        matches!(&events[..], [_, TransportEvent::Read { .. }, TransportEvent::Inbound(message)] if message.text.as_deref() == Some("STOP"))
+    );
+}
+
+#[test]
+fn contacts_add_addresses_to_statuses_and_messages() {
+    let all = |texts: &[&str]| texts.iter().map(|text| text.parse().unwrap()).collect();
+    let contacts = json!([{"wa_id": "966501234567", "user_id": "SA.1"}]);
+    let message = json!({"id": "wamid.in", "from": "22507123450", "type": "text"});
+
+    let of_status = number_events(json!({"contacts": contacts, "statuses": [status(1, "sent")]}));
+    let of_message = number_events(json!({"contacts": contacts, "messages": [message]}));
+    let of_two = number_events(json!({"contacts": contacts, "messages": [message, message]}));
+
+    let (addresses, sent_to) = (all(&["+966501234567", "SA.1"]), SentTo::ToRead);
+    assert_eq!(
+        of_status[0],
+        TransportEvent::Identified {
+            wa_id: wa_id(1),
+            addresses,
+            sent_to
+        }
+    );
+    assert_eq!(
+        of_message[1],
+        TransportEvent::SamePerson(all(&["+22507123450", "+966501234567", "SA.1"]))
+    );
+    assert_eq!(of_two.len(), 2);
 }

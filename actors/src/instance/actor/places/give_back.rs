@@ -1,0 +1,141 @@
+//! Gives back the places of messages that were not sent, or that the channel has not delivered.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use zajil_model::id::MessageId;
+use zajil_model::lifecycle::{MessageEvent, Outcome};
+use zajil_model::marketing_cap::{USE_WITHIN, frees_place};
+use zajil_model::refusal::Failure;
+use zajil_model::send_window::BlockedBy;
+use zajil_model::time::{Mono, Timestamp};
+
+use super::{PlaceState, Places};
+use crate::instance::actor::InstanceState;
+use crate::marketing_cap::Ticket;
+
+/// Time in which returns are gathered, because each group of them costs as much as a request.
+const INTERVAL: Duration = Duration::from_secs(1);
+
+#[derive(Debug, Default)]
+pub(super) struct Returns {
+    /// Messages that have ended without success. Their stored state decides.
+    ended: Vec<MessageId>,
+    due: Option<Mono>,
+}
+
+impl Returns {
+    pub(super) const fn due(&self) -> Option<Mono> {
+        self.due
+    }
+
+    pub(super) fn check_soon(&mut self, mono: Mono) {
+        self.due.get_or_insert(mono + INTERVAL);
+    }
+}
+
+impl InstanceState {
+    /// Notes what an event of a message means for its place.
+    pub(in crate::instance::actor) fn settle_place(&mut self, id: MessageId, event: MessageEvent) {
+        let known = &mut self.places.known;
+        let state = known.get(&id).map(|place| place.state);
+        match (event, state) {
+            (MessageEvent::Refused { .. } | MessageEvent::Due, Some(PlaceState::Submitted)) => {
+                known
+                    .entry(id)
+                    .and_modify(|place| place.state = PlaceState::Taken);
+            }
+            (
+                MessageEvent::Acked
+                | MessageEvent::HeldBack
+                | MessageEvent::Delivered
+                | MessageEvent::Read
+                | MessageEvent::Unknown,
+                Some(_),
+            )
+            | (MessageEvent::Failed(_), Some(PlaceState::Denied)) => drop(known.remove(&id)),
+            (MessageEvent::Rejected(_), _) | (MessageEvent::Failed(_), Some(_)) => {
+                known.remove(&id);
+                if self.has_marketing_cap() {
+                    self.places.returns.check_soon(self.me.mono());
+                }
+            }
+            _ => {}
+        }
+    }
+
+    /// Notes the failures among outcomes that have become durable.
+    pub(in crate::instance::actor) fn note_failures(&mut self, outcomes: &[Outcome]) {
+        for outcome in outcomes {
+            if let MessageEvent::Rejected(failure) | MessageEvent::Failed(failure) = outcome.event
+                && failure != Failure::CAPPED
+                && self.has_marketing_cap()
+            {
+                self.places.returns.ended.push(outcome.id);
+                self.places.returns.check_soon(self.me.mono());
+            }
+        }
+    }
+
+    /// Gives back the places of failed messages, and of those that are not about to be sent.
+    pub(in crate::instance::actor) fn give_places_back(
+        &mut self,
+        now: Timestamp,
+        mono: Mono,
+        can_send: bool,
+    ) {
+        let is_draining = self.housekeeping.is_draining();
+        let Places {
+            known,
+            groups,
+            returns,
+            ..
+        } = &mut self.places;
+        if returns
+            .due
+            .take_if(|due| *due <= mono || is_draining)
+            .is_none()
+        {
+            return;
+        }
+        let mut tickets = Vec::new();
+        known.retain(|id, place| {
+            let is_needed = match self.window.blocked_reason(*id) {
+                BlockedBy::InFlight => true,
+                BlockedBy::Ready | BlockedBy::Order | BlockedBy::NotBefore => can_send,
+                BlockedBy::Paused | BlockedBy::Absent => false,
+            };
+            let stays = place.state == PlaceState::Asked || (is_needed && now < place.use_by);
+            let is_unused = matches!(place.state, PlaceState::Taken | PlaceState::Unanswered)
+                && !place.is_doubtful;
+            tickets.extend((!stays && is_unused).then(|| place.ticket(*id)));
+            stays
+        });
+        groups.retain(|_, (_, at)| mono.since(*at) < USE_WITHIN);
+        if known.is_empty() && self.outcomes.is_empty() {
+            known.shrink_to_fit();
+        } else {
+            returns.check_soon(mono);
+        }
+        let ended = std::mem::take(&mut returns.ended);
+        if !tickets.is_empty() || !ended.is_empty() {
+            self.send_returns(tickets, ended, self.places.use_by.max(now + USE_WITHIN));
+        }
+    }
+
+    fn send_returns(&self, mut tickets: Vec<Ticket>, ended: Vec<MessageId>, use_by: Timestamp) {
+        let (context, account) = (Arc::clone(&self.me.context), self.me.instance.account);
+        self.me.context.node.tasks.spawn(async move {
+            let returned = async {
+                for record in context.node.store.messages(&ended).await?.into_iter().flatten() {
+                    let (message, recipient) = (record.id(), record.message().recipient.clone());
+                    tickets.extend(frees_place(&record.state).then_some(Ticket { message, recipient, use_by }));
+                }
+                context.marketing_caps.give_back(account, &tickets).await
+            };
+            if let Err(error) = returned.await {
+                tracing::warn!(%account, ?error, "messages that were not sent still count for the marketing cap");
+            }
+        });
+    }
+}

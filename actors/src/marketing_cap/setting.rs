@@ -1,0 +1,133 @@
+//! The caps that accounts have set. Every node keeps all of them in memory, so that a message of an
+//! account without one costs no read.
+
+use futures_util::future::join_all;
+use parking_lot::RwLock;
+use rustc_hash::FxHashMap;
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::id::AccountId;
+use zajil_model::marketing_cap::MarketingCap;
+use zajil_storage::{StoreError, Table};
+
+use super::MarketingCaps;
+use crate::directory::DirectoryError;
+use crate::rows::TypedTable;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+
+const SETTINGS: TypedTable<(), AccountId, Setting> =
+    TypedTable::new(Table::Meta, "marketing cap").prefixed("marketing_caps");
+
+#[derive(Debug, Default)]
+pub(super) struct KnownCaps(RwLock<FxHashMap<AccountId, Setting>>);
+
+/// Tells a node of a stored setting.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ApplyMarketingCap {
+    account: AccountId,
+    setting: Setting,
+}
+
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+struct Setting {
+    /// Rises with each change, so that a slow read cannot bring an old cap back.
+    version: u64,
+    /// Stays when the cap is turned off: its places are deleted after its days.
+    last: Option<MarketingCap>,
+    is_on: bool,
+}
+
+impl OwnerRequest for ApplyMarketingCap {
+    const METHOD: Method = Method(195);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = ();
+    type Owner = MarketingCaps;
+
+    async fn execute(self, caps: &MarketingCaps) {
+        caps.caps.merge(self.account, self.setting);
+    }
+}
+
+impl MarketingCaps {
+    /// Returns the cap of an account, unless it is off.
+    pub fn of(&self, account: AccountId) -> Option<MarketingCap> {
+        let setting = *self.caps.0.read().get(&account)?;
+        setting.last.filter(|_| setting.is_on)
+    }
+
+    /// Sets or removes a cap. Returns whether every node has confirmed it. The others read it within
+    /// seconds.
+    pub async fn set(
+        &self,
+        account: AccountId,
+        cap: Option<MarketingCap>,
+    ) -> Result<bool, DirectoryError> {
+        let caps = self.clone();
+        let change = move |setting: &mut Setting| {
+            *setting = Setting {
+                version: setting.version + 1,
+                last: cap.or(setting.last),
+                is_on: cap.is_some(),
+            };
+            Ok::<_, DirectoryError>(())
+        };
+        // Continues if the caller disconnects: a single node would not read the setting again.
+        let stored = self.node.tasks.spawn(async move {
+            let setting = SETTINGS
+                .row((), account)
+                .update_default(&*caps.node.store, change)
+                .await?;
+            caps.caps.merge(account, setting);
+            Ok::<_, DirectoryError>(setting)
+        });
+        let setting = stored.await.map_err(|_| StoreError::Closed)??;
+        let Ok(others) = self.node.other_live_nodes().await else {
+            return Ok(false);
+        };
+        let (router, request) = (
+            &self.node.shard_router,
+            ApplyMarketingCap { account, setting },
+        );
+        let told = others
+            .into_iter()
+            .map(|node| router.call_node(node, &request, READ_TIMEOUT));
+        Ok(join_all(told).await.iter().all(Result::is_ok))
+    }
+
+    pub(crate) async fn read_settings(&self) -> Result<(), StoreError> {
+        for (account, setting) in SETTINGS.scan(()).entries(&*self.node.store).await? {
+            self.caps.merge(account, setting);
+        }
+        Ok(())
+    }
+}
+
+impl KnownCaps {
+    pub(super) fn last_of(&self, account: AccountId) -> Option<MarketingCap> {
+        self.0.read().get(&account)?.last
+    }
+
+    fn merge(&self, account: AccountId, setting: Setting) {
+        let mut all = self.0.write();
+        let known = all.entry(account).or_default();
+        if setting.version > known.version {
+            *known = setting;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        assert_key(
+            &SETTINGS.row((), id(1)).key,
+            Table::Meta,
+            &[b"marketing_caps"],
+            &[ONE],
+        );
+    }
+}

@@ -177,6 +177,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         run: |run| Box::pin(campaign::many_numbers(run)),
     },
     Benchmark {
+        name: "campaign_people",
+        what: "`campaign` with a marketing cap over 10 million people, and without",
+        run: |run| Box::pin(campaign::people::run(run)),
+    },
+    Benchmark {
         name: "campaign_slow",
         what: "one number at 1,000 a second while Meta responds after 500 ms: share of the rate",
         run: |run| Box::pin(campaign_faults::slow(run)),
@@ -248,6 +253,11 @@ const OF_CLUSTERS: &[Benchmark] = &[
         name: "cql_requests",
         what: "CQL requests per message until it is settled",
         run: |run| Box::pin(cql::requests(run)),
+    },
+    Benchmark {
+        name: "cql_marketing_cap",
+        what: "CQL requests that the marketing cap adds to a message",
+        run: |run| Box::pin(cql::marketing_cap::run(run)),
     },
     Benchmark {
         name: "cql_keyed",

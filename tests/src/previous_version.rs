@@ -14,7 +14,11 @@ const COMMIT: &str = "74dd5e7";
 
 /// Returns the program that `ZAJIL_TEST_PREVIOUS` names, else the one that long runs build.
 pub fn path() -> PathBuf {
-    setting("ZAJIL_TEST_PREVIOUS").map_or_else(|| folder().join("debug/zajil"), PathBuf::from)
+    path_if_named().unwrap_or_else(|| folder().join("debug/zajil"))
+}
+
+pub fn path_if_named() -> Option<PathBuf> {
+    setting("ZAJIL_TEST_PREVIOUS").map(PathBuf::from)
 }
 
 /// Builds the program unless it exists. This takes as long as a full build, so a short run skips

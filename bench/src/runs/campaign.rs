@@ -17,6 +17,7 @@ use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 
 mod floor;
+pub(super) mod people;
 
 /// Statuses of each message: `sent`, `delivered` and `read`.
 const STATUSES: u64 = 3;
@@ -106,13 +107,17 @@ async fn measure(bench: &'static str, run: &BenchOptions, numbers: usize, rate: 
 async fn send(campaign: Campaign, folder: &Path) -> Result<(Sent, Written)> {
     let graph = Graph::start_like_meta(folder, campaign.numbers).await?;
     let node = CloudNode::start(folder, &graph, campaign.numbers, campaign.rate).await?;
+    send_by(&node, &graph, campaign).await
+}
+
+async fn send_by(node: &CloudNode, graph: &Graph, campaign: Campaign) -> Result<(Sent, Written)> {
     let process = node.process()?;
     let (bytes, syncs) = (await_quiet(process).await?, node.syncs().await?);
     let (began, cpu) = (now(), cpu_of(process)?);
     let template = json!({ "name": TEMPLATE, "parameters": { "1": "{{name}}", "2": "20 %" } });
     let batch = json!({ "name": "campaign", "channel_template": template });
     node.start_batch(batch, campaign.messages).await?;
-    let counts = campaign.await_statuses(&graph).await?;
+    let counts = campaign.await_statuses(graph).await?;
     let sent = campaign.sent(now() - began, cpu_of(process)? - cpu, counts);
     let messages = f64::from(campaign.messages);
     let written = Written {

@@ -29,10 +29,13 @@ mod content;
 mod create;
 mod csv_text;
 mod downloads;
+mod list_columns;
 mod preview;
 mod refusals;
+mod report;
 mod results;
 mod retry;
+mod sources;
 mod test_send;
 pub(crate) mod troubles;
 mod update;
@@ -50,6 +53,7 @@ pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(resume_batch);
     router.serve(cancel_batch);
     router.serve(audience::add_batch_audience);
+    router.serve(audience::preview_batch_audience);
     router.serve(create::create_batch);
     router.serve(preview::preview_batch);
     router.serve(retry::retry_batch);
@@ -58,7 +62,7 @@ pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(update::update_batch);
     router.serve(upload::upload_recipients);
     router.serve(downloads::list_batch_messages);
-    router.serve(downloads::get_batch_report);
+    router.serve(report::get_batch_report);
     router.serve(refusals::get_batch_refusals);
 }
 

@@ -207,6 +207,7 @@ pub(crate) fn message(
         purpose: delivery.purpose,
         reply_to: delivery.reply_to,
         list_position: None,
+        origin_at: None,
     }
 }
 

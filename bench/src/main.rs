@@ -55,6 +55,9 @@ struct Arguments {
     /// Zajil is.
     #[arg(long)]
     quick: bool,
+    /// Number of rows in the benchmark `audience`.
+    #[arg(long)]
+    rows: Option<u32>,
     /// Folder for temporary data. Its disk is the one that is measured.
     #[arg(long, value_name = "FOLDER")]
     dir: Option<PathBuf>,
@@ -119,7 +122,12 @@ fn each_in_a_process() -> Result<()> {
 }
 
 fn run(benchmark: &Benchmark, arguments: &Arguments) -> Result<()> {
-    let run = BenchOptions::new(arguments.seconds, arguments.quick, arguments.dir.clone());
+    let run = BenchOptions::new(
+        arguments.seconds,
+        arguments.rows,
+        arguments.quick,
+        arguments.dir.clone(),
+    );
     test_node::runtime(benchmark.is_of_cluster())?
         .block_on(unless_asked_to_stop((benchmark.run)(run)))
         .with_context(|| benchmark.name.to_owned())

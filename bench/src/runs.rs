@@ -9,6 +9,7 @@ use tempfile::TempDir;
 use crate::result::BenchResult;
 
 mod accept;
+mod audience;
 mod backlog;
 mod batch_rate;
 mod campaign;
@@ -125,6 +126,11 @@ const OF_SINGLE_NODES: &[Benchmark] = &[
         name: "sending_hours",
         what: "a million rows in 20 zones, half of them closed, beside the same without hours",
         run: |run| Box::pin(sending_hours::run(run)),
+    },
+    Benchmark {
+        name: "audience",
+        what: "take a million rows from an earlier batch, beside their upload as CSV",
+        run: |run| Box::pin(audience::run(run)),
     },
     Benchmark {
         name: "batch_rate",
@@ -299,6 +305,7 @@ const OF_CLUSTERS: &[Benchmark] = &[
 #[derive(Clone, Debug)]
 pub(crate) struct BenchOptions {
     seconds: Option<f64>,
+    rows: Option<u32>,
     quick: bool,
     dir: Option<PathBuf>,
 }
@@ -307,9 +314,15 @@ pub(crate) struct BenchOptions {
 pub(crate) const WARM_UP: f64 = 2.0;
 
 impl BenchOptions {
-    pub(crate) fn new(seconds: Option<f64>, quick: bool, dir: Option<PathBuf>) -> Self {
+    pub(crate) fn new(
+        seconds: Option<f64>,
+        rows: Option<u32>,
+        quick: bool,
+        dir: Option<PathBuf>,
+    ) -> Self {
         Self {
             seconds,
+            rows,
             quick,
             dir,
         }

@@ -99,6 +99,7 @@ impl MessageGenerator {
             purpose: None,
             reply_to: None,
             list_position: None,
+            origin_at: None,
         }
     }
 

@@ -1,5 +1,5 @@
-//! CSV writer for Excel and LibreOffice. Marks texts that a spreadsheet would change into numbers
-//! or formulas.
+//! CSV writer for Excel and LibreOffice. Marks texts that a spreadsheet would change into numbers,
+//! dates or formulas.
 
 /// First characters that make a spreadsheet read a text as a formula or a number. `+966501110001`
 /// would turn into 9.66501E+11, and `=HYPERLINK(…)` into a link.
@@ -7,6 +7,12 @@ const FORMULA_STARTS: [char; 11] = ['=', '+', '-', '@', '\t', '\r', '\n', '＝',
 
 /// Number of digits from which a spreadsheet shows a number as `9.66501E+11`.
 const LONG_NUMBER: usize = 12;
+
+/// What numbers, amounts, dates and times have beside digits and words.
+const VALUE_SIGNS: &str = " .,:/+-%()$€£";
+
+const MONTHS: &str =
+    "january february march april may june july august september october november december";
 
 /// The mark: if a cell begins with it, a spreadsheet does not convert the text.
 const MARK: char = '\'';
@@ -67,14 +73,53 @@ impl ExcelCsv {
 /// second mark, because the reader removes one.
 fn is_marked(text: &str) -> bool {
     let text = text.trim_start_matches(MARK);
-    text.starts_with(FORMULA_STARTS) || loses_digits(text)
+    let text = text.trim_matches(' ');
+    text.starts_with(FORMULA_STARTS)
+        || (looks_like_value(text) && !is_plain_number(text) && !is_iso_time(text))
 }
 
-/// Returns whether a spreadsheet would drop digits of a number: leading zeros, or the last digits
-/// of a long number.
-fn loses_digits(text: &str) -> bool {
-    let is_number = text.len() > 1 && text.bytes().all(|byte| byte.is_ascii_digit());
-    is_number && (text.starts_with('0') || text.len() >= LONG_NUMBER)
+/// Returns whether a spreadsheet may read a text as a number, a date or a time, as it does with
+/// `3E5`, `1-2` and `MAR10`.
+fn looks_like_value(text: &str) -> bool {
+    let is_month = |word: &str| {
+        let begins = |month: &str| {
+            month
+                .get(..word.len())
+                .is_some_and(|start| start.eq_ignore_ascii_case(word))
+        };
+        word.len() >= "may".len() && MONTHS.split(' ').any(begins)
+    };
+    let is_known = |word: &str| {
+        ["", "e", "am", "pm"]
+            .iter()
+            .any(|known| known.eq_ignore_ascii_case(word))
+            || is_month(word)
+    };
+    let mut words = text.split(|sign: char| sign.is_numeric() || VALUE_SIGNS.contains(sign));
+    text.contains(char::is_numeric) && words.all(is_known)
+}
+
+/// Returns whether a spreadsheet shows a number as it is written. It drops outer zeros, and the last
+/// digits of a long number.
+fn is_plain_number(text: &str) -> bool {
+    let are_digits =
+        |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
+    let (whole, fraction) = text
+        .split_once('.')
+        .map_or((text, None), |(whole, rest)| (whole, Some(rest)));
+    text.len() < LONG_NUMBER
+        && are_digits(whole)
+        && (whole == "0" || !whole.starts_with('0'))
+        && fraction.is_none_or(|digits| are_digits(digits) && !digits.ends_with('0'))
+}
+
+/// These dates and times mean the same in every language, so they should be converted.
+fn is_iso_time(text: &str) -> bool {
+    let shape = || {
+        text.bytes()
+            .map(|byte| if byte.is_ascii_digit() { b'0' } else { byte })
+    };
+    shape().eq(*b"0000-00-00") || shape().eq(*b"0000-00-00 00:00:00")
 }
 
 /// Removes the mark that [`ExcelCsv`] or another export put in front of a text.
@@ -82,5 +127,22 @@ pub(crate) fn without_mark(text: &str) -> &str {
     match text.strip_prefix(MARK) {
         Some(rest) if is_marked(rest) => rest,
         _ => text,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_texts_that_a_spreadsheet_changes_are_marked() {
+        for text in
+            "3E5|1e-2|1-2|3/4|1.10|1,500|12:30|5 pm|50%|(5)|MAR10|2 Sept| 007| =1".split('|')
+        {
+            assert!(is_marked(text), "{text}");
+        }
+        for text in "|0|4711|0.5|May|Guest 1|A-7|2027-01-15|2027-01-15 11:00:00".split('|') {
+            assert!(!is_marked(text), "{text}");
+        }
     }
 }

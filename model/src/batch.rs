@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::time::Timestamp;
 
+pub mod audience;
 pub mod auto_pause;
 mod distribution;
 pub mod hours;
@@ -41,6 +42,10 @@ pub const MAX_INSTANCES: usize = 100;
 
 /// Highest row that can be tested. Rows have no index, so all before it are read.
 pub const MAX_TEST_ROW: u32 = 9_999;
+
+/// Time by which a new `start_at` may have passed: more than a slow upload or a late clock explain,
+/// and less than a wrong time zone.
+pub const START_TOLERANCE: Duration = Duration::from_secs(15 * 60);
 
 /// What to do with a recipient that occurs twice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

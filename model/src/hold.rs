@@ -253,6 +253,7 @@ mod tests {
             purpose: None,
             reply_to: None,
             list_position: None,
+            origin_at: None,
         }
     }
 

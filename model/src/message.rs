@@ -195,6 +195,9 @@ pub struct Message {
     /// `None` outside of batches, and in rows that version 0.2 accepted.
     #[serde(rename = "row", default, skip_serializing_if = "Option::is_none")]
     pub list_position: Option<ListPosition>,
+    /// In a copy of a row or a contact: when the original was stored.
+    #[serde(rename = "o", default, skip_serializing_if = "Option::is_none")]
+    pub origin_at: Option<Timestamp>,
 }
 
 /// Where a message is in the list of its batch: the number of its row from 0, and its line from 1.
@@ -217,6 +220,12 @@ impl Message {
         /// Fields beside the payload, and bookkeeping.
         const OVERHEAD: usize = 128;
         OVERHEAD + self.payload.size_bytes() + self.reply_to.as_ref().map_or(0, |id| id.len())
+    }
+
+    /// Returns the time by which an erasure judges a message that was accepted at `created_at`. A
+    /// copy is as old as its original, so an erasure also covers one that is made meanwhile.
+    pub fn stored_since(&self, created_at: Timestamp) -> Timestamp {
+        self.origin_at.unwrap_or(created_at).min(created_at)
     }
 
     /// Returns the earliest send time of a message that was accepted at `created_at`.

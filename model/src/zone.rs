@@ -14,6 +14,7 @@ use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::phone::Phone;
+use crate::time::Timestamp;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -38,6 +39,16 @@ impl Zone {
         let shorter = |digits: &u64| (*digits >= 10).then_some(digits / 10);
         std::iter::successors(Some(phone.opt_out_key().digits()), shorter)
             .find_map(|prefix| TABLE.by_prefix.get(&prefix).copied())
+    }
+
+    /// Returns a function that writes local times as spreadsheets read them: `2027-01-15 11:00:00`.
+    pub fn time_writer(self) -> impl Fn(Timestamp) -> String {
+        let clock = self.clocks().pop().unwrap_or(TimeZone::UTC);
+        move |time| {
+            let time = jiff::Timestamp::from_second(time.as_seconds());
+            let local = clock.to_datetime(time.unwrap_or(jiff::Timestamp::MAX));
+            format!("{} {}", local.date(), local.time())
+        }
     }
 
     /// Empty for a zone that only a later version knows.

@@ -33,6 +33,11 @@ impl MessageRecord {
     pub fn message(&self) -> &Message {
         &self.chunk.messages[self.index as usize]
     }
+
+    /// See [`Message::stored_since`].
+    pub fn stored_since(&self) -> Timestamp {
+        self.message().stored_since(self.chunk.created_at)
+    }
 }
 
 /// Selects messages of an account. All given fields must match.

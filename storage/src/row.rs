@@ -33,7 +33,8 @@ pub enum Table {
     /// Batches: partition = account id, sort = batch id. Other partitions have the progress of a
     /// batch and of its parts.
     Batches = 11,
-    /// Refused rows of a batch: partition = batch id, sort = row number.
+    /// Refused rows of a batch: partition = batch id, sort = row number. Also the cells of its other
+    /// rows, in partitions that begin with a name.
     RefusedRows = 12,
     /// Responses stored for idempotency keys, see [`crate::idempotency`].
     Idempotency = 13,

@@ -11,7 +11,7 @@ use zajil_model::message::limits::check_due;
 use zajil_model::time::Timestamp;
 
 use super::command::RunBatchCommand;
-use super::create::{check_end, field};
+use super::create::{check_end, check_not_past, field};
 use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, Batches, retry};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -171,6 +171,7 @@ fn check_new_start(
             "The batch has started already: pause it instead.",
         ));
     }
+    check_not_past(at, now)?;
     let Some(at) = at else { return Ok(()) };
     // The batch is cancelled at a fixed age, so the limit counts from its creation.
     check_due("start_at", at, record.ttl_seconds, record.life.created_at)

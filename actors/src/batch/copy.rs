@@ -71,7 +71,10 @@ pub(super) fn convert(
         .into_iter()
         .filter(|copied| Some(copied.source) > before.copied)
     {
-        if suppressed.suppresses(&row.message.recipient, record.text.purpose()) {
+        let (to, origin_at) = (&row.message.recipient, row.message.origin_at);
+        if origin_at.is_some_and(|at| suppressed.is_erased(to, at))
+            || suppressed.suppresses(to, record.text.purpose())
+        {
             progress.suppressed += 1;
         } else {
             progress.accepted += 1;

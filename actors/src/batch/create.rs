@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rustc_hash::FxHashSet;
-use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES};
+use zajil_model::batch::{Batch, DEFAULT_ROW_TTL_SECONDS, MAX_INSTANCES, START_TOLERANCE};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::message::limits::{check_due, check_template, check_ttl};
 use zajil_model::time::Timestamp;
@@ -65,6 +65,19 @@ pub(super) fn check(new: &NewBatch, now: Timestamp) -> Result<(), BatchError> {
     check_end(new.rules.end_at, new.start_at, now)
 }
 
+/// Refuses a start that would send stored rows at once, although a time was meant.
+pub(super) fn check_not_past(
+    start_at: Option<Timestamp>,
+    now: Timestamp,
+) -> Result<(), BatchError> {
+    if start_at.is_some_and(|at| at + START_TOLERANCE < now) {
+        let message = "The start at field is in the past: check its day and its time zone. To send \
+                       at once, start the batch.";
+        return Err(field("start_at", message));
+    }
+    Ok(())
+}
+
 pub(super) fn check_end(
     end_at: Option<Timestamp>,
     start_at: Option<Timestamp>,
@@ -110,6 +123,7 @@ impl NewBatch {
             rules: self.rules,
             pause_cause: None,
             retry_of: None,
+            exclude: self.exclude,
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::message::{Message, Payload};
@@ -13,6 +13,7 @@ use zajil_model::zone::Zone;
 use zajil_transport::TransportFactory;
 
 use super::create::check;
+use super::people::PersonSet;
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::row_conversion::RowConverter;
 use super::source::UploadRow;
@@ -29,12 +30,14 @@ pub const SAMPLED_PEOPLE: usize = 200;
 
 #[derive(Debug)]
 pub struct BatchPreview {
+    batches: Batches,
     record: BatchRecord,
     wording: Wording,
     senders: Vec<(InstanceId, f64)>,
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     suppressed: Arc<SuppressionSet>,
-    recipients: FxHashSet<Address>,
+    recipients: PersonSet,
+    excluded: PersonSet,
     zones: BTreeMap<Option<Zone>, u64>,
     /// Messages by the country of their recipient, if the batch sends a template of the channel.
     pub countries: FxHashMap<Option<Country>, u64>,
@@ -68,8 +71,10 @@ impl Batches {
                 .collect(),
             channels: channels(&ports.directory, &record),
             suppressed: ports.opt_outs.suppressions(account).await?,
+            excluded: Box::pin(self.excluded_people(&record)).await?,
+            batches: self.clone(),
             record,
-            recipients: FxHashSet::default(),
+            recipients: PersonSet::default(),
             zones: BTreeMap::new(),
             countries: FxHashMap::default(),
             progress: Progress::default(),
@@ -94,19 +99,21 @@ impl BatchPreview {
     ///
     /// # Errors
     /// `Field` if a placeholder of the text has no column.
-    pub fn add_rows(&mut self, rows: Vec<UploadRow>) -> Result<(), BatchError> {
+    pub async fn add_rows(&mut self, rows: Vec<UploadRow>) -> Result<(), BatchError> {
+        let people = self.batches.people_of(self.record.account, &rows).await?;
         let converter = RowConverter {
             record: &self.record,
             wording: &self.wording,
             senders: &self.senders,
             channels: &self.channels,
             suppressed: &self.suppressed,
+            excluded: &self.excluded,
         };
         if self.progress.accepted == 0 {
             converter.check_columns(&rows)?;
         }
         let from = self.progress.rows_received;
-        let converted = converter.convert(self.progress, from, rows, &mut self.recipients);
+        let converted = converter.convert(self.progress, from, rows, people, &mut self.recipients);
         self.progress = converted.progress;
         for (row, message) in converted.messages.values().flatten() {
             *self

@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_model::advice::Advice;
 pub use zajil_model::batch::Duplicates;
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::auto_pause::PauseCause;
 use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::{Batch, BatchRules, BatchState};
@@ -147,6 +148,9 @@ pub struct BatchRecord {
     pub pause_cause: Option<PauseCause>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub retry_of: Option<RetryOf>,
+    /// People whose rows every upload skips. Stored from format 4 on.
+    #[serde(default, skip_serializing_if = "Audience::is_empty")]
+    pub exclude: Audience,
 }
 
 impl BatchRecord {
@@ -189,6 +193,9 @@ pub struct Progress {
     /// Rows that became messages.
     #[serde(rename = "taken")]
     pub accepted: u64,
+    /// Rows whose recipient the batch excludes.
+    #[serde(default)]
+    pub excluded: u64,
     /// Rows whose recipient occurred in an earlier row.
     pub duplicates: u64,
     /// Rows whose recipient opted out.

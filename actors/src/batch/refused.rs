@@ -10,7 +10,7 @@ use super::store::{BATCHES, REFUSED};
 use super::{BatchError, BatchRecord, Batches, RefusedRow};
 use crate::rows::{SCAN_ROWS, Scan, TypedTable};
 
-/// The newest batch of an account whose refused rows are deleted.
+/// The newest batch of an account whose refused rows and cells are deleted.
 const EXPIRED: TypedTable<AccountId, (), BatchId> =
     TypedTable::plain(Table::Meta, "last batch without refused rows").prefixed("refused");
 
@@ -53,7 +53,8 @@ impl Batches {
         Ok(found)
     }
 
-    pub(crate) async fn delete_refused_before(
+    /// Deletes the refused rows and the cells of older batches.
+    pub(crate) async fn delete_lists_before(
         &self,
         account: AccountId,
         oldest_kept: Timestamp,
@@ -67,6 +68,7 @@ impl Batches {
             && batch.life.created_at < oldest_kept
         {
             REFUSED.delete_partition(self.store(), batch.id).await?;
+            self.delete_cells(batch.id).await?;
             EXPIRED
                 .row(account, ())
                 .set(self.store(), &batch.id)
@@ -101,9 +103,11 @@ impl Batches {
                 .iter()
                 .map(|row| row.value())
                 .collect::<Result<_, _>>()?;
-            if set.has_erasure_since(at) {
-                found.retain(|row| !names(batch, row, |address| set.is_erased(address, at)));
-            }
+            found.retain(|row: &RefusedRow| {
+                let at = row.source.origin_at.unwrap_or(at).min(at);
+                !set.has_erasure_since(at)
+                    || !names(batch, row, |address| set.is_erased(address, at))
+            });
         }
         Ok(found)
     }

@@ -11,7 +11,10 @@ use super::row_conversion::{NewRow, RowErrors};
 use super::source::{RowSource, UploadRow};
 use super::upload::{LocalUpload, UploadProgress};
 use super::{BatchError, Batches, SHOWN_REFUSALS};
-use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, Routed, ShardRouter};
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy, Routed, ShardRouter};
+
+/// The owner has waited for a while, and wants to be asked again.
+const STILL_READING: BatchError = BatchError::unavailable("the excluded people are being read");
 
 #[derive(Debug, Serialize, Deserialize)]
 pub struct AppendBatchRows {
@@ -54,6 +57,8 @@ impl OwnerRequest for AppendBatchRows {
     async fn execute(self, batches: &Batches) -> Self::Response {
         let begun = batches.begin_upload(self.account, self.id, self.from);
         let mut upload = begun.await?;
+        let excluded = tokio::time::timeout(READ_TIMEOUT, upload.read_excluded()).await;
+        excluded.map_err(|_| STILL_READING)??;
         if self.rows.is_empty() {
             return Ok(upload.progress());
         }
@@ -166,9 +171,15 @@ impl RemoteUpload {
         id: BatchId,
         next: u64,
     ) -> Result<Self, BatchError> {
-        let request = AppendBatchRows::new((account, id), next, Vec::new());
+        let progress = loop {
+            let request = AppendBatchRows::new((account, id), next, Vec::new());
+            match call_owner(&shard_router, request).await {
+                Err(error) if error == STILL_READING => {}
+                answer => break answer?,
+            }
+        };
         Ok(Self {
-            progress: call_owner(&shard_router, request).await?,
+            progress,
             shard_router,
             account,
             id,

@@ -4,15 +4,17 @@
 //! copying of rows is interrupted, the next request continues it.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::retry::{Ending, MAX_RETRIES, RETRY_WITHIN, RetryOf, Selection};
 use zajil_model::batch::{Batch, BatchCommand, BatchState};
 use zajil_model::channel_template::TemplateSlots;
 use zajil_model::id::{AccountId, BatchId, MessageId};
+use zajil_model::message::Message;
 use zajil_model::time::Timestamp;
 use zajil_storage::{ListFilter, ListRequest, MessageQueries, MessageRecord, Table, WriteResult};
 
 use super::copy::{CopiedRow, CopyRows};
-use super::create::{check_end, field};
+use super::create::{check_end, check_not_past, field};
 use super::record::{BatchRecord, Duplicates};
 use super::{BLOCK_ROWS, BatchError, BatchView, Batches, notify, store};
 use crate::rows::{TypedTable, Version};
@@ -120,7 +122,10 @@ impl Batches {
             let rows = rows.map(|record| CopiedRow {
                 source: record.id(),
                 instance: record.chunk.instance,
-                message: record.message().clone(),
+                message: Message {
+                    origin_at: Some(record.stored_since()),
+                    ..record.message().clone()
+                },
                 zone: record.chunk.queue.zone(),
             });
             let rows = rows.collect();
@@ -190,10 +195,7 @@ impl Batches {
         Ok(())
     }
 
-    pub(super) async fn retries_of(
-        &self,
-        record: &BatchRecord,
-    ) -> Result<Vec<BatchId>, BatchError> {
+    pub async fn retries_of(&self, record: &BatchRecord) -> Result<Vec<BatchId>, BatchError> {
         if !record.life.state.is_ended() {
             return Ok(Vec::new());
         }
@@ -254,14 +256,16 @@ impl Batches {
         let mut rules = source.rules.clone();
         let now = ports.clock.now();
         rules.end_at = rules.end_at.filter(|end| *end > now);
+        check_not_past(start_at, now)?;
         check_end(rules.end_at, start_at, now)?;
         let record = BatchRecord {
             rules,
             id: ports.ids.allocate().await?,
             start_at,
             deadline: None,
-            // The upload of the first batch has decided about duplicates.
+            // The upload of the first batch has decided about duplicates and exclusions.
             duplicates: Duplicates::Keep,
+            exclude: Audience::default(),
             life: Batch::draft(ports.clock.now()),
             pause_cause: None,
             retry_of: Some(retry_of),

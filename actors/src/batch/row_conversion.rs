@@ -14,8 +14,10 @@ use zajil_model::message::{ListPosition, Message, Payload, Purpose};
 use zajil_model::template::BindError;
 use zajil_transport::{TransportFactory, Unfit};
 
+use super::cells::CellWriter;
+use super::people::{Person, PersonSet};
 use super::record::{BatchRecord, Duplicates, Progress, RefusedRow};
-use super::source::UploadRow;
+use super::source::{RowSource, UploadRow};
 use super::types::BatchError;
 use super::wording::{self, Filler, Wording};
 use super::zones::RowZones;
@@ -46,6 +48,7 @@ pub(super) struct RowConverter<'a> {
     pub(super) senders: &'a [(InstanceId, f64)],
     pub(super) channels: &'a FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     pub(super) suppressed: &'a SuppressionSet,
+    pub(super) excluded: &'a PersonSet,
 }
 
 /// Result of a block of rows.
@@ -57,27 +60,32 @@ pub(super) struct ConvertedRows {
     pub(super) messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
     pub(super) refused: Vec<RefusedRow>,
     pub(super) zones: RowZones,
+    pub(super) cells: CellWriter,
 }
 
 impl RowConverter<'_> {
     /// Converts rows. `from` is the number of the first one. Skips rows with numbers below
-    /// `progress.rows_received`, because they were processed before.
+    /// `progress.rows_received`, because they were processed before. `people` has one for each
+    /// parsed row.
     pub(super) fn convert(
         &self,
         progress: Progress,
         from: u64,
         rows: Vec<UploadRow>,
-        recipients: &mut FxHashSet<Address>,
+        people: Vec<Person>,
+        recipients: &mut PersonSet,
     ) -> ConvertedRows {
         let mut converted = ConvertedRows {
             progress,
             ..ConvertedRows::default()
         };
         let mut filler = Filler::new(self.wording, &self.record.text.variables);
+        let mut people = people.into_iter();
         for (number, row) in (from..).zip(rows) {
+            let person = row.row.as_ref().ok().and_then(|_| people.next());
             if number >= progress.rows_received {
                 converted.progress.rows_received = number + 1;
-                self.convert_row(number, row, &mut filler, recipients, &mut converted);
+                self.convert_row(number, row, &mut filler, person, recipients, &mut converted);
             }
         }
         converted
@@ -116,23 +124,25 @@ impl RowConverter<'_> {
         number: u64,
         UploadRow { row, mut source }: UploadRow,
         filler: &mut Filler<'_>,
-        recipients: &mut FxHashSet<Address>,
+        person: Option<Person>,
+        recipients: &mut PersonSet,
         converted: &mut ConvertedRows,
     ) {
+        let is_in = |set: &PersonSet| person.as_ref().is_some_and(|person| set.contains(person));
         let message = match &row {
-            Ok(row) if recipients.contains(&row.recipient.duplicate_key()) => {
+            Ok(_) if is_in(self.excluded) => {
+                converted.progress.excluded += 1;
+                return;
+            }
+            Ok(_) if is_in(recipients) => {
                 converted.progress.duplicates += 1;
                 return;
             }
-            Ok(row)
-                if self
-                    .suppressed
-                    .suppresses(&row.recipient, self.record.text.purpose()) =>
-            {
+            Ok(row) if self.is_suppressed(&row.recipient, &source) => {
                 converted.progress.suppressed += 1;
                 return;
             }
-            Ok(row) => self.message(row, ListPosition::new(number, source.line), filler),
+            Ok(row) => self.message(row, number, &source, filler),
             Err(_) if source.is_left_out => {
                 converted.progress.suppressed += 1;
                 return;
@@ -156,9 +166,12 @@ impl RowConverter<'_> {
         match assigned {
             Ok((instance, message)) => {
                 if self.record.duplicates == Duplicates::Skip {
-                    recipients.insert(message.recipient.duplicate_key());
+                    recipients.add(person);
                 }
                 converted.progress.accepted += 1;
+                if let Ok(row) = row {
+                    converted.cells.add(number, &row.recipient, row.variables);
+                }
                 let of_instance = converted.messages.entry(instance).or_default();
                 of_instance.push((number, message));
             }
@@ -176,10 +189,19 @@ impl RowConverter<'_> {
         }
     }
 
+    /// Includes a person who was erased after their row was read from an audience.
+    fn is_suppressed(&self, recipient: &Address, source: &RowSource) -> bool {
+        let is_erased = |at| self.suppressed.is_erased(recipient, at);
+        self.suppressed
+            .suppresses(recipient, self.record.text.purpose())
+            || source.origin_at.is_some_and(is_erased)
+    }
+
     fn message(
         &self,
         row: &NewRow,
-        list_position: Option<ListPosition>,
+        number: u64,
+        source: &RowSource,
         filler: &mut Filler<'_>,
     ) -> Result<Message, RowErrors> {
         let (text, mut errors) = (&self.record.text, RowErrors::new());
@@ -218,7 +240,8 @@ impl RowConverter<'_> {
                 on_ambiguous: self.record.on_ambiguous,
                 purpose: Some(text.purpose()).filter(|purpose| *purpose != Purpose::Marketing),
                 reply_to: None,
-                list_position,
+                list_position: ListPosition::new(number, source.line),
+                origin_at: source.origin_at,
             }),
             _ => Err(errors),
         }

@@ -2,6 +2,7 @@
 //! them again.
 
 use serde::{Deserialize, Serialize};
+use zajil_model::time::Timestamp;
 
 use super::row_conversion::{NewRow, RowErrors};
 
@@ -38,6 +39,9 @@ pub struct RowSource {
     /// It also has an error, so that an owner of version 0.3 refuses it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_left_out: bool,
+    /// In a row of an audience: when its original was stored.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin_at: Option<Timestamp>,
 }
 
 impl From<Result<NewRow, RowErrors>> for UploadRow {
@@ -112,12 +116,12 @@ mod tests {
     fn cells_past_the_limit_are_not_stored() {
         let source = RowSource {
             line: Some(3),
-            fields: Vec::new(),
             cells: vec![
                 cell("a", 10),
                 cell("b", MAX_REFUSED_ROW_BYTES),
                 cell("c", 10),
             ],
+            ..RowSource::default()
         };
 
         let names: Vec<_> = source

@@ -4,11 +4,13 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::WaitStatus;
 
 use tokio_util::task::TaskTracker;
 use zajil_cluster::ShardLocation;
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, CommandError, WrongState};
 use zajil_model::id::{BatchId, Epoch, InstanceId, Shard};
 use zajil_model::instance::Instance;
@@ -23,6 +25,7 @@ use super::port::BatchInstances;
 use super::record::{BatchRecord, BatchText, Duplicates, Progress};
 use super::reports::BatchEvents;
 use crate::directory::{Directory, DirectoryError};
+use crate::identity::Identity;
 use crate::metrics::AcceptedMetrics;
 use crate::opt_outs::OptOutList;
 use crate::runtime::Barrier;
@@ -85,6 +88,7 @@ fn known_field<'de, D: serde::Deserializer<'de>>(name: D) -> Result<&'static str
         "sending_hours.time_zone",
         "start_at",
         "end_at",
+        "exclude",
     ]
     .into_iter();
     Ok(known.find(|known| *known == name).unwrap_or("content"))
@@ -144,6 +148,7 @@ pub struct NewBatch {
     /// Column with the phone numbers. If `None`, the column is found by its name.
     pub recipient_column: Option<String>,
     pub rules: BatchRules,
+    pub exclude: Audience,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -216,9 +221,12 @@ pub struct BatchPorts {
     pub directory: Directory,
     pub events: Arc<dyn BatchEvents>,
     pub opt_outs: OptOutList,
+    pub identity: Identity,
     pub instances: Arc<dyn BatchInstances>,
     pub shard_router: ShardRouter,
     pub tracker: TaskTracker,
+    /// Set when no node of version 0.3 is live any more.
+    pub upgraded: Arc<AtomicBool>,
     pub accepted: AcceptedMetrics,
 }
 

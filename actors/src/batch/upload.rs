@@ -1,6 +1,6 @@
 //! Upload of rows to a batch that this node owns.
 //!
-//! Each block of rows becomes messages, refused rows and the new progress of the upload. On a
+//! Each block of rows becomes messages, cells, refused rows and the progress of the upload. On a
 //! single node, one append stores them all. In a cluster, the progress is stored last. In both
 //! cases, a client can resume an interrupted upload, or repeat it from the beginning. The messages
 //! that one instance sends for the batch are a *part* of it.
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashMap;
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, oneshot};
 use zajil_model::address::Address;
 use zajil_model::id::{Epoch, InstanceId, MessageId};
@@ -19,6 +19,7 @@ use zajil_transport::TransportFactory;
 
 use super::chunks::{chunk, groups};
 use super::copy::{self, CopiedRow};
+use super::people::{Excluded, PersonSet};
 use super::record::{BatchRecord, Duplicates, Progress, RefusedRow, Sender};
 use super::row_conversion::{ConvertedRows, RowConverter};
 use super::source::UploadRow;
@@ -33,14 +34,18 @@ use crate::rows::Version;
 /// Maximum number of rows in a block, which is stored as a whole.
 pub const BLOCK_ROWS: usize = 1_000;
 
+/// Size in bytes at which a block is full: [`BLOCK_ROWS`] rows of 4 KiB, and a quarter of the limit
+/// of an append. Without it, a block of the longest rows would take 128 MiB.
+pub const BLOCK_BYTES: usize = 4 << 20;
+
 /// Number of recipients that are read at a time to detect duplicates.
 const RECIPIENT_PAGE_SIZE: usize = 10_000;
 
 #[derive(Debug, Default)]
 pub(super) struct UploadCache {
-    /// Recipients of accepted rows, by [`Address::duplicate_key`]; `None` if they must be read from
-    /// the store.
-    recipients: Option<FxHashSet<Address>>,
+    /// Recipients of accepted rows; `None` if they must be read from the store.
+    recipients: Option<PersonSet>,
+    excluded: Excluded,
     /// Content of the progress row, as last read or written.
     progress_row: Version,
 }
@@ -49,6 +54,7 @@ impl UploadCache {
     /// Releases the memory. The next upload reads the recipients again.
     pub(super) fn forget(&mut self) {
         self.recipients = None;
+        self.excluded = Excluded::default();
     }
 }
 
@@ -147,6 +153,7 @@ impl LocalUpload {
         if self.record.retry_of.is_some() {
             return Err(BatchError::TakesNoRows);
         }
+        self.read_excluded().await?;
         let (block, before) = self.begin_block().await?;
         let (from, count) = (self.next, rows.len() as u64);
         if from > before.rows_received {
@@ -156,6 +163,11 @@ impl LocalUpload {
         self.end_block(converted, &block).await?;
         self.next = from + count;
         Ok(self.progress())
+    }
+
+    /// Holds no lock for which a pause would wait.
+    pub(super) async fn read_excluded(&mut self) -> Result<(), BatchError> {
+        self.cache.excluded.read(&self.batches, &self.record).await
     }
 
     /// Adds copies of another batch's messages, in the order of their ids. Skips those that were
@@ -215,10 +227,13 @@ impl LocalUpload {
         let row = store::PROGRESS.row(self.record.id, ());
         let (progress, progress_row) = row.get_with_version(&*self.ports.rows).await?;
         let progress = progress.unwrap_or_default();
-        let mut recipients = FxHashSet::default();
+        let mut recipients = PersonSet::default();
         if self.record.duplicates == Duplicates::Skip && progress.accepted > 0 {
             for (instance, _) in &self.senders {
-                recipients.extend(self.covered_recipients(*instance, progress).await?);
+                let addresses = self.covered_recipients(*instance, progress).await?;
+                for block in addresses.chunks(RECIPIENT_PAGE_SIZE) {
+                    recipients.add(self.batches.people(self.record.account, block).await?);
+                }
             }
         }
         *self.shared.progress.lock() = progress;
@@ -232,7 +247,7 @@ impl LocalUpload {
         &self,
         instance: InstanceId,
         progress: Progress,
-    ) -> Result<FxHashSet<Address>, BatchError> {
+    ) -> Result<Vec<Address>, BatchError> {
         let (ports, batch) = (&self.ports, self.record.id);
         loop {
             let part_progress = store::load_part_progress(ports, batch, instance).await?;
@@ -263,15 +278,15 @@ impl LocalUpload {
         &self,
         instance: InstanceId,
         selects: impl Fn(MessageId) -> bool,
-    ) -> Result<FxHashSet<Address>, StoreError> {
+    ) -> Result<Vec<Address>, StoreError> {
         let (queries, batch) = (&self.ports.queries, self.record.id);
-        let (mut recipients, mut after) = (FxHashSet::default(), None);
+        let (mut recipients, mut after) = (Vec::new(), None);
         loop {
             let page = queries
                 .recipients(instance, batch, after, RECIPIENT_PAGE_SIZE)
                 .await?;
             let selected = page.iter().filter(|(id, _)| selects(*id));
-            recipients.extend(selected.map(|(_, recipient)| recipient.duplicate_key()));
+            recipients.extend(selected.map(|(_, recipient)| recipient.clone()));
             match page.last() {
                 Some((last, _)) => after = Some(*last),
                 None => return Ok(recipients),
@@ -290,18 +305,21 @@ impl LocalUpload {
             .opt_outs
             .suppressions(self.record.account)
             .await?;
+        let people = self.batches.people_of(self.record.account, &rows).await?;
+        let cache = &mut *self.cache;
         let converter = RowConverter {
             record: &self.record,
             wording: &self.wording,
             senders: &self.senders,
             channels: &self.channels,
             suppressed: &suppressed,
+            excluded: &cache.excluded.people,
         };
         if before.accepted == 0 {
             converter.check_columns(&rows)?;
         }
-        let recipients = self.cache.recipients.get_or_insert_default();
-        Ok(converter.convert(before, from, rows, recipients))
+        let recipients = cache.recipients.get_or_insert_default();
+        Ok(converter.convert(before, from, rows, people, recipients))
     }
 
     /// Stores a block, and notifies the instances that have new rows.
@@ -315,18 +333,30 @@ impl LocalUpload {
             messages,
             refused,
             zones,
+            cells,
         } = converted;
         // The cache is invalid until the outcome of the write is known.
         let recipients = self.cache.recipients.take();
-        let refused_rows = refused
+        // Version 0.3 would neither export nor delete cells.
+        let cells = if self.ports.upgraded.load(Ordering::Acquire) {
+            cells.into_writes(self.record.id)
+        } else {
+            Vec::new()
+        };
+        let mut list_rows: Vec<_> = refused
             .iter()
             .map(|row| store::REFUSED.row(self.record.id, row.row).put(row))
             .collect();
         if self.ports.shard_router.ownership().is_alone() {
-            self.append_block(messages, &zones, &progress, refused_rows, block)
+            list_rows.extend(cells);
+            self.append_block(messages, &zones, &progress, list_rows, block)
                 .await?;
         } else {
-            self.append_parts(messages, &zones, &progress, refused_rows)
+            // Cells come first, so that every message has them.
+            if !cells.is_empty() {
+                self.ports.rows.write(cells).await?;
+            }
+            self.append_parts(messages, &zones, &progress, list_rows)
                 .await?;
         }
         self.cache.recipients = recipients;
@@ -374,7 +404,7 @@ impl LocalUpload {
         messages: FxHashMap<InstanceId, Vec<(u64, Message)>>,
         zones: &RowZones,
         progress: &Progress,
-        refused_rows: Vec<RowWrite>,
+        list_rows: Vec<RowWrite>,
         block: &BlockLock,
     ) -> Result<(), BatchError> {
         let batch = self.record.id;
@@ -391,7 +421,7 @@ impl LocalUpload {
             }
         }
         let progress_row = store::PROGRESS.row(batch, ()).put(progress);
-        let rows = std::iter::once(progress_row).chain(refused_rows).collect();
+        let rows = std::iter::once(progress_row).chain(list_rows).collect();
         entries.push(Entry::Rows(rows));
         let shard = instances
             .first()

@@ -83,7 +83,7 @@ impl Engine {
         inbound::delete_old_messages(store, account, (now - retention).day()).await?;
         self.media().delete_expired(account).await?;
         self.batches()
-            .delete_refused_before(account, now - retention)
+            .delete_lists_before(account, now - retention)
             .await?;
         if let Err(error) = self.people().check_erasures(account).await {
             tracing::warn!(%account, %error, "cannot complete the erasures of an account yet");

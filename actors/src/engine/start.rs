@@ -175,7 +175,7 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
         sending_held: AtomicBool::new(restore_hold::is_restored(store.as_ref()).await?),
         ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
-        upgraded: AtomicBool::new(is_upgraded),
+        upgraded: Arc::new(AtomicBool::new(is_upgraded)),
         changes: Arc::new(Semaphore::new(MAX_CHANGES)),
         stop: CancellationToken::new(),
         metrics: Metrics::new(),
@@ -225,6 +225,8 @@ async fn start_batches(
         instances: Arc::new(instances.clone()),
         shard_router: node.shard_router.clone(),
         tracker: node.tasks.clone(),
+        identity: Identity::new(node.store.clone(), node.clock.clone()),
+        upgraded: Arc::clone(&node.upgraded),
         accepted: node.metrics.accepted.clone(),
     };
     Batches::start(ports).await

@@ -34,7 +34,7 @@ impl WithoutErased {
             return Ok(None);
         };
         let set = self.opt_outs.suppressions(record.chunk.account).await?;
-        let is_erased = set.is_erased(&record.message().recipient, record.chunk.created_at);
+        let is_erased = set.is_erased(&record.message().recipient, record.stored_since());
         Ok((!is_erased).then_some(record))
     }
 }

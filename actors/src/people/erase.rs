@@ -111,7 +111,7 @@ impl People {
             };
             self.visit_messages(filter, |record| {
                 newest = newest.max(record.chunk.created_at);
-                count += usize::from(!set.is_erased(address, record.chunk.created_at));
+                count += usize::from(!set.is_erased(address, record.stored_since()));
                 waiting.extend((!record.state.status.is_settled()).then(|| record.id()));
             })
             .await?;

@@ -89,7 +89,7 @@ impl People {
                         .message()
                         .purpose
                         .unwrap_or(Purpose::default_for(chunk.queue));
-                    if !set.suppresses(to, purpose) && !set.is_erased(to, chunk.created_at) {
+                    if !set.suppresses(to, purpose) && !set.is_erased(to, record.stored_since()) {
                         waiting.messages += 1;
                         people.insert(to.duplicate_key().stable_hash());
                     }

@@ -59,7 +59,7 @@ pub struct NodeContext {
     pub stop: CancellationToken,
     /// Whether sending is on hold after a restore or import.
     pub sending_held: AtomicBool,
-    pub(crate) upgraded: AtomicBool,
+    pub(crate) upgraded: Arc<AtomicBool>,
     pub metrics: Metrics,
     /// Seed of the next random choice.
     pub(crate) seed: AtomicU64,

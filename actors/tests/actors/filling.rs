@@ -13,6 +13,7 @@ use crate::support::{per_second, text};
 use zajil_actors::batch::{BatchError, Progress, Upload};
 use zajil_actors::engine::Engine;
 use zajil_actors::engine::dispatch::AppendPartRows;
+use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
 use zajil_model::batch::{BatchCommand, BatchState};
 use zajil_model::id::{AccountId, BatchId};
 use zajil_model::instance::Instance;
@@ -422,4 +423,47 @@ async fn changed_rows_of_a_repeated_block_get_messages() {
             .count();
         assert_eq!(count, 1, "{person}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn exclusions_and_cells_pass_through_other_nodes() {
+    let cluster = TestCluster::new(2).await;
+    let account = cluster.account().await;
+    let instance = cluster.instance(account, "shop", per_second(1.0)).await;
+    let (earlier, _) =
+        create_batch_with_100_rows(&cluster, account, &instance, cluster.owner(&instance)).await;
+    let all_of = |batch| Audience {
+        groups: Vec::new(),
+        batches: vec![EarlierRows {
+            batch,
+            outcome: RowOutcome::All,
+            button: None,
+        }],
+    };
+    let engine = cluster.engine(cluster.other(&instance));
+    let mut new = new_batch(std::slice::from_ref(&instance));
+    new.exclude = all_of(earlier);
+    let id = loop {
+        let id = engine
+            .batches()
+            .create(account, new.clone())
+            .await
+            .unwrap()
+            .record
+            .id;
+        if !engine.ownership().owns(id.shard()) {
+            break id;
+        }
+    };
+    let (mut list, cells) = (rows(98, 101), [("city".to_owned(), "Abha".to_owned())]);
+    list[2].as_mut().unwrap().variables = cells.to_vec();
+
+    let mut upload = engine.batches().upload(account, id, 0).await.unwrap();
+    let added = upload.append_rows(list).await.unwrap().progress;
+
+    assert_eq!((added.excluded, added.accepted), (2, 1));
+    let audience = all_of(id);
+    let mut reader = engine.batches().read_audience(account, &audience);
+    let copy = reader.next_block().await.unwrap().unwrap().remove(0);
+    assert_eq!(copy.row.unwrap().variables, cells);
 }

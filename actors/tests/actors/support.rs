@@ -89,6 +89,7 @@ pub(crate) fn text(recipient: &str, content: &str) -> Message {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     }
 }
 

@@ -337,6 +337,7 @@ impl Customers {
             purpose: None,
             reply_to: None,
             list_position: None,
+            origin_at: None,
         };
         Post {
             instance: Arc::clone(&self.managed[number].instance),

@@ -1,5 +1,6 @@
 //! Batches, which send a message to each row of uploaded lists.
 
+mod audience;
 mod auto_pause;
 mod hours;
 mod new_batch;
@@ -11,6 +12,7 @@ mod routes;
 mod rules;
 mod troubles;
 
+pub use audience::*;
 pub use auto_pause::*;
 pub use hours::*;
 pub use new_batch::*;

@@ -18,6 +18,9 @@ pub struct UploadResult {
     pub taken: u64,
     /// Rows that were skipped because their recipient has an earlier row.
     pub duplicates: u64,
+    /// Rows whose recipient the batch excludes.
+    #[serde(default)]
+    pub excluded: u64,
     /// Rows whose recipient opted out, or has not consented according to the list.
     pub suppressed: u64,
     /// Rows that were refused because of errors.

@@ -1,16 +1,23 @@
-//! Route that copies a group of contacts into a batch.
+//! Routes that copy groups of contacts and rows of earlier batches into a batch, or preview that.
 
 use axum::extract::{Request, State};
-use zajil_actors::batch::{BLOCK_ROWS, BatchRecord, Duplicates, Wording};
-use zajil_actors::directory::Contact;
-use zajil_contract::batches::{AddBatchAudience, Audience};
+use futures_util::future::join;
+use zajil_actors::batch::{AudienceReader, BatchError, BatchRecord, Duplicates, Upload, UploadRow};
+use zajil_contract::batches::{
+    self as contract, AddBatchAudience, Preview, PreviewBatchAudience, read_audience_preview,
+};
 use zajil_contract::lists::UploadResult;
 use zajil_contract::validate::typed::read_strictly;
-use zajil_lists::{Row, RowContent};
+use zajil_contract::words::ListFormat;
+use zajil_model::batch::audience::Audience;
 
+use super::create::complete_batch;
 use super::find_record;
-use super::upload::show_upload_result;
-use crate::auth::Authorized;
+use super::list_columns::{ListColumns, NOT_STORED};
+use super::preview::{PreviewedList, answer_preview};
+use super::sources::{EMPTY_GROUP, SourceLookup};
+use super::upload::{show_upload_result, upload_message};
+use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
@@ -26,75 +33,178 @@ pub(super) async fn add_batch_audience(
 ) -> HandlerResult<UploadResult> {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let record = find_record(&api, &caller, &id).await?;
-    let (body, report) = request.read(read_strictly::<Audience>)?;
+    let (body, report) = request.read(|form| {
+        if form.take("exclude").is_some() {
+            form.error("exclude", "belongs to the batch: give it in POST /batches.");
+        }
+        read_strictly(form)
+    })?;
     report.into_warnings()?;
     request
-        .run_once(&api, &caller, Box::pin(copy(&api, &record, body.group_id)))
+        .run_once(&api, &caller, Box::pin(copy(&api, &caller, &record, body)))
         .await
 }
 
-async fn copy(api: &ApiState, record: &BatchRecord, group: i64) -> HandlerResult<UploadResult> {
-    let (batches, account) = (api.engine.batches(), record.account);
-    let first = batches
-        .upload(account, record.id, 0)
-        .await?
-        .progress()
-        .progress
-        .rows_received;
+pub(super) async fn preview_batch_audience(
+    State(api): State<ApiState>,
+    caller: Authorized<PreviewBatchAudience>,
+    request: Request,
+) -> HandlerResult<Preview> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = read_audience_preview(&request.body, api.now())?;
+    let new = complete_batch(body.batch.unwrap_or_default(), &api, &caller, report, None);
+    let (new, mut warnings) = Box::pin(new).await?;
+    let lookup = SourceLookup {
+        api: &api,
+        caller: &caller,
+        path: "audience.",
+        warnings: &mut warnings,
+    };
+    let audience = lookup.find(body.audience.unwrap_or_default()).await?;
+    let _permit = api.acquire_read_permit().await?;
+    let mut preview = api.engine.batches().preview(caller.account, new).await?;
+    let mut rows = AudienceRows::open(&api, preview.record(), &audience)?;
+    let mut columns = ListColumns::default();
+    while let Some(block) = rows.next_block().await? {
+        for row in block.iter().flat_map(|row| &row.row) {
+            columns.add(row.variables.iter().map(|(name, _)| name));
+        }
+        preview
+            .add_rows(block)
+            .await
+            .map_err(|error| rows.explained(error))?;
+    }
+    warnings.extend(rows.warnings());
+    let list = PreviewedList {
+        format: ListFormat::Audience,
+        encoding: None,
+        delimiter: None,
+        worksheet: None,
+        columns: columns.names,
+        recipient_column: "recipient".to_owned(),
+        recipient_column_reason: "the rows are copies of stored ones".to_owned(),
+        hidden: 0,
+    };
+    answer_preview(&api, list, rows.cells.consent, preview, warnings).await
+}
+
+async fn copy(
+    api: &ApiState,
+    caller: &Caller,
+    record: &BatchRecord,
+    body: contract::Audience,
+) -> HandlerResult<UploadResult> {
+    let mut warnings = Vec::new();
+    let lookup = SourceLookup {
+        api,
+        caller,
+        path: "",
+        warnings: &mut warnings,
+    };
+    let audience = lookup.find(body).await?;
+    let mut rows = AudienceRows::open(api, record, &audience)?;
+    let mut upload = continue_upload(api, record).await?;
+    let mut next = rows.next_block().await?;
+    if next.is_none() && audience.batches.is_empty() {
+        return Err(ApiError::field("group_id", EMPTY_GROUP));
+    }
+    while let Some(block) = next {
+        let (read, stored) = join(rows.next_block(), upload.append_rows(block)).await;
+        stored.map_err(|error| rows.explained(error))?;
+        next = read?;
+    }
+    warnings.extend(rows.warnings());
+    let uploaded = upload.progress();
+    let message = upload_message(&uploaded);
+    envelope::data(UploadResult {
+        left_out: rows.cells.consent.left_out,
+        consent_columns: rows.cells.consent.columns,
+        ..show_upload_result(uploaded, 0, rows.cells.empty_values)
+    })
+    .message(message)
+    .warnings(warnings)
+    .answer()
+}
+
+/// Begins an upload behind the rows that the batch has.
+async fn continue_upload(api: &ApiState, record: &BatchRecord) -> Result<Upload, ApiError> {
+    let begin = |from| api.engine.batches().upload(record.account, record.id, from);
+    let first = begin(0).await?.progress().progress.rows_received;
     if first > 0 && record.duplicates == Duplicates::Keep {
         let why = "The batch keeps duplicates and has rows, so people could get it twice: use a new batch.";
         return Err(ApiError::WrongState(why.into()));
     }
-    let mut upload = batches.upload(account, record.id, first).await?;
+    let upload = begin(first).await?;
     if upload.progress().progress.rows_received != first {
         return Err(ApiError::WrongState(
             "Another upload is running: repeat the request after it.".into(),
         ));
     }
-    let mut members = api.engine.directory().group_members(account, group).await?;
-    let (mut reader, mut numbers) = (
-        RowReader::new(None, Some(Wording::parse(&record.text))),
-        0..,
-    );
-    while let page = members.next_page(BLOCK_ROWS).await?
-        && !page.is_empty()
-    {
-        let rows = page
-            .into_iter()
-            .zip(&mut numbers)
-            .map(|(contact, number)| reader.read(row(contact, number)));
-        let rows = rows.collect();
-        upload.append_rows(rows).await?;
-    }
-    if numbers.start == 0 {
-        return Err(ApiError::field(
-            "group_id",
-            "must name a group that has contacts.",
-        ));
-    }
-    let warnings = reader.warnings().collect();
-    envelope::data(show_upload_result(
-        upload.progress(),
-        0,
-        reader.empty_values,
-    ))
-    .message("Recipients uploaded")
-    .warnings(warnings)
-    .answer()
+    Ok(upload)
 }
 
-fn row(contact: Contact, number: u64) -> Row {
-    let cells = [("name", contact.name), ("label", contact.label)];
-    let content = RowContent {
-        recipient: contact.phone.to_string(),
-        variables: cells
-            .map(|(name, text)| (name.to_owned(), text.unwrap_or_default()))
-            .into(),
-        ..RowContent::default()
-    };
-    Row {
-        number,
-        line: number + 1,
-        content: Ok(content),
+/// Reads an audience for a batch, and notes what its sender should know.
+struct AudienceRows<'a> {
+    reader: AudienceReader<'a>,
+    cells: RowReader,
+}
+
+impl<'a> AudienceRows<'a> {
+    fn open(
+        api: &'a ApiState,
+        record: &BatchRecord,
+        audience: &'a Audience,
+    ) -> Result<Self, ApiError> {
+        if audience.batches.iter().any(|rows| rows.batch == record.id) {
+            return Err(ApiError::field(
+                "batches",
+                "must name other batches than this one.",
+            ));
+        }
+        if audience.sources() > 1 && record.duplicates == Duplicates::Keep {
+            let why = "The batch keeps duplicates, so people who are in two sources would get it \
+                       twice: name one group or batch, or skip duplicates.";
+            return Err(ApiError::WrongState(why.into()));
+        }
+        Ok(Self {
+            reader: api.engine.batches().read_audience(record.account, audience),
+            cells: RowReader::for_batch(None, &record.text),
+        })
+    }
+
+    async fn next_block(&mut self) -> Result<Option<Vec<UploadRow>>, BatchError> {
+        let mut block = self.reader.next_block().await?;
+        for row in block.iter_mut().flatten() {
+            self.cells.check_copy(row);
+        }
+        Ok(block)
+    }
+
+    fn warnings(&self) -> Vec<String> {
+        let deleted = self.reader.gaps.deleted.iter().map(|(batch, rows)| {
+            format!("Rows of batch {batch} that are no longer stored, and cannot be taken: {rows}.")
+        });
+        let nobody = (self.reader.rows() == 0).then(|| "Nobody is in this audience.".to_owned());
+        self.missing_columns()
+            .chain(deleted)
+            .chain(nobody)
+            .chain(self.cells.warnings())
+            .collect()
+    }
+
+    /// Adds to the error about a placeholder why its column is missing.
+    fn explained(&self, mut error: BatchError) -> BatchError {
+        if let BatchError::Field { message, .. } = &mut error {
+            message.extend(self.missing_columns().map(|why| format!(" {why}")));
+        }
+        error
+    }
+
+    fn missing_columns(&self) -> impl Iterator<Item = String> {
+        self.reader
+            .gaps
+            .without_cells
+            .iter()
+            .map(|batch| format!("Rows of batch {batch} come without their columns. {NOT_STORED}"))
     }
 }

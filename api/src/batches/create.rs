@@ -9,12 +9,14 @@ use zajil_actors::batch::{self, BatchText};
 use zajil_contract::batches::{BatchDetail, CreateBatch, NewBatch, RuleFields, read_new_batch};
 use zajil_contract::validate::ValidationReport;
 use zajil_contract::validate::values::IdOrName;
-use zajil_model::batch::{BatchRules, MAX_BATCH_AGE};
+use zajil_model::batch::audience::Audience;
+use zajil_model::batch::{BatchRules, MAX_BATCH_AGE, START_TOLERANCE};
 use zajil_model::id::TemplateId;
 use zajil_model::instance::Instance;
 use zajil_model::template::Template;
 use zajil_model::time::Timestamp;
 
+use super::sources::SourceLookup;
 use super::view::show_batch_detail;
 use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
@@ -104,7 +106,26 @@ pub(super) async fn complete_batch(
     {
         report.add_ignored("purpose");
     }
-    let warnings = report.into_warnings()?;
+    let mut warnings = report.into_warnings()?;
+    if body
+        .start_at
+        .is_some_and(|at| at + START_TOLERANCE < api.now())
+    {
+        warnings.push(
+            "start_at is in the past: rows are sent as soon as they are uploaded.".to_owned(),
+        );
+    }
+    let mut exclude = Audience::default();
+    if let Some(named) = body.exclude.0.flatten() {
+        api.require_upgraded("Exclusions")?;
+        let lookup = SourceLookup {
+            api,
+            caller,
+            path: "exclude.",
+            warnings: &mut warnings,
+        };
+        exclude = Box::pin(lookup.find(named)).await?;
+    }
     let text = text.or_else(|| file.as_ref().map(|_| BatchText::default()));
     let mut text = text.ok_or(ApiError::Internal)?;
     if let Some(file) = file {
@@ -131,6 +152,7 @@ pub(super) async fn complete_batch(
         country: body.country.or(defaults.country),
         recipient_column: body.recipient_column.map(|column| column.0),
         rules,
+        exclude,
     };
     Ok((new, warnings))
 }

@@ -73,6 +73,6 @@ fn plain() -> Box<csv::Writer<Vec<u8>>> {
     Box::new(csv::Writer::from_writer(Vec::new()))
 }
 
-fn broken(error: impl std::fmt::Display) -> StreamError {
+pub(super) fn broken(error: impl std::fmt::Display) -> StreamError {
     StreamError(error.to_string())
 }

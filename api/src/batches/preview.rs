@@ -3,9 +3,11 @@
 use std::ops::ControlFlow;
 
 use axum::extract::{Request, State};
+use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::batch::{BatchPreview, Progress};
 use zajil_contract::batches::{Cost, Preview, PreviewBatch, PreviewCounts, read_new_batch};
+use zajil_contract::words::ListFormat;
 use zajil_lists::{ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
 use zajil_model::results::{Charge, PriceCategory};
@@ -29,8 +31,35 @@ use sample::show_sample;
 mod form;
 mod sample;
 
+/// What a preview says about the origin of its rows. The fields are those of [`Preview`].
+pub(super) struct PreviewedList {
+    pub(super) format: ListFormat,
+    pub(super) encoding: Option<String>,
+    pub(super) delimiter: Option<char>,
+    pub(super) worksheet: Option<String>,
+    pub(super) columns: Vec<String>,
+    pub(super) recipient_column: String,
+    pub(super) recipient_column_reason: String,
+    pub(super) hidden: u64,
+}
+
+impl From<Summary> for PreviewedList {
+    fn from(list: Summary) -> Self {
+        Self {
+            format: list.format.name().into(),
+            encoding: list.encoding.map(str::to_owned),
+            delimiter: list.delimiter,
+            worksheet: list.worksheet,
+            columns: list.columns,
+            recipient_column_reason: list.recipient.reason.to_string(),
+            recipient_column: list.recipient.name,
+            hidden: list.hidden.left_out(),
+        }
+    }
+}
+
 fn show_preview(
-    list: Summary,
+    list: PreviewedList,
     consent: ConsentCheck,
     preview: BatchPreview,
     cost: Cost,
@@ -39,6 +68,7 @@ fn show_preview(
     let Progress {
         rows_received,
         accepted,
+        excluded,
         duplicates,
         suppressed,
         refused,
@@ -49,19 +79,20 @@ fn show_preview(
     Preview {
         time_zones: preview.zones(now).iter().map(show_time_zone_rows).collect(),
         cost: Some(cost),
-        format: list.format.name().into(),
-        encoding: list.encoding.map(str::to_owned),
+        format: list.format,
+        encoding: list.encoding,
         delimiter: list.delimiter,
         worksheet: list.worksheet,
         columns: list.columns,
-        recipient_column_reason: list.recipient.reason.to_string(),
-        recipient_column: list.recipient.name,
+        recipient_column_reason: list.recipient_column_reason,
+        recipient_column: list.recipient_column,
         rows: rows_received,
-        hidden: list.hidden.left_out(),
+        hidden: list.hidden,
         left_out: consent.left_out,
         consent_columns: consent.columns,
         counts: PreviewCounts {
             taken: accepted,
+            excluded,
             duplicates,
             suppressed,
             refused,
@@ -84,15 +115,26 @@ pub(super) async fn preview_batch(
         worksheet: form.worksheet.clone(),
         includes_hidden_rows: form.includes_hidden_rows,
     };
+    let permit = api.acquire_read_permit().await?;
     let preview = api.engine.batches().preview(caller.account, new).await?;
-    let (list, preview, reader) = try_out(&api, preview, form, options).await?;
+    let (list, preview, reader) = try_out(permit, preview, form, options).await?;
     warnings.extend(list.warnings().into_iter().chain(reader.warnings()));
+    answer_preview(&api, list.into(), reader.consent, preview, warnings).await
+}
+
+pub(super) async fn answer_preview(
+    api: &ApiState,
+    list: PreviewedList,
+    consent: ConsentCheck,
+    preview: BatchPreview,
+    mut warnings: Vec<String>,
+) -> HandlerResult<Preview> {
     let (people, rows) = (&preview.people, preview.progress.accepted);
-    warnings.extend(closed_windows(&api, preview.record(), people, rows).await);
+    warnings.extend(closed_windows(api, preview.record(), people, rows).await);
     let charges = charges(&preview);
     warnings.extend(united_states(&charges));
-    let cost = estimate_cost(&api, caller.account, charges).await;
-    envelope::data(show_preview(list, reader.consent, preview, cost, api.now()))
+    let cost = estimate_cost(api, preview.record().account, charges).await;
+    envelope::data(show_preview(list, consent, preview, cost, api.now()))
         .warnings(warnings)
         .answer()
 }
@@ -111,12 +153,11 @@ fn charges(preview: &BatchPreview) -> Vec<(Charge, u64)> {
 
 /// Reads all rows outside the event loop. Ends early if the client disconnects.
 async fn try_out(
-    api: &ApiState,
+    permit: impl Send + 'static,
     mut preview: BatchPreview,
     form: PreviewForm,
     options: ListOptions,
 ) -> Result<(Summary, BatchPreview, RowReader), ApiError> {
-    let permit = api.acquire_read_permit().await?;
     let client = CancellationToken::new();
     let disconnected = client.clone();
     let _present = client.drop_guard();
@@ -125,7 +166,8 @@ async fn try_out(
         let (mut block, batch) = (RowBlock::default(), preview.record());
         let mut reader = RowReader::for_batch(batch.country, &batch.text);
         let mut add = |rows: Vec<Row>| {
-            preview.add_rows(rows.into_iter().map(|row| reader.read(row)).collect())
+            let rows = rows.into_iter().map(|row| reader.read(row)).collect();
+            Handle::current().block_on(preview.add_rows(rows))
         };
         let mut added = Ok(());
         let list = read_list(&*form.file, &options, |row| {

@@ -68,6 +68,20 @@ impl ButtonLabels {
         self.0.get(&key).map_or("other", String::as_str).to_owned()
     }
 
+    /// Returns a label as the template writes it. The error ends a sentence about its field.
+    pub(super) fn find(&self, typed: &str) -> Result<String, String> {
+        let labels: Vec<_> = self.0.values().map(|label| label.trim()).collect();
+        let (typed, lower) = (typed.trim(), typed.trim().to_lowercase());
+        let exact = labels.iter().find(|label| **label == typed);
+        match exact.or_else(|| labels.iter().find(|label| label.to_lowercase() == lower)) {
+            Some(label) => Ok((*label).to_owned()),
+            None if labels.is_empty() => {
+                Err("must be left out: that batch has no buttons.".to_owned())
+            }
+            None => Err(format!("must be one of: {}.", labels.join(", "))),
+        }
+    }
+
     /// Returns the most frequent first.
     pub(super) fn taps(&self, results: &ResultCounts) -> Vec<ButtonTaps> {
         let mut counts = BTreeMap::new();

@@ -38,6 +38,7 @@ pub(super) fn show_upload_result(
     UploadResult {
         rows_received: progress.rows_received,
         taken: progress.accepted,
+        excluded: progress.excluded,
         duplicates: progress.duplicates,
         suppressed: progress.suppressed,
         refused: progress.refused,
@@ -112,10 +113,7 @@ pub(super) async fn upload_recipients(
     let mut warnings = list.warnings();
     warnings.extend(reader.warnings());
     warnings.extend((skipped > 0).then(|| skipped_rows(skipped, uploaded.progress.rows_received)));
-    let message = match uploaded.progress.accepted {
-        0 => "No recipients added",
-        _ => "Recipients uploaded",
-    };
+    let message = upload_message(&uploaded);
     envelope::data(UploadResult {
         left_out: reader.consent.left_out,
         consent_columns: reader.consent.columns,
@@ -124,6 +122,13 @@ pub(super) async fn upload_recipients(
     .message(message)
     .warnings(warnings)
     .answer()
+}
+
+pub(super) const fn upload_message(upload: &UploadProgress) -> &'static str {
+    match upload.progress.accepted {
+        0 => "No recipients added",
+        _ => "Recipients uploaded",
+    }
 }
 
 /// Returns the warning for skipped rows. The batch already has rows with the same numbers, but it

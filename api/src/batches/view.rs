@@ -3,7 +3,7 @@
 use zajil_actors::batch::{BatchRecord, BatchView, PartWait, ZoneRows};
 use zajil_actors::engine::StatusCounts;
 use zajil_contract::batches::{
-    AutoPauseRules, BatchDetail, BatchSummary, SendingHours, TimeZoneRows,
+    AutoPauseRules, BatchDetail, BatchSummary, Exclusion, SendingHours, TimeZoneRows,
 };
 use zajil_contract::instances::{InstanceName, Rate};
 use zajil_contract::time::{ApiTime, optional_time};
@@ -43,6 +43,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         sending_hours: record.rules.hours.as_deref().map(SendingHours::from),
         end_at: optional_time(record.rules.end_at),
         rate: record.rules.rate.map(Rate::from),
+        exclude: Exclusion::of(&record.exclude),
         retry_of: record.retry_of.map(|retry| retry.batch.get()),
         not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
     }
@@ -76,6 +77,7 @@ pub(super) async fn show_batch_detail(
         batch: show_batch_summary(&view.record),
         rows_received: view.progress.rows_received,
         taken: view.progress.accepted,
+        excluded: view.progress.excluded,
         duplicate_rows: view.progress.duplicates,
         suppressed: view.progress.suppressed,
         refused: view.progress.refused,

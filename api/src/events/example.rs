@@ -224,6 +224,7 @@ fn message() -> Message {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     }
 }
 

@@ -1,11 +1,7 @@
 //! Groups the rows of a list into blocks, which are limited in rows and in bytes.
 
-use zajil_actors::batch::BLOCK_ROWS;
+use zajil_actors::batch::{BLOCK_BYTES, BLOCK_ROWS};
 use zajil_lists::Row;
-
-/// Size in bytes at which a block is full: [`BLOCK_ROWS`] rows of 4 KiB, and a quarter of the limit
-/// of an append. Without it, a block of the longest rows would take 128 MiB.
-const BLOCK_BYTES: usize = 4 << 20;
 
 #[derive(Debug, Default)]
 pub(crate) struct RowBlock {

@@ -202,6 +202,27 @@ impl RowReader {
         Some((name.clone(), vec![sentence]))
     }
 
+    /// Checks a row of an audience, whose recipient is read already. Its consent may have been enough
+    /// for a service message, but not be for marketing.
+    pub(crate) fn check_copy(&mut self, copy: &mut UploadRow) {
+        let Ok(row) = &mut copy.row else { return };
+        let mut content = RowContent {
+            variables: std::mem::take(&mut row.variables),
+            ..RowContent::default()
+        };
+        self.columns.adopt(&content, self.wording.as_ref());
+        if let Some(objection) = self.consent.check(self.columns.with_cells(&content)) {
+            (content.recipient, content.client_ref) =
+                (row.recipient.to_string(), row.client_ref.take());
+            (copy.source.fields, copy.source.cells) = cells(content);
+            copy.source.is_left_out = objection.is_left_out;
+            copy.row = Err(objection.errors);
+        } else {
+            self.count_empty_values(&content);
+            row.variables = content.variables;
+        }
+    }
+
     fn count_empty_values(&mut self, row: &RowContent) {
         for (column, text) in self.columns.with_cells(row) {
             let is_gap = column.usage == ColumnUse::Required && text.is_empty();

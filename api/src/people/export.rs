@@ -103,6 +103,10 @@ impl Export {
             .refused_of(self.account, &self.addresses)
             .await?
             .into_iter();
+        let taken = engine
+            .batches()
+            .cells_of(self.account, &self.addresses)
+            .await?;
         Ok(PersonExport {
             addresses: self.addresses.iter().map(Address::to_string).collect(),
             contacts: contacts.into_iter().map(show_contact).collect(),
@@ -116,6 +120,13 @@ impl Export {
                         .into_iter()
                         .chain(row.source.fields)
                         .collect(),
+                })
+                .collect(),
+            list_rows: taken
+                .into_iter()
+                .map(|(batch, cells)| PersonRow {
+                    batch_id: batch.get(),
+                    cells: cells.into_iter().collect(),
                 })
                 .collect(),
             inbound: Vec::new(),

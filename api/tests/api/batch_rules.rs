@@ -258,3 +258,22 @@ async fn group_is_copied_once_and_needs_both_permissions() {
         "Regulars"
     );
 }
+
+#[tokio::test]
+async fn start_in_the_past_is_never_silent() {
+    let server = TestServer::new().await;
+    let path = draft(&server).await;
+    let change = async |at: &str| server.call("PATCH", &path, json!({ "start_at": at })).await;
+
+    assert_eq!(
+        change("2027-01-15T07:00:00Z").await.invalid_fields(),
+        ["start_at"]
+    );
+    assert_eq!(change("2027-01-15T07:59:00Z").await.status, 200);
+    let made = create(&server, "start_at", json!("2027-01-12T08:00:00Z")).await;
+    assert!(
+        made.text.contains("start_at is in the past"),
+        "{}",
+        made.text
+    );
+}

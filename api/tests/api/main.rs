@@ -1,6 +1,7 @@
 //! Tests of the HTTP APIs as clients see them, with an engine and a store in memory.
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
+mod audiences;
 mod batch_rules;
 mod batches;
 mod channel_templates;
@@ -18,6 +19,7 @@ mod operations;
 mod people;
 mod php;
 mod placeholders;
+mod reports;
 mod resources;
 mod send_options;
 mod sends;

@@ -51,7 +51,7 @@ async fn batch_writes_once_to_person_with_two_spellings() {
 const SARA: &str = "+966501234567";
 
 /// Reports a text that a person wrote just now.
-async fn receive(server: &TestServer, sender: Value, text: &str) {
+pub(crate) async fn receive(server: &TestServer, sender: Value, text: &str) {
     let instances = server.engine.directory().instances(server.account, None, 1);
     let (instance, at) = (
         instances.await.unwrap().remove(0),

@@ -73,6 +73,7 @@ const RELEASED: &str = "
     POST /integration/v1/batches/{id}/resume
     POST /integration/v1/batches/{id}/cancel
     POST /integration/v1/batches/preview
+    POST /integration/v1/batches/audience/preview
     GET /integration/v1/batches/{id}/refused.csv
     GET /integration/v1/batches/{id}/messages
     GET /integration/v1/batches/{id}/report.csv

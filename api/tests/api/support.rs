@@ -103,6 +103,7 @@ pub(crate) struct TestServer {
     pub(crate) router: Middleware,
     pub(crate) operations: Middleware,
     pub(crate) engine: Engine,
+    pub(crate) store: Arc<MemoryStore>,
     pub(crate) drain: CancellationToken,
     pub(crate) account: AccountId,
     pub(crate) key: String,
@@ -186,8 +187,9 @@ impl TestServer {
         let clock: Arc<dyn Clock> = Arc::new(TestClock(tokio::time::Instant::now()));
         let tasks = TaskTracker::new();
         let simulator = SimulatorFactory::new(clock.clone(), tasks, 7);
+        let store = Arc::new(MemoryStore::new());
         let ports = EnginePorts {
-            store: Arc::new(MemoryStore::new()),
+            store: store.clone(),
             clock,
             transports: vec![channel(simulator)],
             secrets: SecretKeys::parse(&SecretKeys::file_text([7; KEY_BYTES])).unwrap(),
@@ -209,6 +211,7 @@ impl TestServer {
             router: zajil_api::integration_router(state),
             operations: zajil_api::operations_router(operations),
             engine,
+            store,
             drain,
             account: first.account.id,
             key: first.key_text.reveal().to_owned(),

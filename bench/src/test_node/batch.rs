@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use anyhow::Result;
 use zajil_actors::batch::{BLOCK_ROWS, BatchText, Duplicates, NewBatch, NewRow, RowErrors};
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchCommand, BatchRules};
 use zajil_model::id::BatchId;
 use zajil_model::instance::Instance;
@@ -34,6 +35,7 @@ impl TestNode {
             on_ambiguous: OnAmbiguous::default(),
             country: None,
             recipient_column: None,
+            exclude: Audience::default(),
             rules,
         };
         let batches = self.engine.batches();

@@ -31,5 +31,6 @@ pub fn message(recipient: Address, text: &str) -> Message {
         purpose: Some(Purpose::OptOutConfirmation),
         reply_to: None,
         list_position: None,
+        origin_at: None,
     }
 }

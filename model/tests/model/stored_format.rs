@@ -26,6 +26,7 @@ fn text() -> Message {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     }
 }
 

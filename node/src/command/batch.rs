@@ -124,6 +124,15 @@ pub enum BatchAction {
         /// Write a file that Excel opens correctly.
         #[arg(long)]
         excel: bool,
+        /// Write the rows in the order of the list [default: newest first].
+        #[arg(long, conflicts_with = "refused")]
+        list_order: bool,
+        /// Add the columns of the list, and use its order.
+        #[arg(long, conflicts_with = "refused")]
+        list_columns: bool,
+        /// Write times as spreadsheets understand them, in this zone, such as Asia/Riyadh.
+        #[arg(long, value_name = "ZONE", conflicts_with = "refused")]
+        time_zone: Option<String>,
     },
 }
 
@@ -148,13 +157,21 @@ pub async fn run(settings: &Settings, args: SharedArgs<BatchAction>) -> Result<(
             refused,
             status,
             excel,
+            list_order,
+            list_columns,
+            time_zone,
         } => {
             let (format, file) = (excel.then_some("excel"), file.as_deref());
             if refused {
                 let call = GetBatchRefusals::call(id).format(format);
                 download(&client, call, file, Readers::Anybody).await
             } else {
-                let call = GetBatchReport::call(id).format(format).status(status);
+                let call = GetBatchReport::call(id)
+                    .format(format)
+                    .status(status)
+                    .order(list_order.then_some("list"))
+                    .columns(list_columns.then_some("list"))
+                    .time_zone(time_zone);
                 download(&client, call, file, Readers::Anybody).await
             }
         }

@@ -1,5 +1,6 @@
 //! Tests of the `zajil` command line. Each command runs as a process, with or without a node.
 
+mod audiences;
 #[cfg(feature = "cluster")]
 mod cluster_init;
 mod command_line;

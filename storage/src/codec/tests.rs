@@ -28,6 +28,7 @@ fn chunk(texts: &[&str]) -> Arc<Chunk> {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     };
     Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

@@ -90,6 +90,7 @@ pub(crate) fn chunk(at: Timestamp, number: u64) -> Arc<Chunk> {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     };
     let instance = InstanceId::new(3).expect("small");
     Arc::new(Chunk {

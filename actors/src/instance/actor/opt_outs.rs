@@ -53,7 +53,9 @@ impl OptOutCheck {
     }
 
     pub(super) fn is_erased(&self, ready: &WindowEntry<QueuedMessage>) -> bool {
-        self.is_erased_since(&ready.recipient, ready.item.message.chunk().created_at)
+        let stored = &ready.item.message;
+        let since = stored.message().stored_since(stored.chunk().created_at);
+        self.is_erased_since(&ready.recipient, since)
     }
 
     pub(super) fn is_erased_since(&self, address: &Address, since: Timestamp) -> bool {

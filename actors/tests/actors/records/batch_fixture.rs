@@ -12,8 +12,10 @@ use zajil_actors::batch::{
 };
 use zajil_actors::directory::Account;
 use zajil_actors::feed::events::AccountEvent;
+use zajil_actors::identity::Identity;
 use zajil_actors::metrics::AcceptedMetrics;
 use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchCommand, BatchRules, BatchState};
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
@@ -110,6 +112,8 @@ impl BatchFixture {
             directory: node.directory.clone(),
             events: Arc::new(WithoutFeed(node.store.clone())),
             opt_outs: node.opt_outs.clone(),
+            identity: Identity::new(node.store.clone(), node.as_clock()),
+            upgraded: Arc::new(true.into()),
             instances: port,
             shard_router: ShardRouter::new(ClusterAccess::alone()),
             tracker: node.tracker.clone(),
@@ -145,6 +149,7 @@ impl BatchFixture {
             on_ambiguous: OnAmbiguous::default(),
             country: None,
             recipient_column: None,
+            exclude: Audience::default(),
             rules: BatchRules::default(),
         }
     }

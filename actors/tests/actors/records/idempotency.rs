@@ -79,6 +79,7 @@ async fn accept(node: &Node, instance: InstanceId, ids: ReservedIds) {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     };
     let chunk = Chunk {
         account: account(),

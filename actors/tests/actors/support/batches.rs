@@ -9,6 +9,7 @@ use zajil_actors::engine::OwnerRequestServer;
 use zajil_actors::runtime::shard_router::OwnerRequest;
 use zajil_cluster::link::{CallHandler as _, IncomingCall, Reply};
 use zajil_model::batch::BatchRules;
+use zajil_model::batch::audience::Audience;
 use zajil_model::id::{AccountId, BatchId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
@@ -31,6 +32,7 @@ pub(crate) fn new_batch(instances: &[Arc<Instance>]) -> NewBatch {
         on_ambiguous: OnAmbiguous::default(),
         country: None,
         recipient_column: None,
+        exclude: Audience::default(),
         rules: BatchRules::default(),
     }
 }

@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use rand::Rng;
 use rand::rngs::SmallRng;
 use zajil_actors::batch::{BatchText, Duplicates, NewBatch, NewRow, Progress};
+use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, BatchState};
 use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::instance::Instance;
@@ -147,6 +148,7 @@ impl SimulatedBatch {
             on_ambiguous: OnAmbiguous::Unknown,
             country: None,
             recipient_column: None,
+            exclude: Audience::default(),
             rules: BatchRules::default(),
         }
     }
@@ -196,6 +198,7 @@ impl SimulatedBatch {
         let progress = Progress {
             rows_received: rows,
             accepted: accepted.len() as u64,
+            excluded: 0,
             duplicates,
             suppressed: 0,
             refused: refused.len() as u64,

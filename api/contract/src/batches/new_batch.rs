@@ -7,7 +7,8 @@ use zajil_model::message::{OnAmbiguous, Purpose, limits};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 
-use super::{AutoPauseRules, SendingHours, SendingHoursFields};
+use super::audience::means_exclude;
+use super::{Audience, AutoPauseRules, SendingHours, SendingHoursFields};
 use crate::channel_templates::BatchTemplate;
 use crate::instances::{Rate, RateFields};
 use crate::json::{self, JsonValue};
@@ -97,6 +98,10 @@ request_body! {
         rate: Setting<RateFields>,
         /// Whether rules that are left out come from the account. Default: true.
         account_rules: Option<bool>,
+        /// People whose rows are skipped, in all lists and audiences of the batch. Groups need the
+        /// permission `manage_contacts`.
+        #[schema(value_type = Option<Audience>)]
+        exclude: Setting<Audience>,
     }
 }
 
@@ -134,6 +139,11 @@ pub fn read_new_batch(
         Ok(body) if !body.is_ambiguous() => (body, ValidationReport::default()),
         _ => validate::body(bytes, read_with_errors)?,
     };
+    check_new_batch(&mut body, &mut report, now);
+    Ok((body, report))
+}
+
+pub(super) fn check_new_batch(body: &mut NewBatch, report: &mut ValidationReport, now: Timestamp) {
     let ttl = body.ttl.map_or(DEFAULT_ROW_TTL_SECONDS, |ttl| ttl.0);
     if let Some(at) = body.start_at
         && let Err(sentence) = limits::check_due("start_at", at, ttl, now)
@@ -149,16 +159,16 @@ pub fn read_new_batch(
         report.add_sentence("content".to_owned(), sentence);
         body.content = None;
     }
-    Ok((body, report))
 }
 
 /// Reads an invalid or ambiguous body, and reports all errors.
-fn read_with_errors(form: &mut ObjectReader<'_, '_>) -> NewBatch {
+pub(super) fn read_with_errors(form: &mut ObjectReader<'_, '_>) -> NewBatch {
     refuse_ambiguity(form);
     let body = NewBatch::read(form);
     form.reject_unsupported();
     form.refuse_other_times("start_at");
     form.refuse_similar(super::meant_by);
+    form.refuse_similar(means_exclude);
     body
 }
 

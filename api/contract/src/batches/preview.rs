@@ -10,7 +10,7 @@ use crate::words::ListFormat;
 /// What a batch would send to a list.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Preview {
-    /// Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls` or `ods`.
+    /// Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls`, `ods` or `audience`.
     pub format: ListFormat,
     /// Encoding of a text file, such as `UTF-8`.
     pub encoding: Option<String>,
@@ -55,6 +55,9 @@ pub struct PreviewCounts {
     pub taken: u64,
     /// Rows whose recipient has an earlier row.
     pub duplicates: u64,
+    /// Rows whose recipient the batch excludes.
+    #[serde(default)]
+    pub excluded: u64,
     /// Rows whose recipient opted out, or has not consented according to the list.
     pub suppressed: u64,
     /// Rows that would be refused.

@@ -23,16 +23,6 @@ const MAX_RECIPIENTS: usize = 5;
 const MAX_ROW: i64 = MAX_TEST_ROW as i64;
 
 request_body! {
-    /// The contacts that become rows.
-    #[derive(ToSchema)]
-    #[schema(example = json!({ "group_id": 5 }))]
-    pub struct Audience {
-        /// Id of their group.
-        group_id: i64,
-    }
-}
-
-request_body! {
     /// Which rows to send again, and when.
     #[derive(ToSchema)]
     #[schema(example = json!({}))]

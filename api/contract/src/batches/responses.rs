@@ -4,7 +4,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use super::{AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, FailedRows, SendingHours};
+use super::{
+    AutoPauseRules, BatchPause, BatchWait, ButtonTaps, Cost, Exclusion, FailedRows, SendingHours,
+};
 use crate::instances::{InstanceName, Rate};
 use crate::stats::{Counts, InstanceStats};
 use crate::time::ApiTime;
@@ -69,6 +71,8 @@ pub struct BatchSummary {
     pub retry_of: Option<u64>,
     /// Earliest start of a retry, if WhatsApp asks for a wait.
     pub not_before: Option<ApiTime>,
+    /// People whose rows are skipped.
+    pub exclude: Option<Exclusion>,
 }
 
 /// A batch with its progress.
@@ -84,6 +88,9 @@ pub struct BatchDetail {
     pub taken: u64,
     /// Rows that were skipped because their recipient has an earlier row.
     pub duplicate_rows: u64,
+    /// Rows whose recipient the batch excludes.
+    #[serde(default)]
+    pub excluded: u64,
     /// Rows whose recipient opted out.
     pub suppressed: u64,
     /// Rows that were refused because of errors.

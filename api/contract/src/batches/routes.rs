@@ -4,8 +4,8 @@ use zajil_model::access::Permission;
 use zajil_model::access::Role::{Sender, Viewer};
 
 use super::{
-    Audience, BatchChange, BatchContent, BatchDetail, BatchSummary, BatchTest, NewBatch, NewRetry,
-    Preview, PreviewRequest, RetryPreview, TestMessage,
+    Audience, AudiencePreviewRequest, BatchChange, BatchContent, BatchDetail, BatchSummary,
+    BatchTest, NewBatch, NewRetry, Preview, PreviewRequest, RetryPreview, TestMessage,
 };
 use crate::lists::UploadResult;
 use crate::messages::MessageSummary;
@@ -104,11 +104,11 @@ routes! {
         reference: "Batches" [200 = "The batch is cancelled.", 202 = (about::BATCH_UNCONFIRMED)],
     }
 
-    /// Adds the contacts of a group as rows.
+    /// Adds groups of contacts and rows of earlier batches as rows.
     ///
-    /// The rows have the columns `name` and `label`.
+    /// Rows of batches bring their columns. Contacts have the columns `name` and `label`.
     ///
-    /// It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch.
+    /// It also needs the permission `manage_contacts`. Later changes do not reach the batch.
     /// If the request is interrupted, repeat it: people who have a row count as duplicates.
     AddBatchAudience {
         add_batch_audience: POST "/batches/{id}/audience",
@@ -118,6 +118,19 @@ routes! {
         body: Audience,
         returns: UploadResult,
         reference: "Batches" [200 = "The rows are stored durably."],
+    }
+
+    /// Shows what a batch would send to an audience.
+    ///
+    /// It also needs the permission `manage_contacts`. Nothing is stored or sent.
+    PreviewBatchAudience {
+        preview_batch_audience: POST "/batches/audience/preview",
+        access: KeyOrUser(Grant::SEND.and(Permission::ManageContacts), Sender),
+        class: NoTimeout,
+        repeatable: true,
+        body: AudiencePreviewRequest,
+        returns: Preview,
+        reference: "Batches" [200 = "The preview."],
     }
 
     /// Creates a batch as a draft.
@@ -255,6 +268,9 @@ routes! {
         query: [
             format: String = "`excel` for a file that spreadsheets show correctly",
             status: Status = "Only messages with this status",
+            order: String = "`list` for the order of the list. Default: newest first",
+            columns: String = "`list` to add the columns of the list, and to use its order",
+            time_zone: String = "An IANA zone, for local times that spreadsheets understand",
         ],
         returns: File,
         reference: "Batches" [200 as (Content::file("text/csv")) = "The report."],

@@ -95,6 +95,9 @@ pub struct PersonExport {
     pub requests: Vec<PersonRequest>,
     /// Rows of lists that became no message.
     pub refused_rows: Vec<PersonRow>,
+    /// Rows of lists that became messages.
+    #[serde(default)]
+    pub list_rows: Vec<PersonRow>,
     /// Messages from the person, newest first. Their files are at `media.url`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(required = true)]
@@ -123,7 +126,7 @@ pub struct PersonRequest {
     pub at: ApiTime,
 }
 
-/// A refused row of a list.
+/// A row of a list.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct PersonRow {
     /// Id of the batch.

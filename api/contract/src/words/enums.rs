@@ -48,6 +48,10 @@ words! {
     }
     RateUnit: pace::Per { Second, Minute, Hour }
     Role: access::Role { Admin, Sender, Viewer }
+    /// Which rows of an earlier batch an audience has.
+    RowOutcome: batch::audience::RowOutcome {
+        All, Delivered, Read, NotRead, Replied, Tapped, Cancelled,
+    }
     /// Status of a message.
     Status: lifecycle::Status {
         Scheduled, Pending, Processing, Sent, Delivered, Read, Failed, Expired, Cancelled,
@@ -127,6 +131,7 @@ words! {
     HiddenRows { Skip = "skip", Include = "include" }
     ListFormat {
         Csv = "csv", Ndjson = "ndjson", Json = "json", Xlsx = "xlsx", Xls = "xls", Ods = "ods",
+        Audience = "audience",
     }
     MessageType {
         Audio = "audio", Buttons = "buttons", Contacts = "contacts", Delete = "delete",

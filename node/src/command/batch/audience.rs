@@ -1,23 +1,97 @@
-//! `zajil batch send --group`: has the node copy a group of contacts, and shows its progress.
+//! `zajil batch send` with groups and earlier batches: their options, and the copy with its progress.
 
 use std::time::Duration;
 
 use anyhow::Result;
-use zajil_contract::batches::{AddBatchAudience, Audience, GetBatch};
+use clap::Args;
+use zajil_contract::batches::{AddBatchAudience, Audience, EarlierRows, GetBatch};
 use zajil_contract::lists::RefusedRowBody;
+use zajil_contract::route::Fields;
+use zajil_contract::words::RowOutcome;
 
 use super::upload::SHOWN_REFUSALS;
 use crate::client::{Client, NodeClient};
+use crate::command::contact::group;
 use crate::output;
 use crate::progress::Progress;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
+/// Whom a batch takes instead of a file, and whom it leaves out.
+#[derive(Args, Debug)]
+pub struct AudienceOptions {
+    /// Send to this group of contacts instead of a file. It has the columns `name` and `label`. Can
+    /// be repeated.
+    #[arg(
+        long,
+        value_name = "NAME|ID",
+        allow_negative_numbers = true,
+        conflicts_with = "file"
+    )]
+    group: Vec<String>,
+    /// Send to rows of an earlier batch instead of a file, with their columns. OUTCOME is all,
+    /// delivered, read, not-read, replied, tapped, tapped=LABEL or cancelled. Can be repeated.
+    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows, conflicts_with = "file")]
+    from_batch: Vec<NamedRows>,
+    /// Leave out the people of this group, also from a file. Can be repeated.
+    #[arg(
+        long,
+        value_name = "NAME|ID",
+        allow_negative_numbers = true,
+        conflicts_with = "resume"
+    )]
+    exclude_group: Vec<String>,
+    /// Leave out the people of these rows, which are named as in --from-batch. Can be repeated.
+    #[arg(long, value_name = "ID:OUTCOME", value_parser = earlier_rows, conflicts_with = "resume")]
+    exclude_batch: Vec<NamedRows>,
+}
+
+#[derive(Clone, Debug)]
+struct NamedRows {
+    batch: u64,
+    outcome: String,
+    button: Option<String>,
+}
+
+impl AudienceOptions {
+    pub(super) async fn taken(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
+        fields(client, &self.group, &self.from_batch).await
+    }
+
+    pub(super) async fn excluded(&self, client: &NodeClient) -> Result<Option<Fields<Audience>>> {
+        fields(client, &self.exclude_group, &self.exclude_batch).await
+    }
+
+    pub(super) const fn excludes(&self) -> bool {
+        !self.exclude_group.is_empty() || !self.exclude_batch.is_empty()
+    }
+
+    /// Returns a name for the batch, after its first source.
+    pub(super) fn name(&self) -> Option<String> {
+        let rows = self.from_batch.first();
+        let rows = rows.map(|rows| format!("batch {}: {}", rows.batch, rows.outcome));
+        rows.or_else(|| self.group.first().cloned())
+    }
+
+    /// Returns what a command must repeat to resume the upload.
+    pub(super) const fn usage(&self) -> &'static str {
+        match (self.from_batch.is_empty(), self.group.is_empty()) {
+            (true, true) => "FILE",
+            (true, false) => "--group GROUP",
+            (false, true) => "--from-batch ID:OUTCOME",
+            (false, false) => "--from-batch ID:OUTCOME --group GROUP",
+        }
+    }
+}
+
 /// Returns the first refused rows.
-pub(super) async fn copy(client: &NodeClient, id: u64, group: i64) -> Result<Vec<RefusedRowBody>> {
-    let call = AddBatchAudience::call(id, Audience::fields().group_id(group));
-    let mut copying = Box::pin(client.call(call));
-    let mut progress = Progress::new(None, "contacts copied");
+pub(super) async fn copy(
+    client: &NodeClient,
+    id: u64,
+    audience: Fields<Audience>,
+) -> Result<Vec<RefusedRowBody>> {
+    let mut copying = Box::pin(client.call(AddBatchAudience::call(id, audience)));
+    let mut progress = Progress::new(None, "rows copied");
     let mut copied = loop {
         if let Ok(copied) = tokio::time::timeout(POLL_INTERVAL, &mut copying).await {
             break copied?;
@@ -31,4 +105,54 @@ pub(super) async fn copy(client: &NodeClient, id: u64, group: i64) -> Result<Vec
     output::warnings(&copied);
     copied.data.first_refusals.truncate(SHOWN_REFUSALS);
     Ok(copied.data.first_refusals)
+}
+
+async fn fields(
+    client: &NodeClient,
+    groups: &[String],
+    batches: &[NamedRows],
+) -> Result<Option<Fields<Audience>>> {
+    let mut ids = Vec::new();
+    for name in groups {
+        ids.extend(group::find(client, Some(name)).await?);
+    }
+    let mut audience = match ids[..] {
+        [] => Audience::fields(),
+        // A node of version 0.3 knows only this form.
+        [id] => Audience::fields().group_id(id),
+        _ => Audience::fields().group_ids(ids),
+    };
+    if !batches.is_empty() {
+        let rows = batches.iter().map(|rows| {
+            EarlierRows::fields()
+                .batch_id(rows.batch)
+                .outcome(&rows.outcome)
+                .button(&rows.button)
+        });
+        audience = audience.batches(Vec::from_iter(rows));
+    }
+    Ok((!audience.is_empty()).then_some(audience))
+}
+
+fn earlier_rows(text: &str) -> Result<NamedRows, String> {
+    let wrong = || {
+        let outcomes = RowOutcome::WORDS.join(", ").replace('_', "-");
+        format!("write the id of a batch, a colon, and one of: {outcomes}, tapped=LABEL")
+    };
+    let (batch, rest) = text.split_once(':').ok_or_else(wrong)?;
+    let (outcome, button) = match rest.strip_prefix("tapped=") {
+        Some(label) if !label.trim().is_empty() => {
+            (RowOutcome::Tapped.to_string(), Some(label.to_owned()))
+        }
+        _ => (rest.replace('-', "_"), None),
+    };
+    let batch = batch.parse().map_err(|_| wrong())?;
+    let is_known = RowOutcome::WORDS.contains(&outcome.as_str());
+    is_known
+        .then_some(NamedRows {
+            batch,
+            outcome,
+            button,
+        })
+        .ok_or_else(wrong)
 }

@@ -25,13 +25,9 @@ pub(super) async fn is_wanted(
         return Ok(true);
     }
     // A pipe cannot be read again, and a list may be too large for a preview.
-    let preview = match args
-        .file
-        .as_deref()
-        .filter(|file| file.is_file())
-        .zip(request)
-    {
-        Some((file, request)) => preview::fetch(client, file, args, request).await.ok(),
+    let is_readable = args.file.as_deref().is_none_or(|file| file.is_file());
+    let preview = match request.filter(|_| is_readable) {
+        Some(request) => preview::fetch(client, args, request).await.ok(),
         None => None,
     };
     output::print(&match preview {

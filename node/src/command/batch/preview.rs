@@ -5,7 +5,9 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use zajil_client::Reply;
-use zajil_contract::batches::{NewBatch, Preview, PreviewBatch, Sample};
+use zajil_contract::batches::{
+    AudiencePreviewRequest, NewBatch, Preview, PreviewBatch, PreviewBatchAudience, Sample,
+};
 use zajil_contract::lists::RefusedRowBody;
 use zajil_contract::route::Fields;
 use zajil_contract::words;
@@ -37,15 +39,11 @@ const LIST: &[Column<Preview>] = &[
     ("counts", |preview| shown(&preview.counts)),
 ];
 
-/// Uploads the list, which the node does not store, and prints the preview.
-pub(super) async fn show(
-    client: &NodeClient,
-    file: &Path,
-    args: &SendArgs,
-    json: bool,
-) -> Result<()> {
+/// Prints the preview of the list or the audience. The node stores nothing.
+pub(super) async fn show(client: &NodeClient, args: &SendArgs, json: bool) -> Result<()> {
+    let excluded = args.audience.excluded(client).await?;
     let media = send::choose_media(client, args).await?;
-    let preview = fetch(client, file, args, send::request(args, media.as_ref())).await;
+    let preview = fetch(client, args, send::request(args, media.as_ref(), excluded)).await;
     if let Some(media) = media {
         media.discard(client).await?;
     }
@@ -54,10 +52,31 @@ pub(super) async fn show(
 
 pub(super) async fn fetch(
     client: &NodeClient,
-    path: &Path,
     args: &SendArgs,
     batch: Fields<NewBatch>,
 ) -> Result<Reply<Preview>> {
+    let preview = match &args.file {
+        Some(path) => {
+            let (kind, body) = file_form(path, args, batch)?;
+            client
+                .upload(PreviewBatch::call(), &kind, body.into())
+                .await
+        }
+        None => {
+            let audience = args.audience.taken(client).await?;
+            let body = AudiencePreviewRequest::fields()
+                .batch(batch)
+                .audience(audience);
+            client.call(PreviewBatchAudience::call(body)).await
+        }
+    };
+    let preview = preview.map_err(|error| explain_instances(error, "instances", "--instance"))?;
+    output::warnings(&preview);
+    Ok(preview)
+}
+
+/// Returns the media type and the body of the request.
+fn file_form(path: &Path, args: &SendArgs, batch: Fields<NewBatch>) -> Result<(String, Vec<u8>)> {
     let file = name(path);
     let mut list = Vec::new();
     let read = open(path)?.take(MAX_LIST + 1).read_to_end(&mut list);
@@ -81,11 +100,7 @@ pub(super) async fn fetch(
         ("file", list.as_slice()),
     ];
     let kind = format!("multipart/form-data; boundary={boundary}");
-    let body = form(&boundary, &fields).into();
-    let preview = client.upload(PreviewBatch::call(), &kind, body).await;
-    let preview = preview.map_err(|error| explain_instances(error, "instances", "--instance"))?;
-    output::warnings(&preview);
-    Ok(preview)
+    Ok((kind, form(&boundary, &fields)))
 }
 
 pub(super) fn text(preview: &Preview) -> String {

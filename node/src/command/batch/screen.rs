@@ -16,6 +16,9 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     ("sealed", |detail| shown(&detail.batch.sealed)),
     ("rows", |detail| shown(&detail.rows_received)),
     ("taken", |detail| shown(&detail.taken)),
+    ("excluded", |detail| {
+        shown(&detail.batch.exclude.as_ref().map(|_| detail.excluded))
+    }),
     ("duplicates", |detail| shown(&detail.duplicate_rows)),
     ("suppressed", |detail| shown(&detail.suppressed)),
     ("refused", |detail| shown(&detail.refused)),

@@ -8,17 +8,18 @@ use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde_json::Value;
 use zajil_contract::batches::{
-    BatchChange, CancelBatch, CreateBatch, GetBatch, NewBatch, SealBatch, StartBatch, UpdateBatch,
+    Audience, BatchChange, CancelBatch, CreateBatch, GetBatch, NewBatch, SealBatch, StartBatch,
+    UpdateBatch,
 };
 use zajil_contract::channel_templates::BatchTemplate;
 use zajil_contract::route::Fields;
 use zajil_contract::words::{BatchState, Duplicates};
 
+use super::audience::AudienceOptions;
 use super::rules::{RuleOptions, TimeOptions};
 use super::upload::{ListUpload, print_refused_rows};
 use super::{audience, confirm, preview, progress, screen};
 use crate::client::{Client, NodeClient};
-use crate::command::contact::group;
 use crate::command::instance::pair;
 use crate::command::list_file::HiddenRows;
 use crate::command::media::choice::{Choice, KINDS};
@@ -30,11 +31,11 @@ use crate::{input, output};
 #[derive(Args, Debug)]
 pub struct SendArgs {
     /// List of recipients, or `-` for standard input.
-    #[arg(required_unless_present = "group")]
+    #[arg(required_unless_present_any = ["group", "from_batch"])]
     pub file: Option<PathBuf>,
-    /// Send to this group of contacts instead of a file. It has the columns `name` and `label`.
-    #[arg(long, value_name = "NAME|ID", allow_negative_numbers = true, conflicts_with_all = ["file", "dry_run"])]
-    pub group: Option<String>,
+    /// Groups and earlier batches.
+    #[command(flatten)]
+    pub audience: AudienceOptions,
     /// Column with the phone numbers [default: found by its name].
     #[arg(long, value_name = "NAME")]
     pub column: Option<String>,
@@ -127,8 +128,8 @@ pub(super) async fn send(client: &NodeClient, mut args: SendArgs, json: bool) ->
         args.no_account_rules || !args.rules.removes_a_rule(),
         UsageError("to send without the rules of the account, use --no-account-rules".to_owned())
     );
-    if let Some(file) = args.file.as_deref().filter(|_| args.dry_run) {
-        return preview::show(client, file, &args, json).await;
+    if args.dry_run {
+        return preview::show(client, &args, json).await;
     }
     let (id, request) = Box::pin(fill(client, &args)).await?;
     let detail = client.call(GetBatch::call(id)).await?.data;
@@ -170,29 +171,35 @@ async fn fill(client: &NodeClient, args: &SendArgs) -> Result<(u64, Option<Field
         Some(file) => Some(ListUpload::open(file, args, existing.as_ref()).await?),
         None => None,
     };
-    let group = group::find(client, args.group.as_deref()).await?;
+    let taken = args.audience.taken(client).await?;
     let (id, request) = match args.resume {
         Some(id) => (id, None),
         None => {
-            let request = request(args, choose_media(client, args).await?.as_ref());
+            let excluded = args.audience.excluded(client).await?;
+            let request = request(args, choose_media(client, args).await?.as_ref(), excluded);
             (create(client, args, request.clone()).await?, Some(request))
         }
     };
-    let refusals = match list {
-        Some(list) => {
-            let uploaded = list.upload(client, id).await;
-            // A list that does not fit the text leaves no empty draft behind.
-            let is_refused = uploaded
-                .as_ref()
-                .is_err_and(|error| Failure::of(error) == Failure::Refused);
-            if is_refused && request.is_some() && read(id).await?.rows_received == 0 {
-                client.call(CancelBatch::call(id)).await?;
-                eprintln!("cancelled the empty batch {id}");
-            }
-            uploaded?
+    let added = match list {
+        Some(list) => list.upload(client, id).await,
+        None => {
+            audience::copy(
+                client,
+                id,
+                taken.context("name a file, a group or a batch")?,
+            )
+            .await
         }
-        None => audience::copy(client, id, group.context("name a file or a group")?).await?,
     };
+    // Rows that do not fit the text leave no empty draft behind.
+    let is_refused = added
+        .as_ref()
+        .is_err_and(|error| Failure::of(error) == Failure::Refused);
+    if is_refused && request.is_some() && read(id).await?.rows_received == 0 {
+        client.call(CancelBatch::call(id)).await?;
+        eprintln!("cancelled the empty batch {id}");
+    }
+    let refusals = added?;
     print_refused_rows(&read(id).await?, &refusals);
     Ok((id, request))
 }
@@ -223,10 +230,17 @@ pub(super) async fn choose_media(client: &NodeClient, args: &SendArgs) -> Result
 }
 
 /// Returns the body of the request that creates the batch.
-pub(super) fn request(args: &SendArgs, media: Option<&Choice>) -> Fields<NewBatch> {
+pub(super) fn request(
+    args: &SendArgs,
+    media: Option<&Choice>,
+    excluded: Option<Fields<Audience>>,
+) -> Fields<NewBatch> {
     let file_name = || match args.file.as_deref().and_then(Path::file_stem) {
         Some(name) if name != "-" => name.to_string_lossy().into_owned(),
-        _ => args.group.as_deref().unwrap_or("standard input").to_owned(),
+        _ => args
+            .audience
+            .name()
+            .unwrap_or_else(|| "standard input".to_owned()),
     };
     let parameters: BTreeMap<_, _> = args.parameters.iter().cloned().collect();
     let template = args.channel_template.as_ref().map(|name| {
@@ -255,6 +269,7 @@ pub(super) fn request(args: &SendArgs, media: Option<&Choice>) -> Fields<NewBatc
         .account_rules(args.no_account_rules.then_some(false))
         .recipient_column(&args.column)
         .duplicates(duplicates)
+        .given(excluded, |body, people| body.exclude(people))
         .given(rules.sending_hours(), |body, hours| {
             body.sending_hours(hours)
         })
@@ -273,10 +288,17 @@ async fn create(client: &NodeClient, args: &SendArgs, body: Fields<NewBatch>) ->
         .await;
     let created = created.map_err(|error| explain_instances(error, "instances", "--instance"))?;
     let id = created.data.batch.id;
-    let source = args.file.as_ref().map_or("--group GROUP", |_| "FILE");
+    if args.audience.excludes() {
+        output::warnings(&created);
+        // Version 0.3 ignores the field.
+        ensure!(
+            created.data.batch.exclude.is_some(),
+            "this node cannot exclude people: upgrade it, and cancel the empty batch {id}"
+        );
+    }
     // Without these options, the rows would have other numbers, or be sent at once.
     let options = [
-        Some(source.to_owned()),
+        Some(args.audience.usage().to_owned()),
         (args.hidden_rows == HiddenRows::Include).then(|| "--hidden-rows include".to_owned()),
         args.draft.then(|| "--draft".to_owned()),
         args.times.start().map(|at| format!("--start-at {at}")),

@@ -100,6 +100,7 @@ pub(crate) fn message(number: u64) -> Message {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     }
 }
 

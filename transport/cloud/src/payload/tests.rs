@@ -23,6 +23,7 @@ fn message(to: &str, payload: Payload) -> Message {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     }
 }
 

@@ -327,6 +327,7 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     };
     let chunk = Chunk {
         account: AccountId::new(1).unwrap(),

@@ -61,6 +61,7 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
         purpose: None,
         reply_to: None,
         list_position: None,
+        origin_at: None,
     };
     let chunk = Arc::new(Chunk {
         account: AccountId::new(1).unwrap(),

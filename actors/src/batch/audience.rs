@@ -1,0 +1,193 @@
+//! Reads an audience as the rows of a list: first its batches, then its groups.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
+
+use zajil_model::batch::audience::{Audience, EarlierRows};
+use zajil_model::id::{AccountId, BatchId};
+use zajil_model::time::Timestamp;
+
+use super::{
+    BLOCK_BYTES, BLOCK_ROWS, BatchError, Batches, CellReader, ListOrder, NewRow, RowSource,
+    UploadRow, store,
+};
+use crate::directory::{Contact, GroupMembers};
+
+/// A person who is in several sources comes several times.
+#[derive(Debug)]
+pub struct AudienceReader<'a> {
+    batches: &'a Batches,
+    account: AccountId,
+    unread_batches: slice::Iter<'a, EarlierRows>,
+    unread_groups: slice::Iter<'a, i64>,
+    source: Option<Source<'a>>,
+    reads_cells: bool,
+    rows: u64,
+    pub gaps: Gaps,
+}
+
+/// What was missing in the batches that were read so far.
+#[derive(Debug, Default)]
+pub struct Gaps {
+    /// Batches with rows whose columns are not stored.
+    pub without_cells: BTreeSet<BatchId>,
+    /// Numbers of rows that retention has deleted, whatever their outcome was.
+    pub deleted: BTreeMap<BatchId, u64>,
+}
+
+#[derive(Debug)]
+enum Source<'a> {
+    Batch(Box<BatchSource<'a>>),
+    Group(Box<GroupMembers<'a>>),
+}
+
+#[derive(Debug)]
+struct BatchSource<'a> {
+    wanted: &'a EarlierRows,
+    messages: ListOrder,
+    cells: Option<CellReader>,
+    accepted: u64,
+}
+
+impl Batches {
+    pub fn read_audience<'a>(
+        &'a self,
+        account: AccountId,
+        audience: &'a Audience,
+    ) -> AudienceReader<'a> {
+        AudienceReader {
+            batches: self,
+            account,
+            unread_batches: audience.batches.iter(),
+            unread_groups: audience.groups.iter(),
+            source: None,
+            reads_cells: true,
+            rows: 0,
+            gaps: Gaps::default(),
+        }
+    }
+}
+
+impl<'a> AudienceReader<'a> {
+    /// Returns rows of one source, or `None` after the last source.
+    pub async fn next_block(&mut self) -> Result<Option<Vec<UploadRow>>, BatchError> {
+        loop {
+            let mut block = match &mut self.source {
+                Some(Source::Batch(batch)) => batch.next_block(&mut self.gaps).await?,
+                Some(Source::Group(members)) => {
+                    let contacts = members.next_page(BLOCK_ROWS).await?;
+                    contacts.into_iter().map(contact_row).collect()
+                }
+                None => Vec::new(),
+            };
+            for row in &mut block {
+                self.rows += 1;
+                row.source.line = Some(self.rows);
+            }
+            if !block.is_empty() {
+                return Ok(Some(block));
+            }
+            self.source = self.next_source().await?;
+            if self.source.is_none() {
+                return Ok(None);
+            }
+        }
+    }
+
+    pub const fn rows(&self) -> u64 {
+        self.rows
+    }
+
+    pub(super) const fn without_cells(mut self) -> Self {
+        self.reads_cells = false;
+        self
+    }
+
+    async fn next_source(&mut self) -> Result<Option<Source<'a>>, BatchError> {
+        let (batches, account) = (self.batches, self.account);
+        if let Some(wanted) = self.unread_batches.next() {
+            let record = batches.record(account, wanted.batch).await?;
+            let progress = store::PROGRESS
+                .row(record.id, ())
+                .get(batches.store())
+                .await?;
+            let cells = batches.cells(&record).await?;
+            return Ok(Some(Source::Batch(Box::new(BatchSource {
+                wanted,
+                messages: batches.in_list_order(&record),
+                cells: self.reads_cells.then_some(cells),
+                accepted: progress.unwrap_or_default().accepted,
+            }))));
+        }
+        let Some(group) = self.unread_groups.next() else {
+            return Ok(None);
+        };
+        let members = batches
+            .0
+            .ports
+            .directory
+            .group_members(account, *group)
+            .await?;
+        Ok(Some(Source::Group(Box::new(members))))
+    }
+}
+
+impl BatchSource<'_> {
+    async fn next_block(&mut self, gaps: &mut Gaps) -> Result<Vec<UploadRow>, BatchError> {
+        let (mut block, mut bytes, batch) = (Vec::new(), 0, self.wanted.batch);
+        while block.len() < BLOCK_ROWS && bytes < BLOCK_BYTES {
+            let Some(record) = self.messages.next().await? else {
+                let deleted = self.accepted.saturating_sub(self.messages.found);
+                gaps.deleted
+                    .extend((deleted > 0).then_some((batch, deleted)));
+                break;
+            };
+            if !self.wanted.selects(&record.state) {
+                continue;
+            }
+            let (message, mut variables) = (record.message(), Vec::new());
+            if let Some(reader) = &mut self.cells {
+                match reader.take(message).await? {
+                    Some(cells) => variables = cells,
+                    None => gaps.without_cells.extend([batch]),
+                }
+            }
+            bytes += variables
+                .iter()
+                .map(|(name, text)| name.len() + text.len())
+                .sum::<usize>();
+            let row = NewRow {
+                recipient: message.recipient.clone(),
+                variables,
+                content: None,
+                client_ref: message.client_ref.as_deref().map(str::to_owned),
+            };
+            block.push(copied(row, record.stored_since()));
+        }
+        Ok(block)
+    }
+}
+
+fn contact_row(contact: Contact) -> UploadRow {
+    let cells = [("name", contact.name), ("label", contact.label)];
+    let row = NewRow {
+        recipient: contact.phone.into(),
+        variables: cells
+            .map(|(name, text)| (name.to_owned(), text.unwrap_or_default()))
+            .into(),
+        content: None,
+        client_ref: None,
+    };
+    copied(row, contact.created_at)
+}
+
+fn copied(row: NewRow, origin_at: Timestamp) -> UploadRow {
+    let source = RowSource {
+        origin_at: Some(origin_at),
+        ..RowSource::default()
+    };
+    UploadRow {
+        row: Ok(row),
+        source,
+    }
+}

@@ -1,0 +1,97 @@
+//! Reads the messages of a batch in the order of its list.
+//!
+//! The ids of a part follow the rows, except within a block. So each part is read a little ahead and
+//! sorted, and the parts are merged. Memory does not grow with the batch.
+
+use std::collections::VecDeque;
+
+use zajil_model::id::{BatchId, InstanceId, MessageId};
+use zajil_storage::{MessageQueries, MessageRecord, StoreError};
+
+use super::{BLOCK_ROWS, BatchRecord, Batches};
+use crate::opt_outs::WithoutErased;
+
+/// Fewest messages that are read at a time. With many instances, each has few rows of a block.
+const MIN_STEP: usize = 100;
+
+/// Leaves out erased people.
+#[derive(Debug)]
+pub struct ListOrder {
+    queries: WithoutErased,
+    batch: BatchId,
+    parts: Vec<Part>,
+    /// Number of places by which retries may have moved a message within its part: each sorts its
+    /// own blocks by zone.
+    displaced: usize,
+    /// Number of messages that were found so far, also those of erased people.
+    pub(super) found: u64,
+}
+
+#[derive(Debug)]
+struct Part {
+    instance: InstanceId,
+    after: Option<MessageId>,
+    /// Sorted by row.
+    ahead: VecDeque<MessageRecord>,
+    has_ended: bool,
+}
+
+impl Batches {
+    pub fn in_list_order(&self, record: &BatchRecord) -> ListOrder {
+        let parts = record.senders.iter().map(|sender| Part {
+            instance: sender.instance,
+            after: None,
+            ahead: VecDeque::new(),
+            has_ended: false,
+        });
+        let retry = record.retry_of.filter(|_| record.has_zones);
+        ListOrder {
+            queries: self.shown(),
+            batch: record.id,
+            parts: parts.collect(),
+            displaced: retry.map_or(0, |retry| (usize::from(retry.generation) + 1) * BLOCK_ROWS),
+            found: 0,
+        }
+    }
+}
+
+impl ListOrder {
+    pub async fn next(&mut self) -> Result<Option<MessageRecord>, StoreError> {
+        let step = MIN_STEP.max(BLOCK_ROWS / self.parts.len().max(1));
+        for part in &mut self.parts {
+            while !part.knows_its_first(self.displaced) {
+                let page = self
+                    .queries
+                    .recipients(part.instance, self.batch, part.after, step)
+                    .await?;
+                let ids: Vec<_> = page.into_iter().map(|(id, _)| id).collect();
+                part.ahead
+                    .extend(self.queries.messages(&ids).await?.into_iter().flatten());
+                part.ahead.make_contiguous().sort_by_key(row_of);
+                (part.after, part.has_ended) = (ids.last().copied(), ids.is_empty());
+                self.found += ids.len() as u64;
+            }
+        }
+        let parts = self.parts.iter_mut().filter(|part| !part.ahead.is_empty());
+        let first = parts.min_by_key(|part| row_of(&part.ahead[0]));
+        Ok(first.and_then(|part| part.ahead.pop_front()))
+    }
+}
+
+impl Part {
+    /// Whether no unread message can come before the first of `ahead`.
+    fn knows_its_first(&self, displaced: usize) -> bool {
+        let ends = self
+            .ahead
+            .front()
+            .and_then(row_of)
+            .zip(self.ahead.back().and_then(row_of));
+        let spans_a_block = ends.is_none_or(|(first, last)| (last - first) as usize >= BLOCK_ROWS);
+        self.has_ended || (self.ahead.len() > displaced && spans_a_block)
+    }
+}
+
+/// `None` for a row of version 0.2.
+pub(super) fn row_of(record: &MessageRecord) -> Option<u32> {
+    record.message().list_position.map(|position| position.0)
+}

@@ -1,0 +1,125 @@
+//! The people whose rows an upload skips: those who have a row already, and those whom the batch
+//! excludes.
+
+use rustc_hash::FxHashSet;
+use tokio_util::task::AbortOnDropHandle;
+use zajil_model::address::Address;
+use zajil_model::batch::audience::MAX_EXCLUDED;
+use zajil_model::id::AccountId;
+use zajil_storage::StoreError;
+
+use super::create::field;
+use super::{BatchError, BatchRecord, Batches, UploadRow};
+
+/// An address, and the one that stands for its person.
+#[derive(Debug)]
+pub(super) struct Person {
+    written: Address,
+    known_as: Address,
+}
+
+/// Has both addresses of each person, because a channel may link them during an upload. They are
+/// nearly always the same.
+#[derive(Debug, Default)]
+pub(super) struct PersonSet(FxHashSet<Address>);
+
+/// Reading the excluded people may take longer than a request between nodes. So a task does it,
+/// for which the next request waits again.
+#[derive(Debug, Default)]
+pub(super) struct Excluded {
+    reading: Option<AbortOnDropHandle<Result<PersonSet, BatchError>>>,
+    is_read: bool,
+    pub(super) people: PersonSet,
+}
+
+impl PersonSet {
+    pub(super) fn contains(&self, person: &Person) -> bool {
+        self.0.contains(&person.known_as)
+            || (person.written != person.known_as && self.0.contains(&person.written))
+    }
+
+    pub(super) fn add(&mut self, people: impl IntoIterator<Item = Person>) {
+        for person in people {
+            if person.written != person.known_as {
+                self.0.insert(person.written);
+            }
+            self.0.insert(person.known_as);
+        }
+    }
+}
+
+impl Excluded {
+    /// Can be cancelled without losing work.
+    pub(super) async fn read(
+        &mut self,
+        batches: &Batches,
+        record: &BatchRecord,
+    ) -> Result<(), BatchError> {
+        if self.is_read || record.exclude.is_empty() {
+            return Ok(());
+        }
+        let reading = self.reading.get_or_insert_with(|| {
+            let (reader, record) = (batches.clone(), record.clone());
+            let read = async move { reader.excluded_people(&record).await };
+            AbortOnDropHandle::new(batches.0.ports.tracker.spawn(read))
+        });
+        let read = reading.await;
+        self.reading = None;
+        self.people = read.map_err(|_| StoreError::Closed)??;
+        self.is_read = true;
+        Ok(())
+    }
+}
+
+impl Batches {
+    pub(super) async fn people(
+        &self,
+        account: AccountId,
+        addresses: &[Address],
+    ) -> Result<Vec<Person>, StoreError> {
+        let known = self.0.ports.identity.people(account, addresses).await?;
+        let person = |(address, known_as): (&Address, Address)| Person {
+            written: address.duplicate_key(),
+            known_as,
+        };
+        Ok(addresses.iter().zip(known).map(person).collect())
+    }
+
+    /// Returns a person for each row that could be parsed.
+    pub(super) async fn people_of(
+        &self,
+        account: AccountId,
+        rows: &[UploadRow],
+    ) -> Result<Vec<Person>, StoreError> {
+        let parsed = rows.iter().flat_map(|row| &row.row);
+        let addresses: Vec<_> = parsed.map(|row| row.recipient.clone()).collect();
+        self.people(account, &addresses).await
+    }
+
+    pub(super) async fn excluded_people(
+        &self,
+        record: &BatchRecord,
+    ) -> Result<PersonSet, BatchError> {
+        let mut reader = self
+            .read_audience(record.account, &record.exclude)
+            .without_cells();
+        let mut people = PersonSet::default();
+        while let Some(rows) = reader.next_block().await? {
+            people.add(self.people_of(record.account, &rows).await?);
+            if people.0.len() > MAX_EXCLUDED {
+                let message = format!(
+                    "A batch can exclude {MAX_EXCLUDED} addresses: create one that excludes fewer."
+                );
+                return Err(field("exclude", message));
+            }
+        }
+        if let Some(batch) = reader.gaps.deleted.keys().next() {
+            let message = format!(
+                "Rows of batch {batch} are no longer stored, so their people cannot be excluded: \
+                 create a batch that does not name it."
+            );
+            return Err(field("exclude", message));
+        }
+        Ok(people)
+    }
+}

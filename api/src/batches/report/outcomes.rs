@@ -1,0 +1,107 @@
+//! The columns that every report has.
+
+use zajil_actors::batch::BatchRecord;
+use zajil_actors::engine::MessageRecord;
+use zajil_contract::time::ApiTime;
+use zajil_model::message::ListPosition;
+use zajil_model::results::Charge;
+use zajil_model::time::Timestamp;
+use zajil_model::zone::Zone;
+
+use crate::batches::downloads::sender_names;
+use crate::batches::results::ButtonLabels;
+use crate::instances::lookup::InstanceNames;
+
+pub(super) const REPORT_HEADER: [&str; 19] = [
+    "message_id",
+    "recipient",
+    "instance",
+    "status",
+    "client_ref",
+    "created_at",
+    "sent_at",
+    "delivered_at",
+    "read_at",
+    "error",
+    "channel_code",
+    "row",
+    "line",
+    "time_zone",
+    "replied_at",
+    "button",
+    "opted_out",
+    "billed_category",
+    "billed_country",
+];
+
+pub(super) struct OutcomeColumns {
+    names: InstanceNames,
+    buttons: ButtonLabels,
+    write_time: Box<dyn Fn(Timestamp) -> String + Send + Sync>,
+}
+
+impl OutcomeColumns {
+    /// With a zone, times are written for spreadsheets.
+    pub(super) fn new(batch: &BatchRecord, zone: Option<Zone>) -> Self {
+        Self {
+            names: sender_names(batch),
+            buttons: ButtonLabels::of(&batch.text),
+            write_time: match zone {
+                Some(zone) => Box::new(zone.time_writer()),
+                None => Box::new(|time| ApiTime(time).to_string()),
+            },
+        }
+    }
+
+    pub(super) fn of(&self, record: &MessageRecord) -> [String; REPORT_HEADER.len()] {
+        let time = |time: Option<_>| time.map(&self.write_time).unwrap_or_default();
+        let (message, state, results) = (record.message(), &record.state, record.state.results);
+        let code = state
+            .failure
+            .map(|failure| failure.code)
+            .filter(|code| *code != 0);
+        let (row, line) = message
+            .list_position
+            .map_or((None, None), |ListPosition(row, line)| (Some(row), line));
+        [
+            record.id().to_string(),
+            message.recipient.to_string(),
+            self.names.name(record.chunk.instance).name,
+            state.status.label().to_owned(),
+            message.client_ref.as_deref().unwrap_or_default().to_owned(),
+            time(Some(record.chunk.created_at)),
+            time(state.sent_at),
+            time(state.delivered_at),
+            time(state.read_at),
+            state
+                .failure
+                .map(|failure| failure.reason.label().to_owned())
+                .unwrap_or_default(),
+            code.map(|code| code.to_string()).unwrap_or_default(),
+            row.map(|row| row.to_string()).unwrap_or_default(),
+            line.map(|line| line.to_string()).unwrap_or_default(),
+            record
+                .chunk
+                .queue
+                .zone()
+                .map(|zone| zone.to_string())
+                .unwrap_or_default(),
+            time(results.replied_at()),
+            results
+                .button
+                .map(|key| self.buttons.label(key))
+                .unwrap_or_default(),
+            if results.opted_out { "true" } else { "" }.to_owned(),
+            results
+                .charge
+                .map_or("", |charge| charge.category.label())
+                .to_owned(),
+            results
+                .charge
+                .as_ref()
+                .and_then(Charge::country)
+                .unwrap_or_default()
+                .to_owned(),
+        ]
+    }
+}

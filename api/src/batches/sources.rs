@@ -1,0 +1,114 @@
+//! Looks up the groups and batches of an audience that a request takes or excludes.
+
+use zajil_actors::batch::BatchRecord;
+use zajil_contract::batches as contract;
+use zajil_model::access::Permission;
+use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
+
+use super::find_record;
+use super::results::ButtonLabels;
+use crate::auth::{Caller, Identity};
+use crate::error::ApiError;
+use crate::state::ApiState;
+
+pub(super) const EMPTY_GROUP: &str = "must name a group that has contacts.";
+
+pub(super) struct SourceLookup<'a> {
+    pub(super) api: &'a ApiState,
+    pub(super) caller: &'a Caller,
+    /// What stands before the names of the fields in errors, such as `exclude.`.
+    pub(super) path: &'static str,
+    pub(super) warnings: &'a mut Vec<String>,
+}
+
+impl SourceLookup<'_> {
+    pub(super) async fn find(mut self, body: contract::Audience) -> Result<Audience, ApiError> {
+        let mut audience = Audience::default();
+        if let Some(group) = body.group_id {
+            self.check_group(group, "group_id").await?;
+            audience.groups.push(group);
+        }
+        for (index, group) in body.group_ids.unwrap_or_default().0.into_iter().enumerate() {
+            self.check_group(group, &format!("group_ids.{index}"))
+                .await?;
+            audience.groups.push(group);
+        }
+        for (index, rows) in body.batches.0.unwrap_or_default().into_iter().enumerate() {
+            audience.batches.push(self.find_rows(rows, index).await?);
+        }
+        if audience.is_empty() {
+            return Err(self.wrong("group_id", "is required without group_ids and batches."));
+        }
+        Ok(audience)
+    }
+
+    /// A group that has a name may be empty. Any other empty one is probably a wrong id.
+    async fn check_group(&mut self, id: i64, field: &str) -> Result<(), ApiError> {
+        let needed = Permission::ManageContacts;
+        if matches!(&self.caller.identity, Identity::Key(key, _) if !key.may(needed)) {
+            return Err(ApiError::MissingPermission(needed.label().to_owned()));
+        }
+        let (directory, account) = (self.api.engine.directory(), self.caller.account);
+        let mut members = directory.group_members(account, id).await?;
+        if members.next_page(1).await?.is_empty() {
+            let named = directory.contact_groups(account).await?;
+            if !named.iter().any(|group| group.id == id) {
+                return Err(self.wrong(field, EMPTY_GROUP));
+            }
+            self.warnings.push(format!("Group {id} has no contacts."));
+        }
+        Ok(())
+    }
+
+    async fn find_rows(
+        &mut self,
+        rows: contract::EarlierRows,
+        index: usize,
+    ) -> Result<EarlierRows, ApiError> {
+        self.api.require_upgraded("Audiences from batches")?;
+        let wrong = |field, error: &str| self.wrong(&format!("batches.{index}.{field}"), error);
+        let record = match find_record(self.api, self.caller, &rows.batch_id.to_string()).await {
+            Err(ApiError::NotFound) => {
+                return Err(wrong("batch_id", "is not the id of one of your batches."));
+            }
+            found => found?,
+        };
+        if rows.button.is_some() && rows.outcome != RowOutcome::Tapped {
+            return Err(wrong("button", "needs the outcome tapped."));
+        }
+        let button = rows
+            .button
+            .map(|label| ButtonLabels::of(&record.text).find(&label.0));
+        let button = button
+            .transpose()
+            .map_err(|error| wrong("button", &error))?;
+        if rows.outcome != RowOutcome::All {
+            self.warn_of_other_outcomes(&record).await?;
+        }
+        Ok(EarlierRows {
+            batch: record.id,
+            outcome: rows.outcome,
+            button,
+        })
+    }
+
+    async fn warn_of_other_outcomes(&mut self, record: &BatchRecord) -> Result<(), ApiError> {
+        let id = record.id;
+        if !record.life.state.is_ended() {
+            self.warnings.push(format!(
+                "Batch {id} has not ended: only the outcomes that its rows have so far count."
+            ));
+        }
+        for retry in self.api.engine.batches().retries_of(record).await? {
+            self.warnings.push(format!(
+                "Batch {retry} is a retry of batch {id}. Its outcomes count only if you take or \
+                 exclude it, too."
+            ));
+        }
+        Ok(())
+    }
+
+    fn wrong(&self, field: &str, error: &str) -> ApiError {
+        ApiError::field(&format!("{}{field}", self.path), error.to_owned())
+    }
+}

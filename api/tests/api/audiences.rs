@@ -1,0 +1,396 @@
+//! Tests of audiences: outcomes, columns, overlaps, exclusions and erasures.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use zajil_actors::directory::Permission;
+use zajil_model::batch::audience::{Audience, EarlierRows, RowOutcome};
+use zajil_model::id::{BatchId, Epoch, MessageId};
+use zajil_model::lifecycle::{MessageEvent, Outcome};
+use zajil_model::results::{ButtonKey, MessageResult};
+use zajil_storage::{Append, Entry, MessageLog};
+
+use crate::batches::upload;
+use crate::people::receive;
+use crate::support::{TestResponse, TestServer};
+
+const GUESTS: &str = "phone,name,city\n+966501234560,A,Abha\n+966501234561,B,Baha\n\
+    +966501234562,C,Cairo\n+966501234563,D,Doha\n+966501234564,E,Erbil\n+966501234565,F,Fes\n\
+    +966501234566,G,Giza\n";
+
+pub(crate) fn batch(content: &str) -> Value {
+    json!({ "name": "Eid", "instance": "my-instance", "content": content })
+}
+
+async fn create(server: &TestServer, batch: Value) -> BatchId {
+    let made = server.post("/batches", batch).await;
+    BatchId::new(made.data()["id"].as_u64().expect(&made.text)).unwrap()
+}
+
+pub(crate) async fn filled(server: &TestServer, batch: Value, list: &str) -> BatchId {
+    let id = create(server, batch).await;
+    let added = upload(
+        server,
+        &format!("/batches/{id}/recipients"),
+        "text/csv",
+        list,
+    )
+    .await;
+    assert_eq!(added.status, 200, "{}", added.text);
+    id
+}
+
+pub(crate) async fn cancel_and_retry(server: &TestServer, id: BatchId) -> BatchId {
+    server
+        .post(&format!("/batches/{id}/cancel"), json!({}))
+        .await;
+    let made = server
+        .post(
+            &format!("/batches/{id}/retry"),
+            json!({ "reasons": ["cancelled"] }),
+        )
+        .await;
+    BatchId::new(made.data()["id"].as_u64().expect(&made.text)).unwrap()
+}
+
+fn rows_of(id: BatchId, outcome: &str) -> Value {
+    json!({ "batches": [{ "batch_id": id.get(), "outcome": outcome }] })
+}
+
+async fn take(server: &TestServer, id: BatchId, audience: Value) -> TestResponse {
+    server
+        .post(&format!("/batches/{id}/audience"), audience)
+        .await
+}
+
+async fn preview(server: &TestServer, batch: Value, audience: Value) -> TestResponse {
+    server
+        .post(
+            "/batches/audience/preview",
+            json!({ "batch": batch, "audience": audience }),
+        )
+        .await
+}
+
+/// Returns the ids and texts of a batch, oldest first.
+async fn messages(server: &TestServer, id: BatchId) -> (Vec<MessageId>, Vec<String>) {
+    let page = server
+        .engine
+        .batches()
+        .messages(server.account, id, None, None, 100)
+        .await
+        .unwrap();
+    page.messages
+        .iter()
+        .rev()
+        .map(|record| (record.id(), record.message().payload.headline().to_owned()))
+        .unzip()
+}
+
+async fn join_group(server: &TestServer, number: &str, name: &str, group: i64) {
+    let contact = json!({ "phone_number": number, "name": name, "group_id": group });
+    assert_eq!(server.post("/contacts", contact).await.status, 201);
+}
+
+/// Returns a batch of `GUESTS` with the buttons Yes and No, in which each row has another outcome.
+async fn campaign(server: &TestServer) -> BatchId {
+    use MessageEvent::{Acked, Cancelled, Delivered, Expired, Read};
+    let buttons = ["Yes", "No"].map(|text| json!({ "type": "QUICK_REPLY", "text": text }));
+    let template = json!({
+        "instance": "my-instance", "name": "ask", "language": "en", "category": "MARKETING",
+        "components": [{ "type": "BODY", "text": "Come?" }, { "type": "BUTTONS", "buttons": buttons }],
+    });
+    server.post("/channel-templates", template).await;
+    let new =
+        json!({ "name": "Ask", "instance": "my-instance", "channel_template": { "name": "ask" } });
+    let id = filled(server, new, GUESTS).await;
+    let replied = MessageEvent::Result(MessageResult::Replied);
+    let tapped = |label| MessageEvent::Result(MessageResult::Tapped(ButtonKey::of(label)));
+    let events = [
+        vec![Acked],
+        vec![Delivered],
+        vec![Read, replied, tapped("Yes")],
+        vec![Read, replied, tapped("No")],
+        vec![Acked, replied],
+        vec![Cancelled],
+        vec![Expired],
+    ];
+    let (ids, at) = (messages(server, id).await.0, server.engine.clock().now());
+    let shard = ids[0].issuing_shard();
+    let outcomes = ids.into_iter().zip(events).flat_map(|(id, events)| {
+        events
+            .into_iter()
+            .map(move |event| Outcome { id, at, event })
+    });
+    let append = Append {
+        shard,
+        epoch: Epoch::default().next(),
+        entries: vec![Entry::Outcomes(outcomes.collect())],
+    };
+    let (done, stored) = tokio::sync::oneshot::channel();
+    server
+        .store
+        .append(append, Box::new(|result| done.send(result).unwrap()));
+    stored.await.unwrap().unwrap();
+    id
+}
+
+#[tokio::test]
+async fn each_outcome_takes_its_rows_with_their_columns() {
+    let server = TestServer::new().await;
+    let earlier = campaign(&server).await;
+    let mut said_no = rows_of(earlier, "tapped");
+    said_no["batches"][0]["button"] = json!("no");
+
+    for (audience, cities) in [
+        (
+            rows_of(earlier, "all"),
+            "Abha Baha Cairo Doha Erbil Fes Giza",
+        ),
+        (rows_of(earlier, "delivered"), "Baha Cairo Doha Erbil"),
+        (rows_of(earlier, "read"), "Cairo Doha Erbil"),
+        (rows_of(earlier, "not_read"), "Abha Baha"),
+        (rows_of(earlier, "replied"), "Cairo Doha Erbil"),
+        (rows_of(earlier, "tapped"), "Cairo Doha"),
+        (rows_of(earlier, "cancelled"), "Fes"),
+        (said_no, "Doha"),
+    ] {
+        let id = create(&server, batch("{{city}}")).await;
+        let taken = take(&server, id, audience).await;
+        assert_eq!(
+            messages(&server, id).await.1.join(" "),
+            cities,
+            "{}",
+            taken.text
+        );
+    }
+}
+
+#[tokio::test]
+async fn preview_and_copy_agree_on_overlaps_and_exclusions() {
+    let server = TestServer::new().await;
+    let earlier = campaign(&server).await;
+    join_group(&server, "+966501234561", "Twice", 5).await;
+    join_group(&server, "+966501234569", "Z", 6).await;
+    let (mut new, mut audience) = (batch("{{name}}"), rows_of(earlier, "delivered"));
+    new["exclude"] = rows_of(earlier, "tapped");
+    audience["group_ids"] = json!([5, 6]);
+
+    let shown = preview(&server, new.clone(), audience.clone()).await.data();
+    let id = create(&server, new).await;
+    let copied = take(&server, id, audience).await.data();
+
+    for (count, rows) in [("taken", 3), ("excluded", 2), ("duplicates", 1)] {
+        assert_eq!(
+            [&shown["counts"][count], &copied[count]],
+            [rows, rows],
+            "{count}"
+        );
+    }
+    assert_eq!(shown["columns"], json!(["name", "label", "city"]));
+    assert_eq!(messages(&server, id).await.1, ["B", "E", "Z"]);
+}
+
+#[tokio::test]
+async fn list_skips_excluded_and_repeated_people_under_any_address() {
+    let server = TestServer::new().await;
+    receive(
+        &server,
+        json!({ "phone": 966_501_234_560_u64, "user": "SA.0" }),
+        "Hi",
+    )
+    .await;
+    receive(
+        &server,
+        json!({ "phone": 966_501_234_561_u64, "user": "SA.1" }),
+        "Hello",
+    )
+    .await;
+    join_group(&server, "+966501234560", "Buyer", 5).await;
+    let mut new = batch("{{name}}");
+    new["exclude"] = json!({ "group_ids": [5] });
+
+    let list = "phone,name\nnone,X\nSA.0,A\n+966501234561,B\nSA.1,C\n+966501234562,D\n";
+    let id = filled(&server, new, list).await;
+
+    assert_eq!(messages(&server, id).await.1, ["B", "D"]);
+    let shown = server.get(&format!("/batches/{id}")).await.data();
+    assert_eq!([&shown["excluded"], &shown["duplicate_rows"]], [1, 1]);
+    assert_eq!(shown["exclude"]["group_ids"], json!([5]));
+}
+
+#[tokio::test]
+async fn rows_of_a_service_batch_need_consent_for_marketing() {
+    let server = TestServer::new().await;
+    let mut service = batch("Hi");
+    service["purpose"] = json!("service");
+    let list = "phone,Accepts Marketing\n+966501234560,yes\n+966501234561,no\n";
+    let earlier = filled(&server, service, list).await;
+
+    let id = create(&server, batch("Buy")).await;
+    let copied = take(&server, id, rows_of(earlier, "all")).await.data();
+
+    assert_eq!([&copied["taken"], &copied["left_out"]], [1, 1]);
+}
+
+#[tokio::test]
+async fn wrong_sources_are_refused_by_name() {
+    let server = TestServer::new().await;
+    let earlier = campaign(&server).await;
+    let with_button = |outcome, label: &str| {
+        let mut rows = rows_of(earlier, outcome);
+        rows["batches"][0]["button"] = json!(label);
+        rows
+    };
+    for (path, value) in [
+        ("exclude.group_id", json!({})),
+        ("exclude.group_ids.0", json!({ "group_ids": [9] })),
+        ("exclude.groups", json!({ "groups": [9] })),
+        ("exclude.batches.0.outcome", rows_of(earlier, "seen")),
+        (
+            "exclude.batches.0.batch_id",
+            rows_of(earlier.plus(1), "all"),
+        ),
+        ("exclude.batches.0.button", with_button("tapped", "Maybe")),
+        ("exclude.batches.0.button", with_button("read", "Yes")),
+        ("exclude_groups", json!([9])),
+        ("exlude", json!([9])),
+    ] {
+        let mut new = batch("Hi");
+        new[path.split('.').next().unwrap()] = value;
+        assert_eq!(server.post("/batches", new).await.invalid_fields(), [path]);
+    }
+    assert_eq!(
+        take(&server, earlier, rows_of(earlier, "all"))
+            .await
+            .invalid_fields(),
+        ["batches"]
+    );
+}
+
+#[tokio::test]
+async fn excluding_a_group_needs_the_permission_for_contacts() {
+    let server = TestServer::new().await;
+    join_group(&server, "+966501234560", "Buyer", 5).await;
+    let key = server
+        .new_key(server.account, &[Permission::SendMessage])
+        .await;
+    let mut new = batch("Hi");
+    new["exclude"] = json!({ "group_id": 5 });
+
+    assert_eq!(
+        server.call_with("POST", "/batches", &key, new).await.status,
+        403
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn person_who_is_erased_during_a_copy_gets_no_row() {
+    let server = TestServer::new().await;
+    let earlier = filled(&server, batch("Hi"), GUESTS).await;
+    join_group(&server, "+966501234560", "A", 5).await;
+    let rows = EarlierRows {
+        batch: earlier,
+        outcome: RowOutcome::All,
+        button: None,
+    };
+    let audience = Audience {
+        groups: vec![5],
+        batches: vec![rows],
+    };
+    let (batches, mut read) = (server.engine.batches(), Vec::new());
+    let mut reader = batches.read_audience(server.account, &audience);
+    while let Some(block) = reader.next_block().await.unwrap() {
+        read.extend(block);
+    }
+
+    server.delete("/people/+966501234560").await;
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let id = create(&server, batch("{{name}}")).await;
+    let mut upload = batches.upload(server.account, id, 0).await.unwrap();
+    let added = upload.append_rows(read).await.unwrap().progress;
+
+    assert_eq!((added.accepted, added.suppressed), (6, 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn erasure_covers_copies_that_were_stored_after_its_time() {
+    let server = TestServer::new().await;
+    let earlier = filled(&server, batch("{{name}}"), GUESTS).await;
+    let began = Some(server.engine.clock().now());
+    tokio::time::sleep(Duration::from_secs(1)).await;
+    let copy = create(&server, batch("{{name}}")).await;
+    take(&server, copy, rows_of(earlier, "all")).await;
+    let retry = cancel_and_retry(&server, earlier).await;
+
+    let person = "+966501234560".parse().unwrap();
+    server
+        .engine
+        .people()
+        .erase(server.account, &person, "api", began)
+        .await
+        .unwrap();
+
+    for id in [copy, retry] {
+        assert_eq!(messages(&server, id).await.1.concat(), "BCDEFG");
+        server
+            .post(&format!("/batches/{id}/start"), json!({}))
+            .await;
+        tokio::time::sleep(Duration::from_secs(60)).await;
+        let shown = server.get(&format!("/batches/{id}")).await.data();
+        assert_eq!(shown["by_status"]["cancelled"], 1, "{shown}");
+    }
+}
+
+#[tokio::test]
+async fn columns_are_exported_until_their_person_is_erased() {
+    let server = TestServer::new().await;
+    let id = filled(&server, batch("Hi"), GUESTS).await;
+    let exported =
+        async || server.get("/people/+966501234561/export").await.data()["list_rows"].take();
+
+    let row = json!({ "batch_id": id.get(), "cells": { "name": "B", "city": "Baha" } });
+    assert_eq!(exported().await, json!([row]));
+    server.delete("/people/+966501234561").await;
+
+    assert_eq!(exported().await, json!([]));
+    let report = server
+        .get(&format!("/batches/{id}/report.csv?columns=list"))
+        .await
+        .text;
+    assert!(
+        report.contains("Cairo") && !report.contains("Baha"),
+        "{report}"
+    );
+}
+
+#[tokio::test]
+async fn responses_say_that_old_lists_have_no_columns() {
+    let server = TestServer::new().await;
+    let id = filled(&server, batch("Hi"), GUESTS).await;
+    let retention = Duration::from_secs(45 * 86_400);
+    let later = server.engine.clock().now() + retention * 2;
+
+    server
+        .engine
+        .delete_old_events(later, retention)
+        .await
+        .unwrap();
+
+    for (response, status) in [
+        (preview(&server, batch("Hi"), rows_of(id, "all")).await, 200),
+        (
+            preview(&server, batch("{{city}}"), rows_of(id, "all")).await,
+            422,
+        ),
+        (
+            server
+                .get(&format!("/batches/{id}/report.csv?columns=list"))
+                .await,
+            422,
+        ),
+    ] {
+        assert_eq!(response.status, status, "{}", response.text);
+        assert!(response.text.contains("version 0.3"), "{}", response.text);
+    }
+}

@@ -1,0 +1,90 @@
+//! Audiences: groups of contacts and rows of earlier batches, which a batch takes or excludes.
+
+use serde::{Deserialize, Serialize};
+
+use crate::id::BatchId;
+use crate::lifecycle::{MessageState, Status};
+use crate::results::ButtonKey;
+
+/// Maximum number of groups in an audience, and of batches. One request reads them all.
+pub const MAX_SOURCES: usize = 20;
+
+/// Maximum number of people that a batch excludes. An upload has them in memory, as it has the
+/// recipients of the longest list: about 300 MB.
+pub const MAX_EXCLUDED: usize = 10_000_000;
+
+/// Everybody who is in at least one of the sources.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Audience {
+    pub groups: Vec<i64>,
+    pub batches: Vec<EarlierRows>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EarlierRows {
+    pub batch: BatchId,
+    pub outcome: RowOutcome,
+    /// Only the rows whose first tap was on the button with this label.
+    pub button: Option<String>,
+}
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RowOutcome {
+    #[default]
+    All,
+    Delivered,
+    Read,
+    NotRead,
+    Replied,
+    Tapped,
+    Cancelled,
+}
+
+impl Audience {
+    pub const fn sources(&self) -> usize {
+        self.groups.len() + self.batches.len()
+    }
+
+    pub const fn is_empty(&self) -> bool {
+        self.sources() == 0
+    }
+}
+
+impl EarlierRows {
+    pub fn selects(&self, state: &MessageState) -> bool {
+        let is_tapped = |label| state.results.button == Some(ButtonKey::of(label));
+        self.outcome.is_that_of(state) && self.button.as_deref().is_none_or(is_tapped)
+    }
+}
+
+impl RowOutcome {
+    /// Value in the API.
+    pub const fn label(self) -> &'static str {
+        match self {
+            Self::All => "all",
+            Self::Delivered => "delivered",
+            Self::Read => "read",
+            Self::NotRead => "not_read",
+            Self::Replied => "replied",
+            Self::Tapped => "tapped",
+            Self::Cancelled => "cancelled",
+        }
+    }
+
+    fn is_that_of(self, state: &MessageState) -> bool {
+        let (status, is_answered) = (state.status, state.results.replied_at().is_some());
+        let is_sent = matches!(status, Status::Sent | Status::Delivered);
+        // People can turn read receipts off. A reminder must not go to one who has answered.
+        let is_read = status == Status::Read || (is_sent && is_answered);
+        match self {
+            Self::All => true,
+            Self::Delivered => is_read || status == Status::Delivered,
+            Self::Read => is_read,
+            Self::NotRead => is_sent && !is_read,
+            Self::Replied => is_answered,
+            Self::Tapped => state.results.button.is_some(),
+            Self::Cancelled => status == Status::Cancelled && !state.doubtful,
+        }
+    }
+}

@@ -5,7 +5,7 @@
 //!
 //! An accepted message must find its file when it is sent, up to 37 days later. So a message gets
 //! its file from [`MediaLibrary::use_until`], which first stores how long the content is needed.
-//! That time never decreases. A deletion is a compare-and-set on the same row, and succeeds only if
+//! Only erasures lower that time. A deletion is a compare-and-set on that row, and succeeds only if
 //! the time is still the one that it has read. So if a message starts to use a file that is being
 //! deleted, one of the two writes fails: either the deletion finds the new time, or the message is
 //! refused before it is accepted.

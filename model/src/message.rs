@@ -17,7 +17,7 @@ mod media;
 mod payload;
 mod text;
 
-pub use media::{MediaFile, MediaKind, MediaMessage};
+pub use media::{FileOrigin, MediaFile, MediaKind, MediaMessage};
 pub use payload::{
     Button, Buttons, ContactCard, Edit, LinkButton, List, ListRow, Location, MessageKey, Payload,
     Poll, Reaction, Section, TemplateMessage,

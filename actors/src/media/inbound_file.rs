@@ -1,10 +1,15 @@
 //! State of the files of inbound messages, which are downloaded after their messages have arrived.
 
-use zajil_model::id::AccountId;
+use std::convert::Infallible;
+
+use zajil_model::id::{AccountId, MediaId};
+use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
+use super::rows::{CONTENTS, ContentRecord, FILES};
 use super::{MediaError, MediaLibrary, StoredMedia};
 use crate::inbound::{self, InboundRecord};
+use crate::rows::{Change, UpdateError};
 
 /// State of a file that a person sent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,7 +22,7 @@ pub enum InboundFile {
 }
 
 impl MediaLibrary {
-    /// Deletes the file of a message, if it has one.
+    /// Deletes the file of an erased message, if it has one, even if waiting messages need it.
     pub(crate) async fn delete_inbound(
         &self,
         account: AccountId,
@@ -27,8 +32,36 @@ impl MediaLibrary {
             return Ok(());
         };
         match self.delete(account, id).await {
-            Ok(()) | Err(MediaError::NotFound) => Ok(()),
+            Ok(()) | Err(MediaError::NotFound) => self.release_content(account, id).await,
             Err(MediaError::Store(error)) => Err(error),
+            Err(_) => Err(StoreError::Overloaded),
+        }
+    }
+
+    /// Deletes the content of a deleted file, unless another file has it or the account had it
+    /// first: a person who sends a leaflet back must not end its campaign.
+    async fn release_content(&self, account: AccountId, id: MediaId) -> Result<(), StoreError> {
+        let Some(record) = FILES.row(account, id).get(self.store()).await? else {
+            return Ok(());
+        };
+        let first = FILES.row(account, record.parts).get(self.store()).await?;
+        if first.is_none_or(|first| first.instance.is_none()) {
+            return Ok(());
+        }
+        let release = |content: &mut ContentRecord| {
+            if content.files > 0 || content.parts != record.parts {
+                return Ok::<_, Infallible>(Change::Keep);
+            }
+            content.needed_until = Timestamp::default();
+            Ok(Change::Put(Vec::new()))
+        };
+        let row = CONTENTS.row((account, record.file.sha256), ());
+        match row.update(self.store(), release).await {
+            Ok(_) | Err(UpdateError::Missing(_)) => self
+                .delete_expired_content(account, &record)
+                .await
+                .map(drop),
+            Err(UpdateError::Store(error)) => Err(error),
             Err(_) => Err(StoreError::Overloaded),
         }
     }

@@ -78,6 +78,7 @@ impl MediaLibrary {
             account,
             name,
             instance: None,
+            origin: None,
             source: MediaSource::Link,
             check: Some(check),
             hashes: &[],

@@ -69,7 +69,7 @@ pub(super) struct ContentRecord {
     pub(super) files: u64,
     /// Time until which the files keep the content.
     pub(super) kept_until: Timestamp,
-    /// Time until which messages need the content. Never decreases.
+    /// Time until which messages need the content. Only an erasure lowers it.
     pub(super) needed_until: Timestamp,
 }
 

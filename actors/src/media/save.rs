@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::stream::{Stream, StreamExt as _};
 use sha2::{Digest, Sha256};
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::message::{MediaFile, file_name};
+use zajil_model::message::{FileOrigin, MediaFile, file_name};
 use zajil_transport::Unfit;
 
 use super::container::Container;
@@ -41,6 +41,7 @@ pub(super) struct NewFile<'a> {
     pub(super) name: Option<&'a str>,
     /// Instance to which a person sent the file.
     pub(super) instance: Option<InstanceId>,
+    pub(super) origin: Option<&'a FileOrigin>,
     pub(super) source: MediaSource,
     pub(super) check: Option<&'a FileCheck<'a>>,
     /// The SHA-256 of the content must be one of these. Empty if any content is accepted.
@@ -142,6 +143,7 @@ impl Arriving<'_> {
             sha256: [0; 32],
             mime_type: mime_type.into(),
             size: self.size,
+            origin: None,
         };
         check(&so_far).map_err(MediaError::Unfit)
     }
@@ -161,6 +163,7 @@ impl Arriving<'_> {
             sha256: self.hash.finalize().into(),
             mime_type: mime_type.into(),
             size: self.size,
+            origin: self.new.origin.cloned().map(Box::new),
         };
         Ok((self.draft, file))
     }
@@ -183,6 +186,7 @@ impl MediaLibrary {
             account,
             name,
             instance: None,
+            origin: None,
             source: MediaSource::Upload,
             check: None,
             hashes: &[],

@@ -2,7 +2,7 @@
 
 use parking_lot::RwLock;
 use zajil_model::address::Address;
-use zajil_model::message::Purpose;
+use zajil_model::message::{Payload, Purpose};
 use zajil_model::suppression::{Cleared, Consent, OptOutRequest, Suppressions};
 use zajil_model::time::Timestamp;
 
@@ -31,6 +31,15 @@ impl SuppressionSet {
 
     pub fn is_erased(&self, address: &Address, stored_at: Timestamp) -> bool {
         self.0.read().is_erased(address, stored_at)
+    }
+
+    /// Whether a message has a file whose sender was erased.
+    pub fn has_erased_file(&self, payload: &Payload) -> bool {
+        let Some(origin) = payload.file().and_then(|file| file.origin.as_ref()) else {
+            return false;
+        };
+        let is_erased = |address| self.is_erased(address, origin.received_at);
+        origin.sender.iter().any(is_erased)
     }
 
     pub fn has_erasure_since(&self, at: Timestamp) -> bool {

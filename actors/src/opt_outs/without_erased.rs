@@ -30,11 +30,15 @@ impl WithoutErased {
         &self,
         record: Option<MessageRecord>,
     ) -> Result<Option<MessageRecord>, StoreError> {
-        let Some(record) = record else {
+        let Some(mut record) = record else {
             return Ok(None);
         };
         let set = self.opt_outs.suppressions(record.chunk.account).await?;
         let is_erased = set.is_erased(&record.message().recipient, record.stored_since());
+        if set.has_erased_file(&record.message().payload) {
+            let message = &mut Arc::make_mut(&mut record.chunk).messages[record.index as usize];
+            message.payload.remove_file_name();
+        }
         Ok((!is_erased).then_some(record))
     }
 }

@@ -1,5 +1,6 @@
 //! Tests of media files: their upload to the channel, and the download of files that people send.
 
+mod erasure;
 mod limits;
 
 use std::io;

@@ -268,6 +268,7 @@ fn file(now: Timestamp) -> InboundFile {
             sha256: [0; 32],
             mime_type: "image/jpeg".into(),
             size: 48_213,
+            origin: None,
         },
         instance: Some(INSTANCE),
         created_at: now,

@@ -4,6 +4,9 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::address::Address;
+use crate::time::Timestamp;
+
 /// A file that is sent as a message.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MediaMessage {
@@ -37,6 +40,17 @@ pub struct MediaFile {
     pub mime_type: Box<str>,
     /// In bytes.
     pub size: u64,
+    /// Set if a person sent the file. Versions up to 0.3 did not note that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Box<FileOrigin>>,
+}
+
+/// Goes with a file into every message, batch and retry, so that the erasure of its sender stops
+/// them all, even if the channel has the file already.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct FileOrigin {
+    pub sender: Vec<Address>,
+    pub received_at: Timestamp,
 }
 
 impl MediaKind {
@@ -106,8 +120,11 @@ impl MediaMessage {
     pub fn size_bytes(&self) -> usize {
         /// Hash, type and size of the file, with the names of their fields.
         const FILE: usize = 256;
+        /// A phone number, a user id and a time.
+        const ORIGIN: usize = 256;
+        let origin = self.file.origin.as_ref().map_or(0, |_| ORIGIN);
         let length = |text: &Option<Box<str>>| text.as_ref().map_or(0, |text| text.len());
-        FILE + length(&self.caption) + length(&self.file_name)
+        FILE + origin + length(&self.caption) + length(&self.file_name)
     }
 }
 
@@ -123,6 +140,7 @@ mod tests {
                 sha256: [7; 32],
                 mime_type: "application/pdf".into(),
                 size: 70_000,
+                origin: None,
             }),
             caption: Some("Invoice".into()),
             file_name: Some("7.pdf".into()),

@@ -77,6 +77,17 @@ impl Payload {
         }
     }
 
+    pub fn remove_file_name(&mut self) {
+        let media = match self {
+            Self::Media(media) => Some(media),
+            Self::Template(template) => template.header.as_mut(),
+            _ => None,
+        };
+        if let Some(media) = media {
+            media.file_name = None;
+        }
+    }
+
     /// Returns the approximate size in bytes, in memory and encoded.
     pub fn size_bytes(&self) -> usize {
         /// Upper estimate for a row of a list with its overhead, and for the short texts of other

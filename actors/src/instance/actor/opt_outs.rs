@@ -55,7 +55,9 @@ impl OptOutCheck {
     pub(super) fn is_erased(&self, ready: &WindowEntry<QueuedMessage>) -> bool {
         let stored = &ready.item.message;
         let since = stored.message().stored_since(stored.chunk().created_at);
+        let (set, payload) = (self.set.as_ref(), &stored.message().payload);
         self.is_erased_since(&ready.recipient, since)
+            || set.is_some_and(|set| set.has_erased_file(payload))
     }
 
     pub(super) fn is_erased_since(&self, address: &Address, since: Timestamp) -> bool {

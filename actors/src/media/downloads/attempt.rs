@@ -5,6 +5,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
 use zajil_model::instance::Instance;
+use zajil_model::message::FileOrigin;
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table};
 use zajil_transport::{ManagementError, SecretsError};
@@ -177,10 +178,15 @@ impl MediaLibrary {
         // If the same content arrives twice, accept it: then the stated hash is wrong, not the
         // content.
         let hashes: Vec<_> = media.sha256.into_iter().chain(pending.unexpected).collect();
+        let origin = FileOrigin {
+            sender: record.message.sender.addresses().collect(),
+            received_at: record.received_at,
+        };
         let new = NewFile {
             account,
             name: media.file_name.as_deref(),
             instance: Some(pending.instance),
+            origin: Some(&origin),
             source: MediaSource::Inbound,
             check: None,
             hashes: &hashes,

@@ -42,6 +42,7 @@ mod tests {
                 sha256: [0; 32],
                 mime_type: "image/png".into(),
                 size: 1,
+                origin: None,
             }),
             caption: Some(caption.into()),
             file_name: Some(name.into()),

@@ -56,6 +56,7 @@ mod tests {
             sha256: [0; 32],
             mime_type: mime_type.into(),
             size,
+            origin: None,
         };
         let message = MediaMessage {
             kind,

@@ -216,6 +216,7 @@ fn file(kind: MediaKind, mime_type: &str) -> Payload {
             sha256: [0; 32],
             mime_type: mime_type.into(),
             size: 1,
+            origin: None,
         }),
         caption: Some("Menu".into()),
         file_name: Some("menu.pdf".into()),

@@ -69,6 +69,7 @@ fn picture() -> MediaFile {
         sha256: [0xab; 32],
         mime_type: "image/png".into(),
         size: 5,
+        origin: None,
     }
 }
 

@@ -21,6 +21,7 @@ use crate::instance::restore_hold;
 use crate::runtime::shard_router::ClusterAccess;
 use features::Features;
 
+mod contact_groups;
 pub mod dispatch;
 pub(crate) mod earlier;
 mod features;

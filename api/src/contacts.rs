@@ -29,6 +29,8 @@ use crate::validate;
 
 mod groups;
 mod import;
+mod members;
+mod row;
 
 pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(list_contacts);
@@ -41,13 +43,18 @@ pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(groups::create_contact_group);
     router.serve(groups::name_contact_group);
     router.serve(groups::delete_contact_group);
+    router.serve(members::add_to_contact_group);
+    router.serve(members::remove_from_contact_group);
+    router.serve(members::clear_contact_group);
     router.serve(import::import_contacts);
+    router.serve(import::preview_contact_import);
 }
 
 pub(crate) fn show_contact(contact: directory::Contact) -> Contact {
     Contact {
         id: contact.id.get(),
         phone_number: contact.phone.to_string(),
+        group_ids: contact.groups().collect(),
         name: contact.name,
         label: contact.label,
         group_id: contact.group_id,

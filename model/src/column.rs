@@ -5,8 +5,10 @@ use std::sync::LazyLock;
 
 mod consent;
 mod consent_words;
+mod contact;
 
 pub use consent::{Consent, ConsentColumn};
+pub use contact::{ContactColumn, person_name};
 
 /// Returns whether two names differ only in details, such as `Phone_Number` and `phone number`, or
 /// `الهاتف` with and without vowel signs.

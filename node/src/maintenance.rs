@@ -51,6 +51,8 @@ pub fn start(
 
     let converting = convert_earlier_data(engine.clone());
     tasks.spawn(stopping.clone().run_until_cancelled_owned(converting));
+    let indexing = index_contact_groups(engine.clone());
+    tasks.spawn(stopping.clone().run_until_cancelled_owned(indexing));
 
     let clock = Arc::new(RetentionClock::start(config, clock));
     let watched = Arc::clone(&clock);
@@ -93,6 +95,17 @@ async fn convert_earlier_data(engine: Engine) {
             Ok(true) => return,
             Ok(false) => tracing::debug!("other nodes still convert the data of earlier versions"),
             Err(error) => tracing::warn!(%error, "cannot convert the data of earlier versions yet"),
+        }
+        sleep(CONVERT_INTERVAL).await;
+    }
+}
+
+async fn index_contact_groups(engine: Engine) {
+    loop {
+        match engine.index_contact_groups().await {
+            Ok(true) => return,
+            Ok(false) => tracing::debug!("the index of contact groups waits for other nodes"),
+            Err(error) => tracing::warn!(%error, "cannot index the groups of contacts yet"),
         }
         sleep(CONVERT_INTERVAL).await;
     }

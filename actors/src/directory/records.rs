@@ -152,9 +152,11 @@ pub struct Contact {
     /// Free text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
-    /// Integer tag that the client chose.
+    /// The first of its [groups](Self::groups), and the only one that version 0.3 knows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group_id: Option<i64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub further_groups: Vec<i64>,
     pub created_at: Timestamp,
 }
 

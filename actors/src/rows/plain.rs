@@ -80,6 +80,7 @@ numbers! {
     u16: u16, u16::from, Some;
     u32: u32, u32::from, Some;
     u64: u64, u64::from, Some;
+    i64: i64, i64::from, Some;
     Day: i32, |day| day.0, |day| Some(Day(day));
     Timestamp: i64, Timestamp::as_micros, |micros| Some(Timestamp::from_micros(micros));
     NodeId: u64, |node| node.0, |node| Some(NodeId(node));

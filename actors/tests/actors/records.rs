@@ -3,6 +3,7 @@
 
 mod batch_fixture;
 mod batches;
+mod contact_groups;
 mod contacts;
 mod idempotency;
 mod ids;

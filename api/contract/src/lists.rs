@@ -5,6 +5,8 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::contacts::ImportedContacts;
+
 /// Values of `hidden_rows`, and whether they include such rows.
 pub const HIDDEN_ROWS: &[(&str, bool)] = &[("skip", false), ("include", true)];
 
@@ -64,6 +66,9 @@ pub struct Imported {
     pub added: u64,
     /// Rows whose entry existed already.
     pub existing: u64,
+    /// Only in an import of contacts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub contacts: Option<ImportedContacts>,
     /// Rows that were refused because of errors.
     pub refused: u64,
     /// Hidden or filtered rows that were left out. They are not among `rows`.

@@ -9,7 +9,7 @@ use zajil_contract::contacts::{
 };
 use zajil_contract::route::Nothing;
 
-use crate::auth::Authorized;
+use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
@@ -25,13 +25,17 @@ pub(super) async fn list_contact_groups(
         .directory()
         .contact_groups(caller.account)
         .await?;
-    envelope::data(
-        groups
-            .into_iter()
-            .map(show_contact_group)
-            .collect::<Vec<_>>(),
-    )
-    .answer()
+    let ids = groups.iter().map(|group| group.id).collect();
+    let sizes = api
+        .engine
+        .directory()
+        .group_sizes(caller.account, ids)
+        .await?;
+    let show = |group: directory::ContactGroup| {
+        let size = sizes.get(&group.id).copied();
+        show_contact_group(group, size)
+    };
+    envelope::data(groups.into_iter().map(show).collect::<Vec<_>>()).answer()
 }
 
 pub(super) async fn create_contact_group(
@@ -48,7 +52,7 @@ pub(super) async fn create_contact_group(
                 .directory()
                 .name_contact_group(caller.account, None, name)
                 .await?;
-            envelope::data(show_contact_group(group))
+            envelope::data(show_contact_group(group, Some(0)))
                 .status(StatusCode::CREATED)
                 .message("Group created successfully")
                 .warnings(warnings)
@@ -70,10 +74,13 @@ pub(super) async fn name_contact_group(
         .directory()
         .name_contact_group(caller.account, Some(id), name)
         .await?;
-    envelope::data(show_contact_group(group))
-        .message("Group updated successfully")
-        .warnings(warnings)
-        .answer()
+    envelope::data(show_contact_group(
+        group,
+        group_size(&api, &caller, id).await?,
+    ))
+    .message("Group updated successfully")
+    .warnings(warnings)
+    .answer()
 }
 
 pub(super) async fn delete_contact_group(
@@ -87,6 +94,18 @@ pub(super) async fn delete_contact_group(
         .delete_group_name(caller.account, id)
         .await?;
     envelope::message_only("Group deleted successfully").answer()
+}
+
+pub(super) async fn group_size(
+    api: &ApiState,
+    caller: &Caller,
+    group: i64,
+) -> Result<Option<u64>, ApiError> {
+    let sizes = api
+        .engine
+        .directory()
+        .group_sizes(caller.account, vec![group]);
+    Ok(sizes.await?.remove(&group))
 }
 
 fn read(request: &WriteRequest) -> Result<(String, Vec<String>), ApiError> {
@@ -103,6 +122,7 @@ fn read(request: &WriteRequest) -> Result<(String, Vec<String>), ApiError> {
 
 fn show_contact_group(
     directory::ContactGroup { id, name }: directory::ContactGroup,
+    size: Option<u64>,
 ) -> ContactGroup {
-    ContactGroup { id, name }
+    ContactGroup { id, name, size }
 }

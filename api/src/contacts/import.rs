@@ -1,17 +1,20 @@
-//! Route that adds all people of a list as contacts.
+//! Routes that add all people of a list as contacts, or show what that would do.
+//!
+//! The preview is a route and not a parameter, which an older node would ignore.
 
 use axum::extract::{Request, State};
 use http::StatusCode;
-use zajil_actors::batch::{NewRow, RowErrors};
-use zajil_actors::directory::NewContact;
-use zajil_contract::contacts::{ImportContacts, MAX_WORDS};
+use zajil_actors::directory::{ImportOptions, ImportOutcome};
+use zajil_contract::contacts::{ImportContacts, ImportedContacts, PreviewContactImport};
 use zajil_contract::lists::Imported;
 use zajil_contract::validate::field;
-use zajil_model::column::{are_same, is_among};
+use zajil_model::column::ContactColumn;
 
+use super::row::ContactReader;
 use crate::accounts::country::{self, default_country};
-use crate::auth::Authorized;
+use crate::auth::{Authorized, Caller};
 use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
 use crate::lists::import::{Import, Subject};
 use crate::lists::list_options;
 use crate::lists::source::ListSource;
@@ -19,8 +22,11 @@ use crate::request::RequestUrl;
 use crate::state::ApiState;
 use crate::validate;
 
-/// The first of these that has a text is the name of a contact.
-const NAME_COLUMNS: [&str; 6] = ["name", "full name", "الاسم", "اسم", "nombre", "nome"];
+#[derive(Clone, Copy)]
+enum Mode {
+    Store,
+    Preview,
+}
 
 pub(super) async fn import_contacts(
     State(api): State<ApiState>,
@@ -28,36 +34,7 @@ pub(super) async fn import_contacts(
     url: RequestUrl,
     request: Request,
 ) -> HandlerResult<Imported> {
-    let country = default_country(&api, &caller).await?;
-    let (group, country, options) = validate::query(url.uri(), |form| {
-        let group = form.optional("group_id", field::whole(i64::MIN, i64::MAX));
-        (
-            group,
-            country::country(form, country),
-            list_options(form, false),
-        )
-    })?;
-    let mut list = ListSource::open(&api, request, options).await?;
-    let reads =
-        |name: &str| is_among(name, &NAME_COLUMNS) || is_among(name, &["label", "group_id"]);
-    let mut import = Import::new(Subject::Contacts, country, reads);
-    while let Some(block) = list.next_block().await? {
-        let read = |row| import.read(row, |row| contact(&row, group));
-        let contacts: Vec<_> = block.into_iter().filter_map(read).collect();
-        let count = contacts.len() as u64;
-        api.engine
-            .directory()
-            .spread_contacts(caller.account)
-            .await?;
-        let added = api
-            .engine
-            .directory()
-            .create_contacts(caller.account, contacts);
-        let added = added.await? as u64;
-        import.result.added += added;
-        import.result.existing += count - added;
-    }
-    let (imported, warnings) = import.finish(&list)?;
+    let (imported, warnings) = run(&api, &caller, &url, request, Mode::Store).await?;
     caller
         .audit(&api, format!("{} contacts", imported.added), None)
         .await;
@@ -68,41 +45,71 @@ pub(super) async fn import_contacts(
         .answer()
 }
 
-fn contact(row: &NewRow, default_group: Option<i64>) -> Result<NewContact, RowErrors> {
-    let refuse = |name: &str, rule: &str| {
-        let sentence = format!("The {name} field {rule}.");
-        vec![(name.to_owned(), vec![sentence])]
-    };
-    let cell = |name: &str| {
-        let is_named = |(column, _): &&(String, String)| are_same(column, name);
-        let text = row
-            .variables
-            .iter()
-            .find(is_named)
-            .map(|(_, text)| text.trim());
-        match text.filter(|text| !text.is_empty()) {
-            Some(text) if text.chars().count() > MAX_WORDS => Err(refuse(
-                name,
-                &format!("must not have more than {MAX_WORDS} characters"),
-            )),
-            text => Ok(text.map(str::to_owned)),
-        }
-    };
-    let no_phone = || {
-        refuse(
-            "recipient",
-            "must be a phone number: a contact has no user id",
+pub(super) async fn preview_contact_import(
+    State(api): State<ApiState>,
+    caller: Authorized<PreviewContactImport>,
+    url: RequestUrl,
+    request: Request,
+) -> HandlerResult<Imported> {
+    let (imported, warnings) = run(&api, &caller, &url, request, Mode::Preview).await?;
+    envelope::data(imported).warnings(warnings).answer()
+}
+
+async fn run(
+    api: &ApiState,
+    caller: &Caller,
+    url: &RequestUrl,
+    request: Request,
+    mode: Mode,
+) -> Result<(Imported, Vec<String>), ApiError> {
+    let country = default_country(api, caller).await?;
+    let (group, options, country, reading) = validate::query(url.uri(), |form| {
+        let group = form.optional("group_id", field::whole(i64::MIN, i64::MAX));
+        let options = ImportOptions {
+            updates_names: form.optional("update_names", field::boolean) == Some(true),
+            keeps_one_group: !api.engine.is_upgraded(),
+        };
+        (
+            group,
+            options,
+            country::country(form, country),
+            list_options(form, false),
         )
-    };
-    let group = cell("group_id")?.map(|text| text.parse()).transpose();
-    let group = group.map_err(|_| refuse("group_id", "must be a whole number"))?;
-    Ok(NewContact {
-        phone: row.recipient.phone().ok_or_else(no_phone)?,
-        name: NAME_COLUMNS
-            .into_iter()
-            .find_map(|column| cell(column).transpose())
-            .transpose()?,
-        label: cell("label")?,
-        group_id: group.or(default_group),
-    })
+    })?;
+    let mut list = ListSource::open(api, request, reading).await?;
+    let reads = |name: &str| ContactColumn::named(name).is_some();
+    let mut import = Import::new(Subject::Contacts, country, reads);
+    let mut contacts = api
+        .engine
+        .directory()
+        .import_contacts(caller.account, options);
+    let (mut reader, mut counts) = (ContactReader::default(), ImportedContacts::default());
+    while let Some(block) = list.next_block().await? {
+        let read = |row| import.read(row, |row| reader.read(&row));
+        let mut rows: Vec<_> = block.into_iter().filter_map(read).collect();
+        for row in &mut rows {
+            row.group_id = row.group_id.or(group);
+            counts.other_group += u64::from(group.is_some() && row.group_id != group);
+        }
+        let outcomes = match mode {
+            Mode::Store => contacts.store(rows).await?,
+            Mode::Preview => contacts.preview(rows).await?,
+        };
+        for outcome in outcomes {
+            import.result.added += u64::from(outcome.is_new);
+            import.result.existing += u64::from(!outcome.is_new);
+            count(&mut counts, outcome, options);
+        }
+    }
+    import.result.contacts = Some(counts);
+    let (imported, mut warnings) = import.finish(&list)?;
+    warnings.extend(counts.warnings());
+    Ok((imported, warnings))
+}
+
+fn count(counts: &mut ImportedContacts, outcome: ImportOutcome, options: ImportOptions) {
+    counts.joined += u64::from(outcome.has_joined);
+    counts.not_joined += u64::from(outcome.cannot_join);
+    counts.renamed += u64::from(outcome.has_other_name && options.updates_names);
+    counts.not_renamed += u64::from(outcome.has_other_name && !options.updates_names);
 }

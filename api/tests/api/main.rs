@@ -5,6 +5,7 @@ mod audiences;
 mod batch_rules;
 mod batches;
 mod channel_templates;
+mod contacts;
 mod contract;
 mod days;
 mod descriptions;

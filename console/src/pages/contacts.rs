@@ -54,10 +54,14 @@ pub(crate) async fn form(visit: &Visit) -> Outcome {
     let mut groups = visit.api().get(ListContactGroups::call()).await?;
     // A group needs no name. Without an option for it, saving would take the contact out of it.
     if let Some(id) = contact.group_id
-        && group_name(&contact, &groups).is_empty()
+        && groups.iter().all(|group| group.id != id)
     {
         let name = id.to_string();
-        groups.push(ContactGroup { id, name });
+        groups.push(ContactGroup {
+            id,
+            name,
+            size: None,
+        });
     }
     visit.render(&ContactPage {
         visit,
@@ -130,7 +134,9 @@ pub(super) async fn import_list<R: Route<Data = Imported>>(
         .answer()
 }
 
-fn group_name<'a>(contact: &Contact, groups: &'a [ContactGroup]) -> &'a str {
-    let is_own = |group: &&ContactGroup| Some(group.id) == contact.group_id;
-    groups.iter().find(is_own).map_or("", |group| &group.name)
+fn group_names(contact: &Contact, groups: &[ContactGroup]) -> String {
+    let own = groups
+        .iter()
+        .filter(|group| contact.group_ids.contains(&group.id));
+    own.map(|group| &*group.name).collect::<Vec<_>>().join(", ")
 }

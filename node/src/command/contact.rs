@@ -4,7 +4,7 @@ use anyhow::Result;
 use clap::{Args, Subcommand};
 use zajil_contract::contacts::{
     Contact, ContactChange, CreateContact, DeleteContact, GetContact, ImportContacts, ListContacts,
-    NewContact, UpdateContact,
+    NewContact, PreviewContactImport, UpdateContact,
 };
 use zajil_contract::route;
 
@@ -21,7 +21,11 @@ const COLUMNS: &[Column<Contact>] = &[
     ("number", |contact| shown(&contact.phone_number)),
     ("name", |contact| shown(&contact.name)),
     ("label", |contact| shown(&contact.label)),
-    ("group", |contact| shown(&contact.group_id)),
+    ("group", |contact| match contact.group_ids[..] {
+        // A node of version 0.3 names only one.
+        [] => shown(&contact.group_id),
+        _ => shown(&contact.group_ids),
+    }),
     ("created", |contact| shown_time(contact.created_at)),
 ];
 
@@ -55,9 +59,9 @@ pub enum ContactAction {
         #[command(flatten)]
         fields: Fields,
     },
-    /// Add all people of a list file, with its columns `name`, `label` and `group_id`.
+    /// Add all people of a list file, with their names and the columns `label` and `group_id`.
     ///
-    /// Existing contacts stay as they are. Exits with 1 if rows were refused.
+    /// Existing contacts join the group, too. Exits with 1 if rows were refused.
     Import {
         /// The list.
         #[command(flatten)]
@@ -69,6 +73,12 @@ pub enum ContactAction {
         /// account].
         #[arg(long)]
         country: Option<String>,
+        /// Give existing contacts the names of the list.
+        #[arg(long)]
+        update_names: bool,
+        /// Show what the import would do, and change nothing.
+        #[arg(long)]
+        dry_run: bool,
     },
     /// Change the given fields of a contact.
     Set {
@@ -82,7 +92,7 @@ pub enum ContactAction {
         #[command(flatten)]
         fields: Fields,
     },
-    /// List, create, rename and delete named groups.
+    /// Manage groups and their members.
     #[command(subcommand)]
     Group(group::GroupAction),
     /// Remove a contact. Its messages stay.
@@ -103,7 +113,7 @@ pub struct Fields {
     /// Free-text label. An empty text clears it.
     #[arg(long)]
     pub label: Option<String>,
-    /// Name or id of a group of contacts. An id is a whole number of your choice.
+    /// Name or id of its first group. An id is a whole number of your choice.
     #[arg(long, allow_negative_numbers = true)]
     pub group: Option<String>,
     /// Country of a phone number without a country code, such as SA [default: that of the account].
@@ -141,10 +151,24 @@ pub async fn run(settings: &Settings, args: SharedArgs<ContactAction>) -> Result
             list,
             group,
             country,
+            update_names,
+            dry_run,
         } => {
             let group = group::find(&client, group.as_deref()).await?;
+            let update_names = update_names.then_some(true);
+            if dry_run {
+                output::warning("This is a dry run: no contact is added or changed.");
+                let call = PreviewContactImport::call()
+                    .group_id(group)
+                    .country(country);
+                return list
+                    .import(&client, call.update_names(update_names), json)
+                    .await;
+            }
             let call = ImportContacts::call().group_id(group).country(country);
-            return list.import(&client, call, json).await;
+            return list
+                .import(&client, call.update_names(update_names), json)
+                .await;
         }
         ContactAction::Remove { id } => {
             client.call(DeleteContact::call(id)).await?;

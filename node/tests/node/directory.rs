@@ -26,6 +26,35 @@ fn contacts_are_added_changed_and_removed() {
 }
 
 #[test]
+fn known_contacts_join_and_leave_a_group() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let contact = |args: &[&str]| result(folder.path(), &[&["contact"], args].concat());
+    let file = folder.path().join("regulars.csv");
+    std::fs::write(&file, format!("phone,name\n{SARA},Sarah\n")).unwrap();
+    let import = [
+        "import",
+        file.to_str().unwrap(),
+        "--group=Regulars",
+        "--update-names",
+    ];
+    let id = contact(&["add", SARA, "--group", "7"])["id"].to_string();
+    contact(&["group", "create", "Regulars"]);
+
+    let preview = contact(&[&import[..], &["--dry-run"]].concat());
+
+    assert_eq!(preview["contacts"]["renamed"], 1);
+    assert_eq!(contact(&import), preview);
+    assert_eq!(contact(&["group", "list"])[0]["size"], 1);
+    assert_eq!(contact(&["group", "remove", "Regulars", SARA])["size"], 0);
+    assert_eq!(
+        contact(&["group", "add", "Regulars", "--id", &id])["size"],
+        1
+    );
+    assert_eq!(contact(&["group", "clear", "7"])["changed"], 1);
+}
+
+#[test]
 fn nothing_is_sent_to_recipients_who_opted_out() {
     let folder = tempfile::tempdir().unwrap();
     let _node = Running::start(folder.path());

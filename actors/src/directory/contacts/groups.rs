@@ -1,13 +1,10 @@
-//! Names of contact groups, and their members. A group needs no name: it is a number that contacts
-//! have.
+//! Names of contact groups. A group needs no name: it is a number that contacts have.
 
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{AccountId, ContactId};
 use zajil_storage::{StoreError, Table};
 
-use super::SEARCH_ROWS;
-use super::partitions::NewestFirst;
-use crate::directory::{Contact, Directory, DirectoryError};
+use crate::directory::{Directory, DirectoryError};
 use crate::rows::TypedTable;
 
 /// Maximum number of named groups of an account. They share a row, which keeps their names unique.
@@ -21,12 +18,6 @@ const GROUPS: TypedTable<AccountId, (), Vec<ContactGroup>> =
 pub struct ContactGroup {
     pub id: i64,
     pub name: String,
-}
-
-/// Reads the contacts of a group, newest first.
-pub struct GroupMembers<'a> {
-    all: NewestFirst<'a>,
-    group: i64,
 }
 
 impl Directory {
@@ -104,35 +95,5 @@ impl Directory {
             .update_default(self.store(), remove)
             .await?;
         Ok(())
-    }
-
-    pub async fn group_members(
-        &self,
-        account: AccountId,
-        group: i64,
-    ) -> Result<GroupMembers<'_>, StoreError> {
-        let all = NewestFirst::open(self.store(), account, None, SEARCH_ROWS).await?;
-        Ok(GroupMembers { all, group })
-    }
-}
-
-impl GroupMembers<'_> {
-    /// Returns none at the end.
-    pub async fn next_page(&mut self, limit: usize) -> Result<Vec<Contact>, StoreError> {
-        let mut members = Vec::new();
-        while members.len() < limit
-            && let Some(contact) = self.all.next().await?
-        {
-            members.extend(Some(contact).filter(|contact| contact.group_id == Some(self.group)));
-        }
-        Ok(members)
-    }
-}
-
-impl std::fmt::Debug for GroupMembers<'_> {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("GroupMembers")
-            .field("group", &self.group)
-            .finish_non_exhaustive()
     }
 }

@@ -1,7 +1,8 @@
 //! Tests of an account's contacts: unique phone numbers, updates, filters and pages.
 
 use zajil_actors::directory::{
-    Contact, ContactChange, ContactFilter, DirectoryError, NewContact, Page, PageRequest,
+    Contact, ContactChange, ContactFilter, DirectoryError, ImportOptions, NewContact, Page,
+    PageRequest,
 };
 use zajil_model::id::AccountId;
 use zajil_model::phone::Phone;
@@ -172,20 +173,17 @@ async fn contacts_of_a_large_account_are_spread_and_still_in_order() {
     let (account, directory) = (node.account("acme").await.id, &node.directory);
     let people =
         |numbers: std::ops::Range<_>| numbers.map(|n| contact(phone(n), "Sara", 1)).collect();
-    directory
-        .create_contacts(account, people(0..20))
-        .await
-        .unwrap();
+    let import = directory.import_contacts(account, ImportOptions::default());
+    import.store(people(0..20)).await.unwrap();
     // Lets the account seem to have many more.
     let counts = [&b"contacts"[..], &account.get().to_be_bytes()].concat();
     let count = RowKey::new(Table::Meta, counts, 0_u64.to_be_bytes());
     let many = RowWrite::put(count, 50_000_u64.to_be_bytes().to_vec());
     node.store.write(vec![many]).await.unwrap();
 
-    directory.spread_contacts(account).await.unwrap();
-    let added = directory.create_contacts(account, people(10..150)).await;
+    let rows = import.store(people(10..150)).await.unwrap();
 
-    assert_eq!(added, Ok(130));
+    assert_eq!(rows.iter().filter(|row| row.is_new).count(), 130);
     let first = node
         .store
         .rows(

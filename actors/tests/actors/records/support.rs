@@ -73,7 +73,7 @@ impl Node {
         Self::on(Arc::clone(&self.store), Arc::clone(&self.clock))
     }
 
-    fn on(store: Arc<dyn Store>, clock: Arc<TestClock>) -> Self {
+    pub(crate) fn on(store: Arc<dyn Store>, clock: Arc<TestClock>) -> Self {
         let tracker = TaskTracker::new();
         let clocks = ShardClocks::new(
             store.clone(),

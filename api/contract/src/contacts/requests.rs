@@ -1,8 +1,10 @@
 //! Request bodies for contacts.
 
 use utoipa::ToSchema;
+use zajil_model::id::ContactId;
 use zajil_model::phone::Country;
 
+use crate::validate::short_list::ShortList;
 use crate::validate::typed::request_body;
 use crate::validate::values::{Text, WrittenAddress};
 
@@ -53,7 +55,7 @@ request_body! {
         /// Free-text label.
         #[schema(value_type = Option<String>)]
         label: Option<Option<Words>>,
-        /// Your own number for a group of contacts.
+        /// Replaces the first group of the contact, and keeps its others. `null` removes it from all.
         #[schema(value_type = Option<i64>)]
         group_id: Option<Option<i64>>,
     }
@@ -67,5 +69,23 @@ request_body! {
         /// Unique in the account, and not a number.
         #[schema(value_type = String)]
         name: Text<1, MAX_WORDS>,
+    }
+}
+
+request_body! {
+    /// Contacts, by their ids or phone numbers.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "phone_numbers": ["+966501234567"] }))]
+    pub struct ContactSelection {
+        /// At most 1,000 ids.
+        #[schema(value_type = Option<Vec<u64>>)]
+        contact_ids: Option<ShortList<ContactId>>,
+        /// At most 1,000 phone numbers.
+        #[schema(value_type = Option<Vec<String>>)]
+        phone_numbers: Option<ShortList<WrittenAddress>>,
+        /// Country (ISO 3166) of phone numbers without a country code. Default: the account's
+        /// country.
+        #[schema(value_type = Option<String>, example = "SA")]
+        country: Option<Country>,
     }
 }

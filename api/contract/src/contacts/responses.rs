@@ -16,8 +16,11 @@ pub struct Contact {
     pub name: Option<String>,
     /// Free-text label.
     pub label: Option<String>,
-    /// Your own number for a group of contacts.
+    /// The first of `group_ids`.
     pub group_id: Option<i64>,
+    /// All groups of the contact.
+    #[serde(default)]
+    pub group_ids: Vec<i64>,
     /// Time at which the contact was created.
     pub created_at: ApiTime,
 }
@@ -25,8 +28,71 @@ pub struct Contact {
 /// A group of contacts that has a name.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ContactGroup {
-    /// The `group_id` of its contacts.
+    /// Its contacts have it among their `group_ids`.
     pub id: i64,
     /// Unique in the account.
     pub name: String,
+    /// Number of its contacts. Null in a large account until an upgrade from 0.3 has counted them.
+    pub size: Option<u64>,
+}
+
+/// Result of adding contacts to a group, or of removing them.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct MembersChanged {
+    /// Contacts that joined or left the group.
+    pub changed: u64,
+    /// The given ids and phone numbers that no contact has.
+    pub not_found: Vec<String>,
+    /// Number of contacts that the group has now, like `size` of a group.
+    pub size: Option<u64>,
+}
+
+/// What an import of contacts did about groups and names.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize, ToSchema)]
+pub struct ImportedContacts {
+    /// Rows that put an existing contact into a group.
+    pub joined: u64,
+    /// Rows whose contact cannot be in a further group.
+    pub not_joined: u64,
+    /// Rows that name another group than the parameter `group_id`, and follow their own.
+    pub other_group: u64,
+    /// Rows that changed the name of an existing contact.
+    pub renamed: u64,
+    /// Rows that would have changed a name with `update_names`.
+    pub not_renamed: u64,
+}
+
+impl ImportedContacts {
+    pub const fn include(&mut self, other: Self) {
+        self.joined += other.joined;
+        self.not_joined += other.not_joined;
+        self.other_group += other.other_group;
+        self.renamed += other.renamed;
+        self.not_renamed += other.not_renamed;
+    }
+
+    pub fn warnings(self) -> impl Iterator<Item = String> {
+        let warning = |rows: u64, which: &str, advice: &str| {
+            (rows > 0).then(|| format!("Rows {which}: {rows}. {advice}"))
+        };
+        let warnings = [
+            warning(
+                self.not_joined,
+                "whose contact is not put into the group",
+                "A contact can be in 100 groups, and in only one until all nodes run version 0.4. \
+                 Remove it from a group or finish the upgrade, and import the list again.",
+            ),
+            warning(
+                self.other_group,
+                "that go to the group in their own column, not to that of the import",
+                "Delete the column `group_id` to put everybody into the group of the import.",
+            ),
+            warning(
+                self.not_renamed,
+                "whose contact keeps a name that differs",
+                "To take the names of the list, use `update_names` (--update-names).",
+            ),
+        ];
+        warnings.into_iter().flatten()
+    }
 }

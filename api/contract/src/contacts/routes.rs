@@ -2,7 +2,10 @@
 
 use zajil_model::access::Role::{Sender, Viewer};
 
-use super::{Contact, ContactChange, ContactGroup, ContactGroupName, NewContact};
+use super::{
+    Contact, ContactChange, ContactGroup, ContactGroupName, ContactSelection, MembersChanged,
+    NewContact,
+};
 use crate::lists::Imported;
 use crate::page::Paged;
 use crate::route::Access::KeyOrUser;
@@ -19,7 +22,7 @@ routes! {
             per_page: u64 = (about::PER_PAGE),
             cursor: String = (about::CURSOR),
             search: String = "Only contacts with this text in their name, phone number or label",
-            group_id: i64 = "Only contacts with this group_id",
+            group_id: i64 = "Only contacts in this group",
         ],
         returns: Paged<Contact>,
         reference: "Contacts" [200 = "A page of contacts."],
@@ -79,7 +82,7 @@ routes! {
         reference: "Contacts" [200 = "The contact is deleted."],
     }
 
-    /// Lists the named groups, in the order of their names.
+    /// Lists the named groups with their sizes, ordered by name.
     ListContactGroups {
         list_contact_groups: GET "/contact-groups",
         access: KeyOrUser(Grant::CONTACTS, Viewer),
@@ -111,7 +114,7 @@ routes! {
 
     /// Deletes the name of a group.
     ///
-    /// Its contacts stay, and keep their `group_id`.
+    /// Its contacts stay in it. To remove them, clear the group first.
     DeleteContactGroup {
         delete_contact_group: DELETE "/contact-groups/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
@@ -120,11 +123,52 @@ routes! {
         reference: "Contacts" [200 = "The name is deleted."],
     }
 
-    /// Adds all people of a list as contacts.
+    /// Adds contacts to a group.
     ///
-    /// The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and
-    /// `group_id` are used, and others are ignored. A phone number that has a contact keeps it
-    /// unchanged, so an interrupted import can be repeated.
+    /// They stay in their other groups. A contact can be in 100.
+    AddToContactGroup {
+        add_to_contact_group: POST "/contact-groups/{id}/add",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        path: [id: i64 = "The id of the group" (example "5")],
+        body: ContactSelection,
+        returns: MembersChanged,
+        reference: "Contacts" [200 = "The number of changes, and the size of the group."],
+    }
+
+    /// Removes contacts from a group.
+    ///
+    /// They stay contacts, and stay in their other groups.
+    RemoveFromContactGroup {
+        remove_from_contact_group: POST "/contact-groups/{id}/remove",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        path: [id: i64 = "The id of the group" (example "5")],
+        body: ContactSelection,
+        returns: MembersChanged,
+        reference: "Contacts" [200 = "The number of changes, and the size of the group."],
+    }
+
+    /// Removes all contacts from a group.
+    ///
+    /// They stay contacts, and the group keeps its name. Repeat an interrupted request.
+    ClearContactGroup {
+        clear_contact_group: POST "/contact-groups/{id}/clear",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        path: [id: i64 = "The id of the group" (example "5")],
+        returns: MembersChanged,
+        reference: "Contacts" [200 = "The number of changes, and the size of the group."],
+    }
+
+    /// Adds all people of a list as contacts, and to a group.
+    ///
+    /// The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent
+    /// are used, and `label` and `group_id`. The response names the others. An existing contact
+    /// joins the group, and stays in its others. An interrupted import can be repeated.
     ImportContacts {
         import_contacts: POST "/contacts/import",
         access: KeyOrUser(Grant::CONTACTS, Sender),
@@ -140,6 +184,8 @@ routes! {
                 Default: the account's country",
             hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
                 a workbook. Default: skip",
+            update_names: bool = "Whether existing contacts get the names of the list. \
+                Default: false",
         ],
         upload: [
             Content::file("application/x-ndjson")
@@ -149,5 +195,35 @@ routes! {
         ] = about::LIST,
         returns: Imported,
         reference: "Contacts" [201 = "The contacts are stored."],
+    }
+
+    /// Shows what an import of contacts would do.
+    ///
+    /// It changes nothing.
+    PreviewContactImport {
+        preview_contact_import: POST "/contacts/import/preview",
+        access: KeyOrUser(Grant::CONTACTS, Sender),
+        class: NoTimeout,
+        repeatable: true,
+        query: [
+            group_id: i64 = "Group of the rows that name none",
+            recipient_column: String = "Column with the phone numbers. Default: the only one \
+                with a usual name",
+            worksheet: String = (about::WORKSHEET),
+            country: String = "Country (ISO 3166) of phone numbers without a country code. \
+                Default: the account's country",
+            hidden_rows: HiddenRows = "What happens to hidden and filtered rows of \
+                a workbook. Default: skip",
+            update_names: bool = "Whether existing contacts get the names of the list. \
+                Default: false",
+        ],
+        upload: [
+            Content::file("application/x-ndjson")
+                .example(r#"{"recipient": "+966505550101", "variables": {"name": "Sara"}}"#),
+            Content::file("text/csv").example("phone,name\n+966505550101,Sara"),
+            Content::file(about::WORKBOOK),
+        ] = about::LIST,
+        returns: Imported,
+        reference: "Contacts" [200 = "What the import would do."],
     }
 }

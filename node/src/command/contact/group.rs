@@ -1,11 +1,14 @@
-//! `zajil contact group`: lists, creates, renames and deletes named groups.
+//! `zajil contact group`: manages groups and their members.
 
-use anyhow::{Context, Result};
-use clap::Subcommand;
+use anyhow::{Context, Result, ensure};
+use clap::{Args, Subcommand};
+use zajil_client::Reply;
 use zajil_contract::contacts::{
-    ContactGroup, ContactGroupName, CreateContactGroup, DeleteContactGroup, ListContactGroups,
-    NameContactGroup,
+    AddToContactGroup, ClearContactGroup, ContactGroup, ContactGroupName, ContactSelection,
+    CreateContactGroup, DeleteContactGroup, ListContactGroups, MembersChanged, NameContactGroup,
+    RemoveFromContactGroup,
 };
+use zajil_contract::route::Fields;
 
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown};
@@ -13,12 +16,19 @@ use crate::output::{self, Column, shown};
 const COLUMNS: &[Column<ContactGroup>] = &[
     ("id", |group| shown(&group.id)),
     ("name", |group| shown(&group.name)),
+    ("size", |group| shown(&group.size)),
+];
+
+const CHANGE_COLUMNS: &[Column<MembersChanged>] = &[
+    ("changed", |result| shown(&result.changed)),
+    ("size", |result| shown(&result.size)),
+    ("not found", |result| shown(&result.not_found)),
 ];
 
 /// Subcommands of `zajil contact group`.
 #[derive(Debug, Subcommand)]
 pub enum GroupAction {
-    /// List the groups that have a name.
+    /// List the groups that have a name, with their sizes.
     List,
     /// Create a group.
     Create {
@@ -33,7 +43,17 @@ pub enum GroupAction {
         /// New name.
         name: String,
     },
-    /// Delete the name of a group. Its contacts stay.
+    /// Add contacts to a group. They stay in their other groups.
+    Add(Members),
+    /// Remove contacts from a group. They stay contacts.
+    Remove(Members),
+    /// Remove all contacts from a group. They stay contacts.
+    Clear {
+        /// Name or id of the group.
+        #[arg(allow_negative_numbers = true)]
+        group: String,
+    },
+    /// Delete the name of a group. Its contacts stay in it, unless you clear it first.
     Delete {
         /// Name or id of the group.
         #[arg(allow_negative_numbers = true)]
@@ -41,11 +61,51 @@ pub enum GroupAction {
     },
 }
 
+/// A group, and some contacts.
+#[derive(Args, Debug)]
+pub struct Members {
+    /// Name or id of the group.
+    #[arg(allow_negative_numbers = true)]
+    group: String,
+    /// Phone numbers of up to 1,000 contacts.
+    #[arg(required_unless_present = "ids")]
+    numbers: Vec<String>,
+    /// Id of a contact. Can be repeated.
+    #[arg(long = "id", value_name = "ID", value_parser = crate::command::id)]
+    ids: Vec<u64>,
+    /// Country of phone numbers without a country code, such as SA [default: that of the account].
+    #[arg(long)]
+    country: Option<String>,
+}
+
+impl Members {
+    fn selection(self) -> Fields<ContactSelection> {
+        ContactSelection::fields()
+            .contact_ids(self.ids)
+            .phone_numbers(self.numbers)
+            .country(self.country)
+    }
+}
+
 pub(super) async fn run(client: &NodeClient, action: GroupAction, json: bool) -> Result<()> {
     let group = match action {
         GroupAction::List => {
             let groups = client.call(ListContactGroups::call()).await?;
             return Ok(output::print_table(&groups, COLUMNS, json)?);
+        }
+        GroupAction::Add(members) => {
+            let id = id_of(client, &members.group).await?;
+            let call = AddToContactGroup::call(id, members.selection());
+            return print_change(&client.call(call).await?, json);
+        }
+        GroupAction::Remove(members) => {
+            let id = id_of(client, &members.group).await?;
+            let call = RemoveFromContactGroup::call(id, members.selection());
+            return print_change(&client.call(call).await?, json);
+        }
+        GroupAction::Clear { group } => {
+            let call = ClearContactGroup::call(id_of(client, &group).await?);
+            return print_change(&client.call(call).await?, json);
         }
         GroupAction::Delete { group } => {
             let id = id_of(client, &group).await?;
@@ -75,6 +135,16 @@ pub(in crate::command) async fn find(
         Some(named) => id_of(client, named).await.map(Some),
         None => Ok(None),
     }
+}
+
+fn print_change(reply: &Reply<MembersChanged>, json: bool) -> Result<()> {
+    output::print_record(reply, CHANGE_COLUMNS, json)?;
+    let unknown = reply.data.not_found.len();
+    ensure!(
+        unknown == 0,
+        "ids and numbers that no contact has: {unknown}. See `zajil contact list`"
+    );
+    Ok(())
 }
 
 async fn id_of(client: &NodeClient, named: &str) -> Result<i64> {

@@ -20,6 +20,12 @@ const COLUMNS: &[Column<Imported>] = &[
     ("rows", |total| shown(&total.rows)),
     ("added", |total| shown(&total.added)),
     ("existed already", |total| shown(&total.existing)),
+    ("joined a group", |total| {
+        shown(&total.contacts.map(|contacts| contacts.joined))
+    }),
+    ("renamed", |total| {
+        shown(&total.contacts.map(|contacts| contacts.renamed))
+    }),
     ("refused", |total| shown(&total.refused)),
     ("hidden", |total| shown(&total.hidden)),
     ("left out", |total| shown(&total.left_out)),
@@ -82,6 +88,9 @@ impl ImportFile {
         for warning in warnings.into_texts().chain(left_out) {
             output::warning(&warning);
         }
+        for warning in total.contacts.unwrap_or_default().warnings() {
+            output::warning(&warning);
+        }
         total.hidden = rows.hidden;
         let (mut text, refused) = (output::record(&total, COLUMNS), total.refused);
         if refused > 0 {
@@ -103,6 +112,9 @@ fn add(total: &mut Imported, block: Imported, first: u64) {
     total.rows += block.rows;
     total.added += block.added;
     total.existing += block.existing;
+    if let Some(contacts) = block.contacts {
+        total.contacts.get_or_insert_default().include(contacts);
+    }
     total.refused += block.refused;
     for mut refusal in block.first_refusals {
         refusal.row += first;

@@ -1,0 +1,154 @@
+//! The index of groups: the ids of their contacts, and their sizes.
+//!
+//! A contact, its entries and their sizes change in one write. The contact is the truth, so readers
+//! check each entry against it. A size counts entries, not contacts: version 0.3 changes neither
+//! entries nor sizes, so these two always agree.
+
+use std::collections::BTreeMap;
+
+use zajil_model::id::{AccountId, ContactId};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+
+use super::COUNT_PARTS;
+use super::newest_first::NewestFirst;
+use crate::rows::{TypedTable, bucket_of, read_all};
+
+/// Partitions of a group. With 50 million contacts, each has 400,000 ids, about 10 MB. Each belongs
+/// to one part of the count of contacts, so new contacts that take turns there do so here, too.
+const BUCKETS: u64 = 8 * COUNT_PARTS;
+
+/// Partitions for the sizes of an account. With 10,000 large groups, each has 80,000 rows.
+pub(super) const SIZE_PARTITIONS: u16 = 16;
+
+/// The value is [`ENTRY`].
+pub(super) const MEMBERS: TypedTable<(AccountId, i64, u16), ContactId, u16> =
+    TypedTable::plain(Table::Contacts, "member of a group").prefixed("members");
+
+/// Not empty, so that a condition in the database cannot take it for a missing value.
+const ENTRY: u16 = 1;
+
+/// Numbers of entries by group and bucket. They also tell which buckets were ever used.
+pub(super) const SIZES: TypedTable<(AccountId, u16), (i64, u16), u64> =
+    TypedTable::plain(Table::Contacts, "size of a group").prefixed("sizes");
+
+/// The entries of one group.
+#[derive(Clone, Copy)]
+pub(super) struct GroupIndex<'a> {
+    pub(super) store: &'a dyn RowStore,
+    pub(super) account: AccountId,
+    pub(super) group: i64,
+}
+
+pub(super) const fn bucket(id: ContactId) -> u16 {
+    (id.tick().0 % BUCKETS) as u16
+}
+
+/// Divides work by bucket. Changes in different buckets never conflict over a size.
+pub(super) fn by_bucket<T>(items: Vec<T>, id_of: impl Fn(&T) -> ContactId) -> Vec<Vec<T>> {
+    let mut buckets = BTreeMap::<_, Vec<_>>::new();
+    for item in items {
+        buckets.entry(bucket(id_of(&item))).or_default().push(item);
+    }
+    buckets.into_values().collect()
+}
+
+impl<'a> GroupIndex<'a> {
+    pub(super) async fn size(self) -> Result<u64, StoreError> {
+        Ok(self.buckets().await?.iter().map(|(_, size)| size).sum())
+    }
+
+    /// Reads the entries below `before`. `expected` is the number to read at once.
+    pub(super) async fn entries(
+        self,
+        before: Option<ContactId>,
+        expected: usize,
+    ) -> Result<NewestFirst<'a, u16>, StoreError> {
+        let (buckets, mut scans) = (self.buckets().await?, Vec::new());
+        for (bucket, _) in &buckets {
+            let scan = MEMBERS.scan((self.account, self.group, *bucket));
+            scans.push((scan, expected / buckets.len()));
+        }
+        NewestFirst::open(self.store, scans, before).await
+    }
+
+    pub(super) async fn has(self, id: ContactId) -> Result<bool, StoreError> {
+        let row = MEMBERS.row((self.account, self.group, bucket(id)), id);
+        Ok(row.get_bytes(self.store).await?.is_some())
+    }
+
+    /// Returns the writes that add or remove contacts of one bucket. They include entries that are
+    /// right already, so that they conflict with every other change of these.
+    pub(super) async fn set(
+        self,
+        ids: &[ContactId],
+        is_member: bool,
+    ) -> Result<Vec<RowWrite>, StoreError> {
+        let write = |id| async move {
+            let row = MEMBERS.row((self.account, self.group, bucket(id)), id);
+            let version = row.get_bytes(self.store).await?;
+            let growth = i64::from(is_member) - i64::from(version.is_some());
+            let write = if is_member {
+                row.replace(version, &ENTRY)
+            } else {
+                row.delete_version(version)
+            };
+            Ok::<_, StoreError>((write, growth))
+        };
+        let changes = read_all(ids.iter().copied().map(write)).await?;
+        let growth: i64 = changes.iter().map(|(_, growth)| growth).sum();
+        let mut writes: Vec<_> = changes.into_iter().map(|(write, _)| write).collect();
+        if growth != 0 {
+            let row = SIZES.row(self.size_partition(), (self.group, bucket(ids[0])));
+            let (size, version) = row.get_with_version(self.store).await?;
+            writes.push(row.replace(version, &size.unwrap_or(0).saturating_add_signed(growth)));
+        }
+        Ok(writes)
+    }
+
+    async fn buckets(self) -> Result<Vec<(u16, u64)>, StoreError> {
+        let scan = SIZES.scan(self.size_partition());
+        scan.of_first(self.store, self.group, None, BUCKETS as usize, |_| true)
+            .await
+    }
+
+    const fn size_partition(self) -> (AccountId, u16) {
+        (
+            self.account,
+            bucket_of(self.group.cast_unsigned(), SIZE_PARTITIONS),
+        )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use zajil_storage::MemoryStore;
+
+    use super::*;
+    use crate::rows::testing::{ONE, TWO, assert_key, id};
+
+    #[tokio::test]
+    async fn stored_keys_stay_the_same() {
+        let (store, contact) = (MemoryStore::new(), 200_u64 << 10);
+        let index = GroupIndex {
+            store: &store,
+            account: id(1),
+            group: 2,
+        };
+
+        let rows = index.set(&[id(contact)], true).await.unwrap();
+
+        let (bucket, contact) = ([0, 72], contact.to_be_bytes());
+        assert_key(
+            &rows[0].key,
+            Table::Contacts,
+            &[b"members", ONE, TWO, &bucket],
+            &[&contact],
+        );
+        assert_key(
+            &rows[1].key,
+            Table::Contacts,
+            &[b"sizes", ONE, &[0, 3]],
+            &[TWO, &bucket],
+        );
+    }
+}

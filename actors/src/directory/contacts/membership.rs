@@ -1,0 +1,112 @@
+//! Puts contacts into groups, and takes them out.
+
+use zajil_model::id::{AccountId, ContactId};
+
+use super::index::by_bucket;
+use crate::directory::{Contact, Directory, DirectoryError};
+use crate::rows::{SCAN_ROWS, read_all};
+
+/// The deletion of a contact changes two rows for each of its groups, all in one write.
+const MAX_GROUPS_OF_CONTACT: usize = 100;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Membership {
+    /// Only after an upgrade has ended: a node of version 0.3 would drop a second group.
+    Join,
+    Leave,
+}
+
+impl Contact {
+    pub fn groups(&self) -> impl Iterator<Item = i64> + '_ {
+        self.group_id.iter().chain(&self.further_groups).copied()
+    }
+
+    pub fn is_in(&self, group: i64) -> bool {
+        self.groups().any(|own| own == group)
+    }
+
+    pub(super) fn join(&mut self, group: i64) -> Result<(), DirectoryError> {
+        match self.groups().count() {
+            _ if self.is_in(group) => {}
+            0 => self.group_id = Some(group),
+            1..MAX_GROUPS_OF_CONTACT => self.further_groups.push(group),
+            _ => {
+                let message = format!(
+                    "Contact {} is in {MAX_GROUPS_OF_CONTACT} groups: remove it from one first.",
+                    self.id
+                );
+                return Err(DirectoryError::Field {
+                    field: "contact_ids",
+                    message,
+                });
+            }
+        }
+        Ok(())
+    }
+
+    /// A client that knows only `group_id` reads back what it wrote. So `None` leaves all groups.
+    pub(super) fn replace_first_group(&mut self, group: Option<i64>) {
+        self.group_id = group;
+        self.further_groups
+            .retain(|further| group.is_some_and(|first| first != *further));
+    }
+
+    fn leave(&mut self, group: i64) {
+        self.further_groups.retain(|further| *further != group);
+        if self.group_id == Some(group) {
+            self.replace_first_group(self.further_groups.first().copied());
+        }
+    }
+}
+
+impl Directory {
+    /// Returns the number of contacts that have changed. Deleted ones are skipped.
+    ///
+    /// # Errors
+    /// `Field` if a contact is in too many groups. Others may have changed all the same.
+    pub async fn change_members(
+        &self,
+        account: AccountId,
+        group: i64,
+        contacts: Vec<ContactId>,
+        membership: Membership,
+    ) -> Result<u64, DirectoryError> {
+        let change = move |contact: &mut Contact| {
+            let was_member = contact.is_in(group);
+            match membership {
+                Membership::Join => contact.join(group)?,
+                Membership::Leave => contact.leave(group),
+            }
+            Ok(was_member != contact.is_in(group))
+        };
+        let change_all = |ids: Vec<ContactId>| async move {
+            let mut count = 0;
+            for id in ids {
+                let changed = self
+                    .change_contact(account, id, Some(group), change)
+                    .await?;
+                count += u64::from(changed == Some(true));
+            }
+            Ok::<_, DirectoryError>(count)
+        };
+        let buckets = by_bucket(contacts, |id| *id);
+        Ok(read_all(buckets.into_iter().map(change_all))
+            .await?
+            .into_iter()
+            .sum())
+    }
+
+    /// Takes all contacts out of a group, and returns their number.
+    pub async fn clear_group(&self, account: AccountId, group: i64) -> Result<u64, DirectoryError> {
+        let (mut members, mut count) = (self.group_members(account, group).await?, 0);
+        while let page = members.next_page(SCAN_ROWS).await?
+            && !page.is_empty()
+        {
+            let ids = page.iter().map(|contact| contact.id).collect();
+            count += self
+                .change_members(account, group, ids, Membership::Leave)
+                .await?;
+        }
+        Ok(count)
+    }
+}

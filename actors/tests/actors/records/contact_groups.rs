@@ -1,0 +1,181 @@
+//! Tests of the index of groups: its cost, concurrent changes, crashes, and data of version 0.3.
+
+mod shop;
+
+use std::path::Path;
+use std::sync::Arc;
+
+use zajil_actors::directory::{ContactChange, ImportOptions, Membership};
+use zajil_storage::{EmbeddedConfig, EmbeddedStore, restore};
+
+use crate::records::support::Node;
+use shop::{Shop, rows};
+
+#[tokio::test(start_paused = true)]
+async fn cost_of_a_group_is_independent_of_other_contacts() {
+    let shop = Shop::indexed().await;
+    shop.import(0..10, 1).await.unwrap();
+    let mut costs = Vec::new();
+
+    for others in [10..100, 100..1_000] {
+        shop.import(others, 2).await.unwrap();
+        shop.state.lock().reads = 0;
+        let mut members = shop.directory.group_members(shop.account, 1).await.unwrap();
+        assert_eq!(members.next_page(99).await.unwrap().len(), 10);
+        assert_eq!(shop.page(Some(1), 0, 99).await.total, 10);
+        costs.push(shop.state.lock().reads);
+    }
+
+    assert_eq!(costs[0], costs[1]);
+    assert_eq!(shop.size(2).await, 990);
+    let all = shop.page(Some(2), 0, 999).await.items;
+    assert_eq!(shop.page(Some(2), 500, 3).await.items, all[500..503]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn concurrent_imports_lose_no_group() {
+    let shop = Shop::indexed().await;
+
+    let imports = [1, 2, 2, 3].map(|group| shop.import(0..200, group));
+    let rows = futures_util::future::try_join_all(imports)
+        .await
+        .unwrap()
+        .concat();
+
+    assert_eq!(rows.iter().filter(|row| row.is_new).count(), 200);
+    assert_eq!(rows.iter().filter(|row| row.has_joined).count(), 400);
+    for group in 1..=3 {
+        assert_eq!(shop.size(group).await, 200);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn crash_after_any_write_leaves_sizes_right() {
+    for writes in 0..6 {
+        let shop = Shop::indexed().await;
+        shop.import(0..3, 1).await.unwrap();
+
+        shop.state.lock().writes_left = Some(writes);
+        shop.import(0..6, 2).await.unwrap_err();
+
+        assert_eq!(shop.size(2).await, writes as u64);
+        shop.state.lock().writes_left = None;
+        shop.import(0..6, 2).await.unwrap();
+        assert_eq!((shop.size(1).await, shop.size(2).await), (3, 6));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn changes_by_0_3_are_indexed_despite_crashes() {
+    for writes in 0..9 {
+        let shop = Shop::new().await;
+        let (directory, account) = (&shop.directory, shop.account);
+        shop.import(0..3, 1).await.unwrap();
+        shop.state.lock().is_0_3 = true;
+        shop.import(3..5, 1).await.unwrap();
+        let moved = ContactChange {
+            group_id: Some(Some(-2)),
+            ..ContactChange::default()
+        };
+        directory
+            .update_contact(account, shop.contact(0).await.id, moved)
+            .await
+            .unwrap();
+        directory
+            .delete_contact(account, shop.contact(1).await.id)
+            .await
+            .unwrap();
+        shop.state.lock().is_0_3 = false;
+
+        shop.state.lock().writes_left = Some(writes);
+        directory.index_groups().await.unwrap_err();
+        assert_eq!((shop.size(1).await, shop.size(-2).await), (3, 1));
+        shop.state.lock().writes_left = None;
+        directory.index_groups().await.unwrap();
+
+        assert_eq!((shop.size(1).await, shop.size(-2).await), (3, 1));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn contacts_may_change_while_they_are_indexed() {
+    let shop = Shop::new().await;
+    shop.state.lock().is_0_3 = true;
+    shop.import(0..100, 1).await.unwrap();
+    // More than one step of the indexing.
+    shop.import(100..4_300, 2).await.unwrap();
+    shop.import(4_300..4_400, 3).await.unwrap();
+    shop.state.lock().is_0_3 = false;
+
+    let cleared = shop.directory.clear_group(shop.account, 3);
+    tokio::try_join!(
+        shop.directory.index_groups(),
+        cleared,
+        shop.import(0..50, 2)
+    )
+    .unwrap();
+
+    assert_eq!(
+        [shop.size(1).await, shop.size(2).await, shop.size(3).await],
+        [100, 4_250, 0]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn contact_keeps_one_group_during_an_upgrade() {
+    let shop = Shop::new().await;
+    shop.import(0..1, 1).await.unwrap();
+    let options = ImportOptions {
+        keeps_one_group: true,
+        ..ImportOptions::default()
+    };
+
+    let import = shop.directory.import_contacts(shop.account, options);
+
+    assert!(import.store(rows(0..1, 2)).await.unwrap()[0].cannot_join);
+    assert_eq!(shop.directory.clear_group(shop.account, 1).await, Ok(1));
+    assert!(import.store(rows(0..1, 2)).await.unwrap()[0].has_joined);
+}
+
+#[tokio::test(start_paused = true)]
+async fn contact_is_in_at_most_100_groups() {
+    let shop = Shop::indexed().await;
+    for group in 0..100 {
+        shop.import(0..1, group).await.unwrap();
+    }
+
+    let ids = vec![shop.contact(0).await.id];
+    let added = shop
+        .directory
+        .change_members(shop.account, 100, ids, Membership::Join);
+
+    assert!(
+        added
+            .await
+            .unwrap_err()
+            .to_string()
+            .contains("is in 100 groups")
+    );
+    assert!(shop.import(0..1, 100).await.unwrap()[0].cannot_join);
+    assert_eq!((shop.size(99).await, shop.size(100).await), (1, 0));
+}
+
+/// `tests/data/0.3/names.json` has the ids.
+#[tokio::test]
+async fn released_groups_of_0_3_are_indexed_whole() {
+    let (account, regulars) = ("53570778617856".parse().unwrap(), 53_570_786_134_016);
+    let backup = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/data/0.3/backup");
+    let (folder, clock) = (tempfile::tempdir().unwrap(), Node::new().clock);
+    let data = folder.path().join("data");
+    restore(&backup, &data, clock.clone(), |_| Ok(())).unwrap();
+    let config = EmbeddedConfig::new(&data, clock.clone(), Arc::new(|why| panic!("{why}")));
+    let node = Node::on(Arc::new(EmbeddedStore::open(config).unwrap()), clock);
+    assert_eq!(node.opt_outs.suppressions(account).await.unwrap().len(), 10);
+    let shop = Shop::of(node, account);
+    assert_eq!((shop.size(regulars).await, shop.size(5).await), (3, 1));
+
+    shop.directory.index_groups().await.unwrap();
+
+    assert!(shop.import(31..32, 5).await.unwrap()[0].has_joined);
+    assert_eq!((shop.size(regulars).await, shop.size(5).await), (3, 2));
+}

@@ -1,0 +1,121 @@
+//! Routes that add contacts to a group, and remove them.
+
+use axum::extract::{Request, State};
+use zajil_actors::directory::Membership;
+use zajil_contract::contacts::{
+    AddToContactGroup, ClearContactGroup, ContactSelection, MembersChanged, RemoveFromContactGroup,
+};
+use zajil_contract::validate::field;
+use zajil_contract::validate::typed::read_strictly;
+use zajil_model::id::ContactId;
+use zajil_model::phone::Phone;
+
+use super::groups::group_size;
+use crate::accounts::country::default_country;
+use crate::auth::{Authorized, Caller};
+use crate::body::MAX_BODY;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::request::{PathParam, WriteRequest};
+use crate::state::ApiState;
+
+pub(super) async fn add_to_contact_group(
+    State(api): State<ApiState>,
+    caller: Authorized<AddToContactGroup>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<MembersChanged> {
+    api.require_upgraded("Several groups for a contact")?;
+    change(&api, &caller, &id, request, Membership::Join).await
+}
+
+pub(super) async fn remove_from_contact_group(
+    State(api): State<ApiState>,
+    caller: Authorized<RemoveFromContactGroup>,
+    PathParam(id): PathParam,
+    request: Request,
+) -> HandlerResult<MembersChanged> {
+    change(&api, &caller, &id, request, Membership::Leave).await
+}
+
+pub(super) async fn clear_contact_group(
+    State(api): State<ApiState>,
+    caller: Authorized<ClearContactGroup>,
+    PathParam(id): PathParam,
+) -> HandlerResult<MembersChanged> {
+    let group = id.parse().map_err(|_| ApiError::NotFound)?;
+    let changed = api
+        .engine
+        .directory()
+        .clear_group(caller.account, group)
+        .await?;
+    answer(changed, Vec::new(), group_size(&api, &caller, group).await?)
+}
+
+async fn change(
+    api: &ApiState,
+    caller: &Caller,
+    id: &str,
+    request: Request,
+    membership: Membership,
+) -> HandlerResult<MembersChanged> {
+    let group = id.parse().map_err(|_| ApiError::NotFound)?;
+    let (directory, account) = (api.engine.directory(), caller.account);
+    let (ids, phones) = read(api, caller, request).await?;
+    let mut given: Vec<_> = ids.iter().map(ToString::to_string).collect();
+    given.extend(phones.iter().map(ToString::to_string));
+    let mut contacts = directory.contacts_by_id(account, &ids).await?;
+    contacts.extend(directory.contacts_by_phone(account, phones).await?);
+    let (mut found, mut not_found) = (Vec::new(), Vec::new());
+    for (contact, given) in contacts.into_iter().zip(given) {
+        match contact {
+            Some(contact) => found.push(contact.id),
+            None => not_found.push(given),
+        }
+    }
+    let changed = directory
+        .change_members(account, group, found, membership)
+        .await?;
+    answer(changed, not_found, group_size(api, caller, group).await?)
+}
+
+async fn read(
+    api: &ApiState,
+    caller: &Caller,
+    request: Request,
+) -> Result<(Vec<ContactId>, Vec<Phone>), ApiError> {
+    let request = WriteRequest::json(api, request, MAX_BODY).await?;
+    let country = default_country(api, caller).await?;
+    let (body, mut report) = request.read(read_strictly::<ContactSelection>)?;
+    let (ids, mut phones) = (body.contact_ids.unwrap_or_default().0, Vec::new());
+    for (at, written) in body.phone_numbers.unwrap_or_default().0.iter().enumerate() {
+        let phone = field::read_phone(&written.0, body.country.or(country));
+        phones.extend(report.check(&format!("phone_numbers.{at}"), phone));
+    }
+    report.into_warnings()?;
+    if ids.is_empty() && phones.is_empty() {
+        return Err(ApiError::field(
+            "contact_ids",
+            "is required without phone_numbers.",
+        ));
+    }
+    Ok((ids, phones))
+}
+
+fn answer(
+    changed: u64,
+    not_found: Vec<String>,
+    size: Option<u64>,
+) -> HandlerResult<MembersChanged> {
+    let unknown = not_found.len();
+    let warning = (unknown > 0)
+        .then(|| format!("Ids and numbers that no contact has: {unknown}. See `not_found`."));
+    envelope::data(MembersChanged {
+        changed,
+        not_found,
+        size,
+    })
+    .message("Group updated successfully")
+    .warnings(warning.into_iter().collect())
+    .answer()
+}

@@ -44,6 +44,7 @@ mod late_failures;
 mod recipients;
 mod reply;
 pub(crate) mod report;
+mod stops;
 mod times;
 mod unrepeated;
 mod warnings;

@@ -35,8 +35,11 @@ pub mod requests;
 pub mod routes;
 mod secret;
 mod sessions;
+mod stop_buttons;
 mod templates;
 mod users;
+
+pub(crate) use accounts::sends_while_undecided;
 
 pub use accounts::stored_accounts;
 pub use campaign_settings::CampaignSettings;

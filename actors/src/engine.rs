@@ -161,6 +161,7 @@ impl Engine {
     /// Updates the gauges. Call this before each scrape.
     pub async fn observe_gauges(&self) {
         self.webhooks().observe_gauges();
+        self.opt_outs().observe_gauges();
         self.instances().observe_gauges().await;
     }
 
@@ -199,6 +200,7 @@ impl Engine {
                 if let Err(error) = engine.marketing_caps().read_settings().await {
                     tracing::debug!(%error, "cannot read the marketing caps again");
                 }
+                engine.opt_outs().read_choices(engine.directory()).await;
             }
         });
     }

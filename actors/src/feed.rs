@@ -64,6 +64,7 @@ pub enum FeedType {
     Status,
     Received,
     OptedOut,
+    PossiblyOptedOut,
     Instance,
     Warning,
     Batch,
@@ -72,10 +73,11 @@ pub enum FeedType {
 }
 
 impl FeedType {
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::Status,
         Self::Received,
         Self::OptedOut,
+        Self::PossiblyOptedOut,
         Self::Instance,
         Self::Warning,
         Self::Batch,
@@ -86,6 +88,7 @@ impl FeedType {
         match event {
             AccountEvent::Received { .. } => Self::Received,
             AccountEvent::OptedOut { .. } => Self::OptedOut,
+            AccountEvent::PossiblyOptedOut { .. } => Self::PossiblyOptedOut,
             AccountEvent::Instance {
                 event: events::InstanceEvent::Warned(_),
                 ..

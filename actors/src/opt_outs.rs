@@ -15,6 +15,7 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
 
+use crate::feed::Feed;
 use crate::identity::Identity;
 use crate::runtime::context::NodeContext;
 use crate::runtime::{Barrier, EngineError};
@@ -27,6 +28,7 @@ pub(crate) mod earlier;
 mod follow;
 mod list;
 mod pending;
+mod possible;
 mod record;
 mod requests;
 mod set;
@@ -34,6 +36,7 @@ mod unconfirmed;
 mod without_erased;
 
 pub use list::{OptOutList, OptOutPage};
+pub use possible::PossibleOptOut;
 pub use record::Suppression;
 pub use set::SuppressionSet;
 pub(crate) use without_erased::WithoutErased;
@@ -64,16 +67,23 @@ pub struct OptOuts {
     pub(crate) identity: Identity,
     senders: Arc<dyn Senders>,
     announcer: Arc<Announcer>,
+    feed: Feed,
 }
 
 impl OptOuts {
-    pub(crate) fn new(node: Arc<NodeContext>, list: OptOutList, senders: Arc<dyn Senders>) -> Self {
+    pub(crate) fn new(
+        node: Arc<NodeContext>,
+        list: OptOutList,
+        senders: Arc<dyn Senders>,
+        feed: Feed,
+    ) -> Self {
         Self {
             identity: Identity::new(node.store.clone(), node.clock.clone()),
             node,
             list,
             senders,
             announcer: Arc::default(),
+            feed,
         }
     }
 

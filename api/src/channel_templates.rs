@@ -10,6 +10,7 @@ use zajil_contract::channel_templates::{
 use zajil_contract::validate::field;
 use zajil_model::channel_template::{ChannelTemplate, TemplateSlots};
 use zajil_model::instance::Instance;
+use zajil_model::opt_out::button::ButtonRules;
 
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
@@ -23,6 +24,7 @@ use crate::validate;
 mod change;
 pub(crate) mod lookup;
 pub(crate) mod shared;
+pub(crate) mod stop_buttons;
 mod submit;
 
 pub(crate) fn serve(router: &mut Router<ApiState>) {
@@ -32,9 +34,16 @@ pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(change::delete_channel_template);
     router.serve(submit::create_channel_template);
     router.serve(submit::edit_channel_template);
+    router.serve(stop_buttons::list_stop_buttons);
+    router.serve(stop_buttons::declare_stop_button);
+    router.serve(stop_buttons::remove_stop_button);
 }
 
-fn show_channel_template(instance: &Instance, template: &ChannelTemplate) -> ListedChannelTemplate {
+fn show_channel_template(
+    instance: &Instance,
+    template: &ChannelTemplate,
+    rules: &ButtonRules,
+) -> ListedChannelTemplate {
     ListedChannelTemplate {
         instance: instance.into(),
         name: template.name.clone(),
@@ -49,6 +58,7 @@ fn show_channel_template(instance: &Instance, template: &ChannelTemplate) -> Lis
             .map(str::to_owned)
             .collect(),
         components: serde_json::from_str(&template.components).unwrap_or_default(),
+        stop_buttons: Some(stop_buttons::show_stop_buttons(rules, template)),
     }
 }
 
@@ -62,6 +72,7 @@ async fn list_channel_templates(
         Some(named) => vec![find(&api, &caller, &named).await?],
         None => instances_of(&api, &caller).await?,
     };
+    let rules = api.engine.directory().button_rules(caller.account).await?;
     let mut listed = Vec::new();
     for instance in &instances {
         let templates = api
@@ -72,7 +83,7 @@ async fn list_channel_templates(
         listed.extend(
             templates
                 .iter()
-                .map(|template| show_channel_template(instance, template)),
+                .map(|template| show_channel_template(instance, template, &rules)),
         );
     }
     envelope::data(listed).answer()
@@ -88,9 +99,10 @@ async fn sync_channel_templates(
     let warnings = report.into_warnings()?;
     let instance = find_in_field(&api, &caller, &body.instance.0).await?;
     let templates = api.engine.channel_templates().sync(&instance).await?;
+    let rules = api.engine.directory().button_rules(caller.account).await?;
     let listed: Vec<_> = templates
         .iter()
-        .map(|template| show_channel_template(&instance, template))
+        .map(|template| show_channel_template(&instance, template, &rules))
         .collect();
     envelope::data(listed).warnings(warnings).answer()
 }

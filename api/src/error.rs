@@ -29,6 +29,10 @@ const RETRY_SOON_S: u64 = 1;
 /// `Retry-After` while the disk is full. Somebody has to free space first.
 const RETRY_FULL_S: u64 = 30;
 
+/// Ends a sentence about a recipient with a possible opt-out.
+pub(crate) const UNDECIDED: &str = "may have opted out, and gets no marketing until you confirm or \
+    dismiss that: see GET /possible-opt-outs or `zajil suppression possible`.";
+
 #[derive(Debug)]
 pub(crate) enum ApiError {
     Malformed(String),
@@ -47,6 +51,8 @@ pub(crate) enum ApiError {
     Suspended,
     IpNotAllowed,
     RecipientSuppressed,
+    /// The recipient has a possible opt-out.
+    RecipientUndecided,
     UnsupportedByChannel(String),
     NoOpenWindow,
     CallbackRefused,
@@ -117,6 +123,7 @@ impl ApiError {
             | Self::NoOperator
             | Self::Suspended
             | Self::RecipientSuppressed
+            | Self::RecipientUndecided
             | Self::CallbackRefused => StatusCode::FORBIDDEN,
             Self::NotFound => StatusCode::NOT_FOUND,
             Self::MethodNotAllowed => StatusCode::METHOD_NOT_ALLOWED,
@@ -147,7 +154,7 @@ impl ApiError {
             | Self::NoOperator
             | Self::Suspended => ErrorCode::MissingPermission,
             Self::IpNotAllowed => ErrorCode::IpNotAllowed,
-            Self::RecipientSuppressed => ErrorCode::RecipientSuppressed,
+            Self::RecipientUndecided | Self::RecipientSuppressed => ErrorCode::RecipientSuppressed,
             Self::UnsupportedByChannel(_) => ErrorCode::UnsupportedByChannel,
             Self::NoOpenWindow => ErrorCode::NoOpenWindow,
             Self::CallbackRefused => ErrorCode::InvalidSignature,
@@ -190,6 +197,7 @@ impl ApiError {
 Self::MissingRole(own, needed) => format!("This needs the role {}, and yours is {}. Ask an admin of the account.", needed.label(), own.label()).into(),
 Self::Suspended => "The account is suspended. Ask the operator of this service.".into(), Self::IpNotAllowed => "The API key may not be used from this address.".into(),
             Self::RecipientSuppressed => "The recipient opted out.".into(),
+Self::RecipientUndecided => format!("The recipient {UNDECIDED}").into(),
             Self::CallbackRefused => {
                 "No instance of this app has the secret that signed this request.".into()
             }

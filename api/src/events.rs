@@ -7,6 +7,7 @@ use zajil_actors::feed::events::AccountEvent;
 use zajil_actors::feed::{FeedCursor, FeedEvent};
 use zajil_actors::webhooks::{EventDetails, EventFormat};
 use zajil_contract::events::{DisabledData, GapData, OptOutData, TestData};
+use zajil_contract::opt_outs::PossibleOptOutData;
 use zajil_contract::route::INTEGRATION;
 use zajil_contract::time::ApiTime;
 use zajil_model::time::Timestamp;
@@ -78,6 +79,10 @@ impl EventFormat for ApiEventFormat {
                 AccountEvent::OptedOut { recipient, scope } => encode(
                     event,
                     OptOutData::new(Some(recipient).filter(|_| !event.is_erased), *scope),
+                ),
+                AccountEvent::PossiblyOptedOut { recipient, message } => encode(
+                    event,
+                    PossibleOptOutData::new(Some(recipient).filter(|_| !event.is_erased), *message),
                 ),
                 AccountEvent::Instance {
                     instance,

@@ -2,6 +2,7 @@
 
 use axum::extract::{Request, State};
 use http::StatusCode;
+use zajil_actors::directory::PageRequest;
 use zajil_actors::opt_outs::{self, Lifted};
 use zajil_contract::opt_outs::{
     CreateSuppression, DeleteSuppression, ListSuppressions, NewSuppression, Suppression,
@@ -24,6 +25,7 @@ use crate::state::ApiState;
 use crate::validate;
 
 mod import;
+pub(crate) mod possible;
 
 const BY_RECIPIENT_ONLY: &str = "The recipient opted out themselves. Only they can lift that, by \
                                  replying START. An entry of yours, if there was one, is removed.";
@@ -33,6 +35,9 @@ pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(create_suppression);
     router.serve(delete_suppression);
     router.serve(import::import_suppressions);
+    router.serve(possible::list_possible_opt_outs);
+    router.serve(possible::confirm_possible_opt_out);
+    router.serve(possible::dismiss_possible_opt_out);
 }
 
 pub(crate) fn show_opt_out(entry: opt_outs::Suppression) -> Suppression {
@@ -51,6 +56,20 @@ async fn list_suppressions(
     caller: Authorized<ListSuppressions>,
     url: RequestUrl,
 ) -> HandlerResult<Paged<Suppression>> {
+    let (query, below, request) = read_page(&url)?;
+    let list = api.engine.opt_outs().list();
+    let page = list.page(caller.account, below.as_ref(), request).await?;
+    let entries = page.entries.into_iter().map(show_opt_out).collect();
+    page::answer_keyed(
+        &url,
+        query,
+        (entries, page.total),
+        page.next.as_ref().map(cursor_key),
+    )
+}
+
+/// Also returns the address below which the page begins.
+fn read_page(url: &RequestUrl) -> Result<(PageQuery, Option<Address>, PageRequest), ApiError> {
     let parse = |key: &str| {
         Address::parse(key)
             .or_else(|_| format!("+{key}").parse())
@@ -61,12 +80,12 @@ async fn list_suppressions(
     if below.is_some() {
         request.skip = 0;
     }
-    let list = api.engine.opt_outs().list();
-    let page = list.page(caller.account, below.as_ref(), request).await?;
-    let entries = page.entries.into_iter().map(show_opt_out).collect();
-    // Without the plus sign, which would arrive as a space if a client did not encode it.
-    let next = page.next.map(|last| last.to_string().replace('+', ""));
-    page::answer_keyed(&url, query, (entries, page.total), next)
+    Ok((query, below, request))
+}
+
+/// Without the plus sign, which would arrive as a space if a client did not encode it.
+fn cursor_key(last: &Address) -> String {
+    last.to_string().replace('+', "")
 }
 
 async fn create_suppression(

@@ -20,7 +20,7 @@ use crate::auth::{Authorized, Caller};
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::instances::lookup::{InstanceNames, instances_of};
-use crate::opt_outs::show_opt_out;
+use crate::opt_outs::{possible, show_opt_out};
 use crate::outgoing::channel_rules::channel_of;
 use crate::page::{self, PageCursor};
 use crate::request::{PathParam, RequestUrl};
@@ -77,6 +77,7 @@ async fn get_person(
     envelope::data(PersonDetail {
         addresses: search.addresses.iter().map(Address::to_string).collect(),
         opt_outs: opt_outs.await?.into_iter().map(show_opt_out).collect(),
+        possible_opt_out: possible::of_person(&api, &caller, &address).await?,
         windows: search.windows(&instances).await?,
         messages,
         next_cursor: last

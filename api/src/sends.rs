@@ -137,18 +137,19 @@ async fn send<T>(
         // error.
         return Err(ApiError::Internal);
     };
-    if api
+    let opt_outs = api
         .engine
         .opt_outs()
         .list()
         .suppressions(caller.account)
-        .await?
-        .suppresses(
-            &recipient,
-            draft.delivery.purpose.unwrap_or(Purpose::Service),
-        )
-    {
-        return Err(ApiError::RecipientSuppressed);
+        .await?;
+    let purpose = draft.delivery.purpose.unwrap_or(Purpose::Service);
+    if opt_outs.suppresses(&recipient, purpose) {
+        return Err(if opt_outs.has_opted_out(&recipient, purpose) {
+            ApiError::RecipientSuppressed
+        } else {
+            ApiError::RecipientUndecided
+        });
     }
     let send_at = draft.delivery.send_at;
     let (delivery, client_ref) = (draft.delivery, draft.client_ref);

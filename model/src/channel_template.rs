@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::message::Purpose;
+use crate::opt_out::button::is_same_label;
 
 mod changes;
 mod command;
@@ -123,6 +124,18 @@ pub struct TemplateDetails {
 }
 
 impl ChannelTemplate {
+    /// Returns the labels of the quick replies, also those of cards, each once.
+    pub fn quick_replies(&self) -> Vec<String> {
+        TemplateDraft::new(&self.name, &self.language, self.category, &self.components)
+            .quick_replies()
+    }
+
+    pub fn has_quick_reply(&self, label: &str) -> bool {
+        self.quick_replies()
+            .iter()
+            .any(|own| is_same_label(own, label))
+    }
+
     /// Returns what to do about a template that cannot be sent, or is about to be paused.
     pub fn remedy(&self) -> Option<&'static str> {
         use TemplateStatus::{Approved, Disabled, Paused, Pending, Rejected};

@@ -67,7 +67,8 @@ impl AddressLink {
         let is_in_time = self.moved_at.is_none_or(|moved_at| request.at <= moved_at);
         // Only the number joins a hidden id to the person's id at the Cloud API. So a stop of a hidden
         // id counts as one of its number, and a hidden id takes the copies that its number has.
-        let goes_on = self.from.needs_linked_phone() && matches!(request.wish, Wish::Stop(_));
+        let goes_on = self.from.needs_linked_phone()
+            && matches!(request.wish, Wish::Stop(_) | Wish::PossibleStop(_));
         let is_carried = !request.is_copy || self.to.needs_linked_phone() || self.joins_numbers();
         let is_copy = if self.joins_numbers() {
             request.is_copy

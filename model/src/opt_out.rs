@@ -1,8 +1,9 @@
 //! Stop and start words: replies that opt a person out of messages, or in again.
 //!
-//! A reply counts only if it consists of one such phrase, and polite words around it. So "please do
-//! not stop" has no effect. Punctuation is ignored, and so is all that [folding](crate::fold) removes.
+//! A reply counts if it consists of one such phrase, and polite words around it, or is a sentence
+//! that asks for the same. Punctuation is ignored, and so is all that [folding](crate::fold) removes.
 
+use std::collections::BTreeMap;
 use std::iter::successors;
 use std::sync::LazyLock;
 
@@ -11,13 +12,17 @@ use unicode_normalization::char::is_combining_mark;
 use crate::fold::folded;
 use crate::inbound::InboundMessage;
 use crate::suppression::{OptOutScope, Wish};
+use sentence::Verdict;
 
+pub mod button;
 pub mod confirmation;
+mod lexicon;
 mod phrases;
+mod sentence;
 #[cfg(test)]
 mod tests;
 
-/// Maximum length of a reply that is checked: the longest phrase, a greeting and thanks.
+/// Maximum length of a reply that can be certain: the longest phrase, a greeting and thanks.
 const MAX_REPLY: usize = 96;
 
 /// Maximum number of stop words that an account can add: enough for several words in each language
@@ -29,6 +34,12 @@ pub const MAX_ADDED_WORDS: usize = 100;
 pub struct StopWords {
     added: Phrases,
     ambiguous: OptOutScope,
+    /// What an undeclared button stops at most. A declaration may name less than its label.
+    widest_button: OptOutScope,
+    /// Nodes of version 0.3 cannot read possible opt-outs.
+    pub finds_possible: bool,
+    /// What taps on declared buttons mean, by the channel's ids of these replies.
+    pub declared_taps: BTreeMap<Box<str>, Wish>,
 }
 
 impl StopWords {
@@ -36,12 +47,19 @@ impl StopWords {
     pub const NARROWEST: Self = Self {
         added: Phrases(Vec::new()),
         ambiguous: OptOutScope::Marketing,
+        widest_button: OptOutScope::Marketing,
+        finds_possible: false,
+        declared_taps: BTreeMap::new(),
     };
 
     /// `ambiguous` is what words such as "cancel" stop.
     pub fn new(added: &[String], ambiguous: OptOutScope) -> Self {
         let added = Phrases::of(added);
-        Self { added, ambiguous }
+        Self {
+            added,
+            ambiguous,
+            ..Self::default()
+        }
     }
 
     /// Interprets a message as a stop word, a stop button or a start word.
@@ -51,15 +69,22 @@ impl StopWords {
             return None;
         }
         match (message.template_button(), &message.selected, &message.text) {
-            (Some(label), ..) => self.read_button(label),
+            (Some(label), ..) => match self.declared_taps.get(&message.channel_id) {
+                Some(stop @ Wish::Stop(_)) => Some(*stop),
+                unsure => self.read_button(label).map(Wish::Stop).or(unsure.copied()),
+            },
             (None, None, Some(text)) => self.read_text(text),
             _ => None,
         }
     }
 
     fn read_text(&self, text: &str) -> Option<Wish> {
+        self.read_phrase(text).or_else(|| self.read_sentence(text))
+    }
+
+    fn read_phrase(&self, text: &str) -> Option<Wish> {
         let (reply, known) = (normalized(text)?, &*BUILT_IN);
-        let stops = [&self.added, &known.stop, &known.stop_or_button];
+        let stops = [&self.added, &known.stop];
         let is_stop = |phrase: &str| stops.iter().any(|list| list.has(phrase));
         let scope = without_polite_words(&reply).find_map(|phrase| {
             // People who are unsure of the language write two stop words.
@@ -80,13 +105,24 @@ impl StopWords {
         scope.map(Wish::Stop).or_else(start)
     }
 
-    /// Interprets the label of a template button. Such a button stops only marketing messages.
-    fn read_button(&self, label: &str) -> Option<Wish> {
+    fn read_sentence(&self, text: &str) -> Option<Wish> {
+        match sentence::read(text)? {
+            Verdict::Certain(scope) => Some(Wish::Stop(scope)),
+            Verdict::Possible => self.finds_possible.then_some(Wish::PossibleStop(None)),
+        }
+    }
+
+    /// Interprets the label of a template button that is not declared.
+    fn read_button(&self, label: &str) -> Option<OptOutScope> {
         let (reply, known) = (normalized(label)?, &*BUILT_IN);
-        let stops = [&self.added, &known.stop_or_button, &known.stop_marketing];
+        if known.stop_all_button.has(&reply) {
+            return Some(self.widest_button);
+        }
+        let stops = [&self.added, &known.stop, &known.stop_marketing];
         let is_stop = |phrase| stops.iter().any(|list| list.has(phrase));
-        let found = without_polite_words(&reply).any(is_stop);
-        found.then_some(Wish::Stop(OptOutScope::Marketing))
+        let found = without_polite_words(&reply).any(is_stop)
+            || matches!(sentence::read(label), Some(Verdict::Certain(_)));
+        found.then_some(OptOutScope::Marketing)
     }
 }
 
@@ -132,7 +168,7 @@ impl Phrases {
 
 struct BuiltIn {
     stop: Phrases,
-    stop_or_button: Phrases,
+    stop_all_button: Phrases,
     ambiguous: Phrases,
     stop_marketing: Phrases,
     start: Phrases,
@@ -141,7 +177,7 @@ struct BuiltIn {
 
 static BUILT_IN: LazyLock<BuiltIn> = LazyLock::new(|| BuiltIn {
     stop: Phrases::of(phrases::STOP),
-    stop_or_button: Phrases::of(phrases::STOP_OR_BUTTON),
+    stop_all_button: Phrases::of(phrases::STOP_ALL_BUTTON),
     ambiguous: Phrases::of(phrases::AMBIGUOUS),
     stop_marketing: Phrases::of(phrases::STOP_MARKETING),
     start: Phrases::of(phrases::START),
@@ -177,11 +213,13 @@ fn normalized(text: &str) -> Option<String> {
         return None;
     }
     let text = folded(text);
-    let parts =
-        text.split(|character: char| !character.is_alphanumeric() && !is_combining_mark(character));
-    let mut words: Vec<_> = parts
-        .filter(|part| part.contains(char::is_alphanumeric))
-        .collect();
+    let mut words: Vec<_> = words_of(&text).collect();
     words.dedup();
     Some(words.join(" "))
+}
+
+fn words_of(text: &str) -> impl Iterator<Item = &str> {
+    let parts =
+        text.split(|character: char| !character.is_alphanumeric() && !is_combining_mark(character));
+    parts.filter(|part| part.contains(char::is_alphanumeric))
 }

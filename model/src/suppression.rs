@@ -3,7 +3,7 @@
 //! A transport accepts only [`Cleared`] messages, and only [`Suppressions::clear`] creates them. So
 //! no code path can skip the check by mistake.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
 use serde::{Deserialize, Serialize};
@@ -13,9 +13,11 @@ use crate::message::Purpose;
 use crate::time::Timestamp;
 
 mod consent;
+mod decision;
 mod request;
 
 pub use consent::{Consent, Wishes};
+pub use decision::Decision;
 pub use request::{CHANNEL, OptOutRequest, REPLY, Wish};
 
 /// Proof that the recipient of `T` has not opted out.
@@ -70,6 +72,10 @@ pub struct Suppressions {
     consents: BTreeMap<Address, Consent>,
     opted_out: usize,
     last_erasure: Option<Timestamp>,
+    /// The keys of `consents` with a possible opt-out, so that listing them reads no others.
+    undecided: BTreeSet<Address>,
+    /// The account's choice whether these get marketing. `None` until it is known.
+    pub sends_while_undecided: Option<bool>,
 }
 
 impl Suppressions {
@@ -91,10 +97,29 @@ impl Suppressions {
         *known = known.merged(consent);
         self.last_erasure = self.last_erasure.max(consent.erased_at());
         self.opted_out += usize::from(known.scope().is_some());
+        if known.undecided_since().is_some() {
+            self.undecided.insert(recipient.opt_out_key());
+        } else if !self.undecided.is_empty() {
+            self.undecided.remove(&recipient.opt_out_key());
+        }
     }
 
-    /// Returns true if the recipient opted out of messages with this purpose.
+    /// Whether the recipient gets no messages with this purpose.
     pub fn suppresses(&self, recipient: &Address, purpose: Purpose) -> bool {
+        self.has_opted_out(recipient, purpose)
+            || (purpose == Purpose::Marketing
+                && self.sends_while_undecided != Some(true)
+                && !self.undecided.is_empty()
+                && self.undecided.contains(&recipient.opt_out_key()))
+    }
+
+    /// The addresses with a possible opt-out.
+    pub const fn undecided(&self) -> &BTreeSet<Address> {
+        &self.undecided
+    }
+
+    /// Like [`Self::suppresses`], without possible opt-outs.
+    pub fn has_opted_out(&self, recipient: &Address, purpose: Purpose) -> bool {
         let suppresses = |scope: OptOutScope| scope.suppresses(purpose);
         let scope = |consent: Consent| match purpose {
             Purpose::OptOutConfirmation => consent.account.scope(),

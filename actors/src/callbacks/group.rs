@@ -17,6 +17,7 @@ use zajil_storage::{Entry, RowWrite, StoreError};
 
 use super::Callbacks;
 use super::reply::Reply;
+use super::stops::name_replies;
 use crate::channel::ids;
 use crate::feed::events::{self, AccountEvent};
 use crate::inbound::{DayCount, InboundRecord, NewMessages};
@@ -80,7 +81,7 @@ impl Callbacks {
         let new: Vec<_> = new.collect();
         if !new.is_empty() {
             self.keep_hidden_numbers(instance, &new).await?;
-            let words = &rules.words;
+            let words = &Box::pin(self.words_for(instance, &new, rules.words)).await?;
             let content = GroupAppend {
                 requests: new
                     .iter()
@@ -171,6 +172,7 @@ impl Callbacks {
                 });
             }
         }
+        name_replies(&mut content.requests, &records, words);
         let has_file = |record: &&InboundRecord| record.message.media.is_some();
         let files: Vec<_> = records
             .iter()

@@ -37,6 +37,15 @@ pub async fn stored_accounts(store: &dyn RowStore) -> Result<Vec<Account>, Store
     ACCOUNTS.scan(()).all(store).await
 }
 
+/// Whether an account sends marketing to people with a possible opt-out.
+pub(crate) async fn sends_while_undecided(
+    store: &dyn RowStore,
+    id: AccountId,
+) -> Result<bool, StoreError> {
+    let account = ACCOUNTS.row((), id).get_if_intact(store).await?;
+    Ok(account.is_some_and(|account| account.sends_while_undecided))
+}
+
 impl Directory {
     /// Creates an account with the built-in defaults. Its name is unique.
     ///
@@ -65,6 +74,7 @@ impl Directory {
             on_ambiguous: defaults.on_ambiguous,
             stop_words: Vec::new(),
             ambiguous_words_stop: OptOutScope::All,
+            sends_while_undecided: false,
             opt_out_confirmation: None,
             country: defaults.country,
             suspended: false,

@@ -73,6 +73,7 @@ impl Directory {
             on_ambiguous: OnAmbiguous::default(),
             stop_words: Vec::new(),
             ambiguous_words_stop: OptOutScope::All,
+            sends_while_undecided: false,
             opt_out_confirmation: None,
             country: None,
             suspended: false,

@@ -29,6 +29,9 @@ pub struct Account {
     /// What words such as "cancel" stop.
     #[serde(default, skip_serializing_if = "OptOutScope::is_default")]
     pub ambiguous_words_stop: OptOutScope,
+    /// Whether people with a possible opt-out still get marketing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sends_while_undecided: bool,
     /// Text that a person gets once, after a reply that opts them out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub opt_out_confirmation: Option<String>,

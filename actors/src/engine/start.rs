@@ -83,7 +83,12 @@ impl Features {
         let batches =
             start_batches(&node, &directory, (&feed, &audit_log), &list, &instances).await;
         let queries = WithoutErased::new(&node.queries, &list);
-        let opt_outs = OptOuts::new(node.clone(), list, Arc::new(instances.clone()));
+        let opt_outs = OptOuts::new(
+            node.clone(),
+            list,
+            Arc::new(instances.clone()),
+            feed.clone(),
+        );
         let channel_templates = ChannelTemplates::new(
             node.clone(),
             directory.clone(),

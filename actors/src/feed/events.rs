@@ -36,6 +36,10 @@ pub enum AccountEvent {
         recipient: Address,
         scope: OptOutScope,
     },
+    PossiblyOptedOut {
+        recipient: Address,
+        message: Option<MessageId>,
+    },
     Instance {
         instance: InstanceId,
         event: InstanceEvent,
@@ -83,6 +87,7 @@ impl AccountEvent {
         match self {
             Self::Received { .. } => EventKind::MessageReceived,
             Self::OptedOut { .. } => EventKind::RecipientOptedOut,
+            Self::PossiblyOptedOut { .. } => EventKind::RecipientPossiblyOptedOut,
             Self::Instance { event, .. } => match event {
                 InstanceEvent::Connected => EventKind::InstanceConnected,
                 InstanceEvent::Disconnected(_) => EventKind::InstanceDisconnected,

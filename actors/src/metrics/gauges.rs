@@ -19,6 +19,7 @@ const WAKE_UPS: &str = "zajil_wake_ups_waiting";
 const QUEUE: &str = "zajil_queue_messages";
 const OLDEST: &str = "zajil_queue_oldest_age_seconds";
 const HELD: &str = "zajil_restore_hold";
+const POSSIBLE_OPT_OUTS: &str = "zajil_possible_opt_outs";
 const SHARDS: &str = "zajil_shards_owned";
 
 #[derive(Clone)]
@@ -38,6 +39,7 @@ pub struct Gauges {
     oldest: Gauge,
     shards: Gauge,
     held: Gauge,
+    possible_opt_outs: Gauge,
 }
 
 impl std::fmt::Debug for Gauges {
@@ -123,6 +125,11 @@ impl Gauges {
             "waiting time of the oldest message that is due"
         );
         describe_gauge!(HELD, "1 while nothing is sent after a restore or import");
+        describe_gauge!(
+            POSSIBLE_OPT_OUTS,
+            Unit::Count,
+            "addresses whose possible opt-out waits for a decision; take the maximum of the nodes"
+        );
         describe_gauge!(SHARDS, Unit::Count, "shards that this node owns");
         describe_gauge!(
             DEVICES,
@@ -154,7 +161,12 @@ impl Gauges {
             oldest: gauge!(OLDEST),
             shards: gauge!(SHARDS),
             held: gauge!(HELD),
+            possible_opt_outs: gauge!(POSSIBLE_OPT_OUTS),
         }
+    }
+
+    pub fn set_possible_opt_outs(&self, count: usize) {
+        self.possible_opt_outs.set(count as f64);
     }
 
     pub fn set_local(&self, local: LocalGauges) {

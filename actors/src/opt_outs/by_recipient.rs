@@ -136,8 +136,8 @@ impl OptOuts {
     }
 }
 
-/// Returns an event for each address that a person has opted out, unless a later request replaces
-/// theirs.
+/// Returns an event for each address that a person has opted out, or possibly so, unless a later
+/// request replaces theirs.
 fn opted_out(set: &SuppressionSet, requests: &[OptOutRequest]) -> Vec<AccountEvent> {
     let mut consents: BTreeMap<Address, Consent> = BTreeMap::new();
     for request in requests {
@@ -155,5 +155,17 @@ fn opted_out(set: &SuppressionSet, requests: &[OptOutRequest]) -> Vec<AccountEve
     });
     let stopped: BTreeSet<_> = stopped.collect();
     let event = |(recipient, scope)| AccountEvent::OptedOut { recipient, scope };
-    stopped.into_iter().map(event).collect()
+    let possible = requests.iter().filter_map(|request| {
+        let Wish::PossibleStop(message) = request.wish else {
+            return None;
+        };
+        let consent = consents.get(&request.recipient.opt_out_key())?;
+        consent
+            .is_undecided(request)
+            .then(|| (request.recipient.clone(), message))
+    });
+    let possible = BTreeSet::from_iter(possible)
+        .into_iter()
+        .map(|(recipient, message)| AccountEvent::PossiblyOptedOut { recipient, message });
+    stopped.into_iter().map(event).chain(possible).collect()
 }

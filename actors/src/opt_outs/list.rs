@@ -13,7 +13,7 @@ use zajil_model::suppression::{Consent, OptOutRequest};
 use zajil_storage::{RowStore, StoreError};
 
 use super::{Suppression, SuppressionSet, earlier, requests};
-use crate::directory::PageRequest;
+use crate::directory::{PageRequest, sends_while_undecided};
 use crate::rows::read_all;
 
 /// Number of sets in memory above which small and unused ones are dropped.
@@ -42,8 +42,8 @@ struct Slot {
 }
 
 #[derive(Debug)]
-pub struct OptOutPage {
-    pub entries: Vec<Suppression>,
+pub struct OptOutPage<T = Suppression> {
+    pub entries: Vec<T>,
     pub total: u64,
     /// The next page begins below this address. `None` on the last page.
     pub next: Option<Address>,
@@ -76,6 +76,8 @@ impl OptOutList {
         let load = || {
             // Boxed, because every send awaits this function, and nearly none loads.
             Box::pin(async {
+                let stored = sends_while_undecided(self.store(), account).await?;
+                slot.set.change_choice(|newer| newer.unwrap_or(stored));
                 self.visit_stored(account, &|request| slot.set.add(&request))
                     .await
             })
@@ -206,6 +208,11 @@ impl OptOutList {
         slots.get(&account).map(|slot| Arc::clone(&slot.set))
     }
 
+    pub(super) fn all_in_memory(&self) -> Vec<Arc<SuppressionSet>> {
+        let slots = self.slots.lock();
+        slots.values().map(|slot| Arc::clone(&slot.set)).collect()
+    }
+
     pub(super) fn store(&self) -> &dyn RowStore {
         &*self.store
     }
@@ -223,7 +230,7 @@ impl OptOutList {
             // changes would reach only that.
             slots.retain(|_, slot| {
                 let is_used = Arc::strong_count(slot) > 1 || Arc::strong_count(&slot.set) > 1;
-                is_used || slot.set.len() > SMALL_SET
+                is_used || slot.set.len() > SMALL_SET || slot.set.undecided() > 0
             });
         }
         Arc::clone(slots.entry(account).or_default())

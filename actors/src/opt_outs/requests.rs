@@ -89,6 +89,8 @@ fn kind_of(request: &OptOutRequest) -> u16 {
         Wish::Start(OptOutScope::Marketing) => 2,
         Wish::Start(OptOutScope::All) => 3,
         Wish::Erase => 1 << 4,
+        Wish::PossibleStop(_) => 2 << 4,
+        Wish::Dismiss => 3 << 4,
     };
     wish | u16::from(request.is_by_person()) << 2 | u16::from(request.is_copy) << 3
 }

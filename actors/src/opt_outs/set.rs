@@ -1,5 +1,7 @@
 //! The opt-outs of one account in memory, against which every message is checked.
 
+use std::ops::Bound;
+
 use parking_lot::RwLock;
 use zajil_model::address::Address;
 use zajil_model::message::{Payload, Purpose};
@@ -14,6 +16,11 @@ impl SuppressionSet {
     /// Whether a recipient gets no messages with this purpose.
     pub fn suppresses(&self, recipient: &Address, purpose: Purpose) -> bool {
         self.0.read().suppresses(recipient, purpose)
+    }
+
+    /// Like [`Self::suppresses`], without possible opt-outs.
+    pub fn has_opted_out(&self, recipient: &Address, purpose: Purpose) -> bool {
+        self.0.read().has_opted_out(recipient, purpose)
     }
 
     /// Wraps a message as [`Cleared`], the proof that its recipient has not opted out.
@@ -78,6 +85,37 @@ impl SuppressionSet {
 
     pub(super) fn add(&self, request: &OptOutRequest) {
         self.merge(&request.recipient, Consent::of(request));
+    }
+
+    /// Number of addresses with a possible opt-out.
+    pub(super) fn undecided(&self) -> usize {
+        self.0.read().undecided().len()
+    }
+
+    pub(super) fn undecided_page(
+        &self,
+        below: Option<&Address>,
+        skip: usize,
+        limit: usize,
+    ) -> Vec<Address> {
+        let (all, end) = (
+            self.0.read(),
+            below.cloned().map_or(Bound::Unbounded, Bound::Excluded),
+        );
+        let page = all.undecided().range((Bound::Unbounded, end)).rev();
+        page.skip(skip).take(limit).cloned().collect()
+    }
+
+    /// Sets whether people with a possible opt-out get marketing.
+    pub(super) fn change_choice(&self, change: impl FnOnce(Option<bool>) -> bool) {
+        let choice = &mut self.0.write().sends_while_undecided;
+        *choice = Some(change(*choice));
+    }
+
+    /// Whether an outdated choice would stop a message now, or let the next person's pass.
+    pub(super) fn depends_on_choice(&self) -> bool {
+        let all = self.0.read();
+        !all.undecided().is_empty() || all.sends_while_undecided == Some(true)
     }
 
     /// Returns opted-out addresses in descending order.

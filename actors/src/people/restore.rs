@@ -42,7 +42,7 @@ impl People {
             .partition(|request| request.wish == Wish::Erase);
         let opt_outs = others
             .iter()
-            .filter(|request| matches!(request.wish, Wish::Stop(_)))
+            .filter(|request| matches!(request.wish, Wish::Stop(_) | Wish::PossibleStop(_)))
             .count();
         let carried = CarriedOver {
             opt_outs,

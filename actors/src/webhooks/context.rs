@@ -175,7 +175,11 @@ impl EndpointContext {
                     details.file = self.file(account, record).await?;
                 }
             }
-            FeedEvent::Account(cursor, AccountEvent::OptedOut { recipient, .. }) => {
+            FeedEvent::Account(
+                cursor,
+                AccountEvent::OptedOut { recipient, .. }
+                | AccountEvent::PossiblyOptedOut { recipient, .. },
+            ) => {
                 let set = self.queries.opt_outs.suppressions(account).await?;
                 details.is_erased = set.is_erased(recipient, cursor.at);
             }

@@ -152,7 +152,8 @@ impl EndpointContext {
                     (Some(inbound.instance), person)
                 })
             }
-            AccountEvent::OptedOut { recipient, .. } => (None, Some(recipient.clone())),
+            AccountEvent::OptedOut { recipient, .. }
+            | AccountEvent::PossiblyOptedOut { recipient, .. } => (None, Some(recipient.clone())),
             AccountEvent::Instance { instance, .. } => (Some(*instance), None),
             AccountEvent::Batch(_)
             | AccountEvent::EndpointDisabled { .. }

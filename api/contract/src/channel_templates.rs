@@ -3,7 +3,9 @@
 mod requests;
 mod responses;
 mod routes;
+mod stop_buttons;
 
 pub use requests::*;
 pub use responses::*;
 pub use routes::*;
+pub use stop_buttons::*;

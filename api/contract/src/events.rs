@@ -33,7 +33,7 @@ routes! {
             limit: u64 = "Maximum number of changes: 100 by default, at most 1000",
             types: String = "Comma-separated types of changes: message.status (default), \
                 message.received, instance.status, instance.warned, batch.status, \
-                recipient.opted_out",
+                recipient.opted_out, recipient.possibly_opted_out",
         ],
         returns: Changes,
         reference: "Messages" [200 = "The changes after the cursor."],

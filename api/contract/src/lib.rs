@@ -53,6 +53,7 @@ pub const ROUTES: &[&[&route::RouteInfo]] = &[
     messages::ROUTES,
     operations::ROUTES,
     opt_outs::ROUTES,
+    opt_outs::possible::ROUTES,
     overview::ROUTES,
     people::ROUTES,
     sends::ROUTES,

@@ -17,6 +17,10 @@ use crate::validate::values::{Text, WrittenAddress};
 use crate::validate::{FieldError, field};
 use crate::words::{self, HiddenRows, OptOutSource};
 
+pub(crate) mod possible;
+
+pub use possible::*;
+
 routes! {
     /// Lists recipients who opted out.
     ///

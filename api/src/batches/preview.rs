@@ -7,6 +7,7 @@ use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 use zajil_actors::batch::{BatchPreview, Progress};
 use zajil_contract::batches::{Cost, Preview, PreviewBatch, PreviewCounts, read_new_batch};
+use zajil_contract::channel_templates::StopButton;
 use zajil_contract::words::ListFormat;
 use zajil_lists::{ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
@@ -18,6 +19,7 @@ use super::results::estimate_cost;
 use super::view::show_time_zone_rows;
 use super::warnings::{closed_windows, united_states};
 use crate::auth::Authorized;
+use crate::channel_templates::stop_buttons;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::lists::block::RowBlock;
@@ -63,6 +65,7 @@ fn show_preview(
     consent: ConsentCheck,
     preview: BatchPreview,
     cost: Cost,
+    stop_buttons: Option<Vec<StopButton>>,
     now: Timestamp,
 ) -> Preview {
     let Progress {
@@ -79,6 +82,7 @@ fn show_preview(
     Preview {
         time_zones: preview.zones(now).iter().map(show_time_zone_rows).collect(),
         cost: Some(cost),
+        stop_buttons,
         format: list.format,
         encoding: list.encoding,
         delimiter: list.delimiter,
@@ -134,9 +138,17 @@ pub(super) async fn answer_preview(
     let charges = charges(&preview);
     warnings.extend(united_states(&charges));
     let cost = estimate_cost(api, preview.record().account, charges).await;
-    envelope::data(show_preview(list, consent, preview, cost, api.now()))
-        .warnings(warnings)
-        .answer()
+    let buttons = stop_buttons::of_batch(api, preview.record(), &mut warnings).await?;
+    envelope::data(show_preview(
+        list,
+        consent,
+        preview,
+        cost,
+        buttons,
+        api.now(),
+    ))
+    .warnings(warnings)
+    .answer()
 }
 
 fn charges(preview: &BatchPreview) -> Vec<(Charge, u64)> {

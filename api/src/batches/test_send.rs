@@ -14,7 +14,7 @@ use crate::auth::Authorized;
 use crate::body::MAX_BODY;
 use crate::envelope;
 use crate::envelope::HandlerResult;
-use crate::error::ApiError;
+use crate::error::{ApiError, UNDECIDED};
 use crate::outgoing::channel_rules::ChannelRules;
 use crate::outgoing::{self, DeliveryOptions, SendPlan};
 use crate::request::{IdempotencyCheck, PathParam, WriteRequest};
@@ -62,10 +62,14 @@ async fn read(
     let mut recipients = Vec::new();
     for (index, text) in body.recipients.0.iter().enumerate() {
         let address = field::read_address(text, record.country).and_then(|to| {
-            let is_wanted = !opt_outs.suppresses(&to, record.text.purpose());
-            is_wanted
-                .then_some(to)
-                .ok_or("has opted out: test with another number.".into())
+            let purpose = record.text.purpose();
+            if opt_outs.has_opted_out(&to, purpose) {
+                Err("has opted out: test with another number.".into())
+            } else if opt_outs.suppresses(&to, purpose) {
+                Err(UNDECIDED.into())
+            } else {
+                Ok(to)
+            }
         });
         recipients.extend(report.check(&format!("recipients.{index}"), address));
     }

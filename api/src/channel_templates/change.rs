@@ -12,9 +12,10 @@ use zajil_contract::route::AuditedRoute;
 use zajil_contract::route::Nothing;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::Instance;
+use zajil_model::opt_out::button::DeclaredButton;
 
 use super::lookup::{UNKNOWN_TEMPLATE, unknown_language};
-use super::show_channel_template;
+use super::{show_channel_template, stop_buttons};
 use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
@@ -83,6 +84,7 @@ pub(super) async fn apply(
     instance: &Arc<Instance>,
     command: TemplateCommand,
     files: Vec<ExampleFile>,
+    buttons: &[DeclaredButton],
 ) -> Result<Option<ListedChannelTemplate>, ApiError> {
     if let Some(obstacle) = command.obstacle() {
         return Err(ApiError::WrongState(obstacle.into()));
@@ -100,7 +102,11 @@ pub(super) async fn apply(
         .change(instance, command, files)
         .await?;
     caller.audit_as(api, action, name, Some(language)).await;
-    Ok(changed.map(|template| show_channel_template(instance, &template)))
+    for button in buttons {
+        stop_buttons::declare(api, caller, button).await?;
+    }
+    let rules = api.engine.directory().button_rules(caller.account).await?;
+    Ok(changed.map(|template| show_channel_template(instance, &template, &rules)))
 }
 
 async fn change(
@@ -113,6 +119,6 @@ async fn change(
     let warnings = report.into_warnings()?;
     let instance = find_in_field(api, caller, &body.instance.0).await?;
     let template = current(api, &instance, &body.name.0, body.language.as_deref()).await?;
-    let changed = apply(api, caller, &instance, command(template), Vec::new()).await?;
+    let changed = apply(api, caller, &instance, command(template), Vec::new(), &[]).await?;
     Ok((changed, warnings))
 }

@@ -17,6 +17,7 @@ use zajil_model::channel_template::{TemplateCommand, TemplateDraft};
 use zajil_model::instance::Instance;
 
 use super::change::{apply, current};
+use super::stop_buttons;
 use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
@@ -34,12 +35,13 @@ pub(super) async fn create_channel_template(
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, mut report) = request.parse::<NewChannelTemplate>()?;
     let category = report.check("category", body.category.ok_or("is required.".into()));
-    let (warnings, category) = (report.into_warnings()?, category.ok_or(ApiError::Internal)?);
+    let (mut warnings, category) = (report.into_warnings()?, category.ok_or(ApiError::Internal)?);
     let work = Box::pin(async {
         let instance = find_in_field(&api, &caller, &body.instance.0).await?;
         let mut draft =
             TemplateDraft::new(&body.name, &body.language, category, &body.components.0);
         let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
+        let buttons = stop_buttons::of_draft(&api, &draft, body.stop_buttons.0)?;
         let others = api
             .engine
             .channel_templates()
@@ -55,9 +57,12 @@ pub(super) async fn create_channel_template(
             &instance,
             TemplateCommand::Create(draft),
             files,
+            &buttons,
         )
         .await?;
-        envelope::data(created.ok_or(ApiError::NotFound)?)
+        let created = created.ok_or(ApiError::NotFound)?;
+        warnings.extend(created.warning().map(str::to_owned));
+        envelope::data(created)
             .status(StatusCode::CREATED)
             .warnings(warnings)
             .answer()
@@ -72,24 +77,26 @@ pub(super) async fn edit_channel_template(
 ) -> HandlerResult<ListedChannelTemplate> {
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<ChannelTemplateEdit>()?;
-    let warnings = report.into_warnings()?;
+    let mut warnings = report.into_warnings()?;
     let work = Box::pin(async {
         let instance = find_in_field(&api, &caller, &body.instance.0).await?;
         let old = current(&api, &instance, &body.name.0, body.language.as_deref()).await?;
         let category = body.category.unwrap_or(old.category);
         let mut draft = TemplateDraft::new(&old.name, &old.language, category, &body.components.0);
         let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
+        let buttons = stop_buttons::of_draft(&api, &draft, body.stop_buttons.0)?;
         let edited = apply(
             &api,
             &caller,
             &instance,
             TemplateCommand::Edit(old, draft),
             files,
+            &buttons,
         )
         .await?;
-        envelope::data(edited.ok_or(ApiError::NotFound)?)
-            .warnings(warnings)
-            .answer()
+        let edited = edited.ok_or(ApiError::NotFound)?;
+        warnings.extend(edited.warning().map(str::to_owned));
+        envelope::data(edited).warnings(warnings).answer()
     });
     request.run_once(&api, &caller, work).await
 }

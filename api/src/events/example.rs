@@ -77,6 +77,10 @@ pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
             recipient: Address::Phone(PHONE),
             scope: OptOutScope::All,
         },
+        EventKind::RecipientPossiblyOptedOut => AccountEvent::PossiblyOptedOut {
+            recipient: Address::Phone(PHONE),
+            message: Some(MESSAGE),
+        },
         EventKind::EndpointDisabled => AccountEvent::EndpointDisabled {
             endpoint: ENDPOINT,
             url: "https://example.com/hook".into(),

@@ -21,13 +21,14 @@ const MAX_CHANGES: i64 = 1_000;
 const DEFAULT_CHANGES: i64 = 100;
 
 /// Values of the parameter `types`.
-pub(crate) const TYPES: [(&str, FeedType); 6] = [
+pub(crate) const TYPES: [(&str, FeedType); 7] = [
     ("message.status", FeedType::Status),
     ("message.received", FeedType::Received),
     ("instance.status", FeedType::Instance),
     ("instance.warned", FeedType::Warning),
     ("batch.status", FeedType::Batch),
     ("recipient.opted_out", FeedType::OptedOut),
+    ("recipient.possibly_opted_out", FeedType::PossiblyOptedOut),
 ];
 
 fn show_change(event: &FeedEvent, opt_outs: &SuppressionSet) -> Change {
@@ -38,14 +39,14 @@ fn show_change(event: &FeedEvent, opt_outs: &SuppressionSet) -> Change {
             status: Some(change.status.label().to_owned()),
             ..blank(ChangeType::MessageStatus, at)
         },
-        FeedEvent::Account(_, event @ AccountEvent::OptedOut { recipient, .. })
-            if opt_outs.is_erased(recipient, at.0) =>
-        {
-            Change {
-                recipient: None,
-                ..account_change(at, event)
-            }
-        }
+        FeedEvent::Account(
+            _,
+            event @ (AccountEvent::OptedOut { recipient, .. }
+            | AccountEvent::PossiblyOptedOut { recipient, .. }),
+        ) if opt_outs.is_erased(recipient, at.0) => Change {
+            recipient: None,
+            ..account_change(at, event)
+        },
         FeedEvent::Account(_, event) => account_change(at, event),
     }
 }
@@ -60,6 +61,11 @@ fn account_change(at: ApiTime, event: &AccountEvent) -> Change {
             recipient: Some(recipient.to_string()),
             scope: Some(scope.label().to_owned()),
             ..blank(ChangeType::RecipientOptedOut, at)
+        },
+        AccountEvent::PossiblyOptedOut { recipient, message } => Change {
+            recipient: Some(recipient.to_string()),
+            message_id: message.map(|id| id.get()),
+            ..blank(ChangeType::RecipientPossiblyOptedOut, at)
         },
         AccountEvent::Instance { instance, event } => Change {
             instance_id: Some(instance.get()),

@@ -6,6 +6,7 @@ use zajil_actors::webhooks::EventFormat;
 use zajil_contract::events::{
     BatchData, DisabledData, GapData, InstanceData, OptOutData, ReceivedData, StatusData, TestData,
 };
+use zajil_contract::opt_outs::PossibleOptOutData;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::EventKind;
 
@@ -74,6 +75,11 @@ fn group(kind: EventKind) -> (&'static str, Describe, &'static [&'static str]) {
             "OptOutEvent",
             describe::<OptOutData>,
             &["recipient", "scope"],
+        ),
+        Kind::RecipientPossiblyOptedOut => (
+            "PossibleOptOutEvent",
+            describe::<PossibleOptOutData>,
+            &["recipient"],
         ),
         Kind::EndpointDisabled => (
             "EndpointDisabledEvent",

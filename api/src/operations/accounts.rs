@@ -69,6 +69,7 @@ const fn is_empty(body: &AccountChange) -> bool {
         && body.stop_words.is_none()
         && body.country.is_none()
         && body.ambiguous_words_stop.is_none()
+        && body.possible_opt_outs_stop_marketing.is_none()
         && body.opt_out_confirmation.is_none()
         && body.max_rate_limit.is_none()
 }
@@ -80,6 +81,9 @@ fn apply(body: &AccountChange, account: &mut Account) {
     }
     if let Some(scope) = body.ambiguous_words_stop {
         account.ambiguous_words_stop = scope;
+    }
+    if let Some(stops) = body.possible_opt_outs_stop_marketing {
+        account.sends_while_undecided = !stops;
     }
     if let Some(Text(text)) = &body.opt_out_confirmation {
         account.opt_out_confirmation = (!text.trim().is_empty()).then(|| text.clone());
@@ -109,8 +113,12 @@ pub(super) async fn change_account(
     let named = body.account_id.as_ref().map(|named| named.0.as_str());
     let named = find_account(&ops.api, named, "account_id").await?;
     let directory = ops.api.engine.directory();
+    if body.possible_opt_outs_stop_marketing.is_some() {
+        ops.api.require_upgraded("Possible opt-outs")?;
+    }
     let change = |account: &mut Account| apply(&body, account);
     let account = directory.change_account(named.id, change).await?;
+    ops.api.engine.opt_outs().on_account_changed(&account);
     let (before, after) = (json!(show_account(&named)), json!(show_account(&account)));
     let changed = after
         .as_object()
@@ -233,6 +241,7 @@ fn show_account(account: &Account) -> AccountDetail {
         on_ambiguous: account.on_ambiguous.into(),
         stop_words: account.stop_words.clone(),
         ambiguous_words_stop: account.ambiguous_words_stop.into(),
+        possible_opt_outs_stop_marketing: Some(!account.sends_while_undecided),
         opt_out_confirmation: account.opt_out_confirmation.clone(),
         country: account.country.map(String::from),
         suspended: account.suspended,

@@ -219,6 +219,8 @@ fn show_person_request(request: OptOutRequest) -> PersonRequest {
         Wish::Stop(scope) => (RequestKind::OptOut, Some(scope.into())),
         Wish::Start(scope) => (RequestKind::OptIn, Some(scope.into())),
         Wish::Erase => (RequestKind::Erasure, None),
+        Wish::PossibleStop(_) => (RequestKind::PossibleOptOut, None),
+        Wish::Dismiss => (RequestKind::Dismissal, None),
     };
     PersonRequest {
         address: request.recipient.to_string(),

@@ -19,7 +19,7 @@ use crate::auth::{Authorized, Caller};
 use crate::body::MAX_BULK as MAX_BULK_BYTES;
 use crate::channel_templates::shared;
 use crate::envelope::HandlerResult;
-use crate::error::ApiError;
+use crate::error::{ApiError, UNDECIDED};
 use crate::media::choice::file_choice;
 use crate::media::chosen_file::attach;
 use crate::outgoing::channel_rules::ChannelRules;
@@ -210,8 +210,11 @@ async fn validate_item(
         reply_to: own_delivery.reply_to.take(),
         link_preview: delivery.link_preview,
     };
-    if optouts.suppresses(&recipient, delivery.purpose.unwrap_or(Purpose::Service)) {
+    let purpose = delivery.purpose.unwrap_or(Purpose::Service);
+    if optouts.has_opted_out(&recipient, purpose) {
         report.add_error("recipient", "has opted out.");
+    } else if optouts.suppresses(&recipient, purpose) {
+        report.add_error("recipient", UNDECIDED);
     }
     if let Some(payload) = payload.filter(|_| report.is_clean()) {
         let client_ref = item.client_ref.take();

@@ -13,6 +13,7 @@ use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::instances::lookup::find_listed;
+use crate::opt_outs::possible::check_events;
 use crate::request::WriteRequest;
 use crate::state::ApiState;
 
@@ -31,6 +32,7 @@ pub(super) async fn create_webhook(
         check_url(url, &api, &mut report).await;
     }
     let warnings = report.into_warnings()?;
+    check_events(&api, body.events.iter().flat_map(|events| &events.0))?;
     let new = NewEndpoint {
         url: url.ok_or(ApiError::Internal)?.0,
         selection: Selection {

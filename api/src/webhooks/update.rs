@@ -13,6 +13,7 @@ use crate::auth::Authorized;
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::instances::lookup::find_listed;
+use crate::opt_outs::possible::check_events;
 use crate::request::{PathParam, WriteRequest};
 use crate::state::ApiState;
 
@@ -38,6 +39,7 @@ pub(super) async fn update_webhook(
         check_url(url, &api, &mut report).await;
     }
     let warnings = report.into_warnings()?;
+    check_events(&api, body.events.iter().flat_map(|events| &events.0))?;
     let change = EndpointChange {
         url: body.url.map(|url| url.0),
         events: body.events.map(|events| events.0.into_iter().collect()),

@@ -197,7 +197,10 @@ async fn send_examples(path: &str, base: &str) -> usize {
                 let answer = server.send(request.body(Body::from(body)).unwrap()).await;
                 // The example batch has not ended, so a retry gets no further than its state.
                 // Nor does an edit, unless the example message has been sent meanwhile.
-                let needs_state = path.contains("/retry") || path == "/messages/{id}/edit";
+                // Nobody has written a possible opt-out.
+                let needs_state = collection == "possible-opt-outs"
+                    || path.contains("/retry")
+                    || path == "/messages/{id}/edit";
                 // Only routes of an instance itself may need a real number.
                 let is_good = answer.status.is_success()
                     || (collection == "instances" && answer.code() == "unsupported_by_channel")

@@ -27,6 +27,7 @@ mod sends;
 mod server;
 mod specification;
 mod statuses;
+mod stops;
 mod support;
 mod users;
 mod webhooks;

@@ -118,6 +118,21 @@ impl TemplateDraft {
         }
     }
 
+    pub(super) fn quick_replies(&self) -> Vec<String> {
+        let mut labels = Vec::new();
+        for button in self
+            .parts()
+            .iter()
+            .flat_map(|(_, part)| items(&part["buttons"]))
+        {
+            let label = text(button, "text").to_owned();
+            if kind(button) == "QUICK_REPLY" && !labels.contains(&label) {
+                labels.push(label);
+            }
+        }
+        labels
+    }
+
     /// Returns the components with their paths, also those of cards.
     fn parts(&self) -> Vec<(String, &Value)> {
         let mut parts = Vec::new();

@@ -1,7 +1,8 @@
-//! The built-in phrases, in Arabic, English, Spanish, Portuguese, French and Hindi. One spelling of
-//! each is enough, because they are [folded](crate::fold) like the replies.
+//! The built-in phrases that count as a whole reply, in the languages of the
+//! [lexicon](super::lexicon). One spelling of each is enough, because they are [folded](crate::fold)
+//! like the replies.
 
-/// Phrases that stop all messages.
+/// Phrases that stop all messages if they are typed, and marketing as the label of a button.
 pub(super) const STOP: &[&str] = &[
     "أوقف",
     "توقف",
@@ -51,10 +52,6 @@ pub(super) const STOP: &[&str] = &[
     "बन्द करो",
     "band karo",
     "band karen",
-];
-
-/// Phrases that stop all messages if they are typed, and marketing as the label of a button.
-pub(super) const STOP_OR_BUTTON: &[&str] = &[
     "إيقاف",
     "إيقاف الرسائل",
     "إلغاء الاشتراك",
@@ -77,7 +74,33 @@ pub(super) const STOP_OR_BUTTON: &[&str] = &[
     "me désinscrire",
     "रोकें",
     "सदस्यता समाप्त करें",
+    "berhenti",
+    "hentikan",
+    "setop",
+    "stopp",
+    "stoppen",
+    "aufhören",
+    "dur",
+    "durdur",
+    "ret",
+    "aboneliği iptal et",
+    "стоп",
+    "прекратите",
+    "отменить подписку",
+    "بند کریں",
+    "بند کرو",
+    "روکیں",
+    "سٹاپ",
+    "اسٹاپ",
+    "band karein",
+    "basta",
+    "interrompi",
+    "annulla iscrizione",
+    "annulla l'iscrizione",
 ];
+
+/// Labels of buttons that stop all messages. Meta's example has this one beside one for marketing.
+pub(super) const STOP_ALL_BUTTON: &[&str] = &["unsubscribe from all"];
 
 /// Stop words that people also write about an order or an appointment. On a button, they mean that.
 pub(super) const AMBIGUOUS: &[&str] = &[
@@ -90,6 +113,7 @@ pub(super) const AMBIGUOUS: &[&str] = &[
     "alto",
     "remover",
     "बंद",
+    "iptal",
 ];
 
 /// Labels of buttons that stop marketing, also if they are typed.
@@ -137,6 +161,18 @@ pub(super) const START: &[&str] = &[
     "शुरू करें",
     "शुरू करो",
     "चालू करें",
+    "mulai",
+    "berlangganan",
+    "starten",
+    "abonnieren",
+    "başla",
+    "abone ol",
+    "старт",
+    "подписаться",
+    "شروع",
+    "شروع کریں",
+    "iscrivimi",
+    "inizia",
 ];
 
 /// Other words that folding would turn into a start word: "never" in Arabic, and "summary". Nor
@@ -207,4 +243,18 @@ pub(super) const POLITE: &[&str] = &[
     "कृपया",
     "धन्यवाद",
     "शुक्रिया",
+    "tolong",
+    "mohon",
+    "terima kasih",
+    "bitte",
+    "danke",
+    "lütfen",
+    "teşekkürler",
+    "пожалуйста",
+    "спасибо",
+    "براہ کرم",
+    "برائے مہربانی",
+    "شکریہ",
+    "per favore",
+    "grazie",
 ];

@@ -77,6 +77,36 @@ fn sentences_that_contain_a_stop_word_stop_nothing() {
 }
 
 #[test]
+fn short_sentences_of_every_language_are_certain() {
+    for reply in [
+        "please remove my number",
+        "stop sending me these messages",
+        "Sair da lista",
+        "não quero mais receber",
+        "no quiero recibir más mensajes",
+        "لا ترسلوا لي رسائل",
+        "ne m'écrivez plus",
+        "bitte keine Nachrichten mehr",
+        "non scrivetemi più",
+        "jangan kirim pesan lagi",
+        "bana mesaj atmayın",
+        "не пишите мне больше",
+        "मुझे मैसेज मत भेजो",
+        "مجھے میسج نہ بھیجیں",
+    ] {
+        assert_eq!(read_text(reply, &[]), ALL, "{reply}");
+    }
+    assert_eq!(read_text("I don't want your ads", &[]), MARKETING);
+}
+
+#[test]
+fn metas_button_for_everything_stops_all_messages() {
+    let scopes = [StopWords::default(), StopWords::NARROWEST]
+        .map(|words| words.read_button("Unsubscribe from All"));
+    assert_eq!(scopes, [OptOutScope::All, OptOutScope::Marketing].map(Some));
+}
+
+#[test]
 fn start_words_end_an_opt_out() {
     for reply in ["START", "ابدأ", "إبدأ", "começar", "शुरू करें"] {
         assert_eq!(
@@ -89,10 +119,10 @@ fn start_words_end_an_opt_out() {
 
 #[test]
 fn accounts_add_words_and_remove_none() {
-    let words = ["Basta".to_owned()];
-    assert_eq!(read_text("basta!", &words), ALL);
+    let words = ["Genug".to_owned()];
+    assert_eq!(read_text("genug!", &words), ALL);
     assert_eq!(read_text("stop", &words), ALL);
-    assert_eq!(read_text("basta", &[]), None);
+    assert_eq!(read_text("genug", &[]), None);
     assert_eq!(check_words(&words), Ok(()));
     for wrong in ["", "?", "Start", &"a".repeat(MAX_REPLY + 1)] {
         assert!(check_words(&[wrong.to_owned()]).is_err(), "{wrong}");
@@ -101,9 +131,9 @@ fn accounts_add_words_and_remove_none() {
 
 #[test]
 fn added_phrase_may_contain_a_polite_word() {
-    let words = ["Basta gracias".to_owned()];
-    assert_eq!(read_text("Hola, basta, gracias", &words), ALL);
-    assert_eq!(read_text("basta", &words), None);
+    let words = ["Genug gracias".to_owned()];
+    assert_eq!(read_text("Hola, genug, gracias", &words), ALL);
+    assert_eq!(read_text("genug", &words), None);
 }
 
 #[test]
@@ -114,11 +144,34 @@ fn stop_button_stops_marketing_only() {
         "STOP",
         "إلغاء الإشتراك",
         "Parar promocoes",
+        "Parar mensagens",
+        "Sair",
+        "Dar de baja",
+        "أوقف الرسائل",
+        "Remove me",
+        "Unsubscribe from Promos",
+        "Opt-out of marketing",
+        "No recibir más mensajes",
+        "Abmelden",
+        "Berhenti",
+        "Отписаться",
         "إيقاف العروض الترويجية",
     ] {
-        assert_eq!(words.read_button(label), MARKETING, "{label}");
+        assert_eq!(
+            words.read_button(label).map(Wish::Stop),
+            MARKETING,
+            "{label}"
+        );
     }
-    for other in ["Yes, please", "Cancel", "End"] {
+    for other in [
+        "Yes, please",
+        "Cancel",
+        "End",
+        "No",
+        "Not interested",
+        "More offers",
+        "Stop delivery",
+    ] {
         assert_eq!(words.read_button(other), None, "{other}");
     }
 }
@@ -145,11 +198,11 @@ fn account_chooses_what_ambiguous_words_stop() {
 
 #[test]
 fn no_phrase_is_listed_twice() {
-    use phrases::{AMBIGUOUS, POLITE, START, STOP, STOP_MARKETING, STOP_OR_BUTTON};
+    use phrases::{AMBIGUOUS, POLITE, START, STOP, STOP_ALL_BUTTON, STOP_MARKETING};
     let mut seen = std::collections::BTreeSet::new();
     for phrase in [
         STOP,
-        STOP_OR_BUTTON,
+        STOP_ALL_BUTTON,
         AMBIGUOUS,
         STOP_MARKETING,
         START,

@@ -17,6 +17,9 @@ pub struct Consent {
     pub account: Wishes,
     #[serde(default)]
     erased: Latest,
+    /// The latest possible opt-out, or its dismissal.
+    #[serde(default)]
+    possible: Latest,
 }
 
 /// The latest wishes of one author.
@@ -36,6 +39,8 @@ impl Consent {
         let (wishes, mut consent) = (Wishes::of(request.wish, request.at), Self::default());
         if request.wish == Wish::Erase {
             consent.erased = Latest::new(request.at, true);
+        } else if matches!(request.wish, Wish::PossibleStop(_) | Wish::Dismiss) {
+            consent.possible = Latest::new(request.at, request.wish != Wish::Dismiss);
         } else if request.is_by_person() {
             consent.person = wishes;
         } else {
@@ -55,12 +60,27 @@ impl Consent {
             person: self.person.merged(other.person),
             account: self.account.merged(other.account),
             erased: self.erased.max(other.erased),
+            possible: self.possible.max(other.possible),
         }
     }
 
     /// Returns the messages that the address does not get, if any.
     pub fn scope(self) -> Option<OptOutScope> {
         self.person.scope().max(self.account.scope())
+    }
+
+    /// Returns the time of the possible opt-out that waits for a decision. A later STOP or START of
+    /// the person is one, and nothing is left to decide while all messages are stopped.
+    pub fn undecided_since(self) -> Option<Timestamp> {
+        let is_latest = self.possible > self.person.all.max(self.person.marketing);
+        let is_open =
+            self.possible.is_stop() && is_latest && self.scope() != Some(OptOutScope::All);
+        is_open.then(|| self.possible.at())
+    }
+
+    /// Whether a request is the possible opt-out that waits for a decision.
+    pub fn is_undecided(self, request: &OptOutRequest) -> bool {
+        matches!(request.wish, Wish::PossibleStop(_)) && self.undecided_since() == Some(request.at)
     }
 
     /// Returns the time up to which the data of the address is erased.
@@ -94,7 +114,7 @@ impl Wishes {
             Wish::Stop(OptOutScope::Marketing) => (none, stop),
             Wish::Start(OptOutScope::All) => (start, start),
             Wish::Start(OptOutScope::Marketing) => (none, start),
-            Wish::Erase => (none, none),
+            Wish::Erase | Wish::PossibleStop(_) | Wish::Dismiss => (none, none),
         };
         Self { all, marketing }
     }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::OptOutScope;
 use crate::address::Address;
+use crate::id::MessageId;
 use crate::inbound::Sender;
 use crate::time::Timestamp;
 
@@ -23,6 +24,10 @@ pub enum Wish {
     Start(OptOutScope),
     /// Hides and stops all messages up to the time of the request. It changes no opt-out.
     Erase,
+    /// A reply that probably asks to stop, with its id once it has one.
+    PossibleStop(Option<MessageId>),
+    /// The account has found that the earlier replies do not ask to stop.
+    Dismiss,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

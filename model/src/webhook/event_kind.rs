@@ -25,6 +25,7 @@ pub enum EventKind {
     BatchProgress,
     BatchFinished,
     RecipientOptedOut,
+    RecipientPossiblyOptedOut,
     /// A test event that a client requested.
     EndpointTest,
     /// Another endpoint of the account was disabled.
@@ -34,7 +35,7 @@ pub enum EventKind {
 }
 
 impl EventKind {
-    pub const ALL: [Self; 20] = [
+    pub const ALL: [Self; 21] = [
         Self::MessageSent,
         Self::MessageDelivered,
         Self::MessageRead,
@@ -52,6 +53,7 @@ impl EventKind {
         Self::BatchProgress,
         Self::BatchFinished,
         Self::RecipientOptedOut,
+        Self::RecipientPossiblyOptedOut,
         Self::EndpointTest,
         Self::EndpointDisabled,
         Self::EndpointGap,
@@ -77,6 +79,7 @@ impl EventKind {
             Self::BatchProgress => "batch.progress",
             Self::BatchFinished => "batch.finished",
             Self::RecipientOptedOut => "recipient.opted_out",
+            Self::RecipientPossiblyOptedOut => "recipient.possibly_opted_out",
             Self::EndpointTest => "endpoint.test",
             Self::EndpointDisabled => "endpoint.disabled",
             Self::EndpointGap => "endpoint.gap",
@@ -104,7 +107,10 @@ impl EventKind {
 
     /// Whether clients of version 0.2 know the kind.
     pub const fn is_in_format_2(self) -> bool {
-        !matches!(self, Self::InstanceWarned | Self::EndpointGap)
+        !matches!(
+            self,
+            Self::InstanceWarned | Self::EndpointGap | Self::RecipientPossiblyOptedOut
+        )
     }
 
     /// Returns whether the event is a new status of a message.

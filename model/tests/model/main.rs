@@ -11,6 +11,7 @@ mod lifecycle;
 mod limits;
 mod pace;
 mod quota;
+mod replies;
 mod send_window;
 mod sending_hours;
 mod stored_format;

@@ -24,6 +24,9 @@ const COLUMNS: &[Column<AccountDetail>] = &[
     ("ambiguous words stop", |account| {
         shown(&account.ambiguous_words_stop)
     }),
+    ("possible opt-outs stop marketing", |account| {
+        shown(&account.possible_opt_outs_stop_marketing)
+    }),
     ("opt-out confirmation", |account| {
         shown(&account.opt_out_confirmation)
     }),
@@ -31,13 +34,14 @@ const COLUMNS: &[Column<AccountDetail>] = &[
     ("max key limit", |account| shown(&account.max_rate_limit)),
 ];
 
-const OTHER_SETTINGS: [&str; 8] = [
+const OTHER_SETTINGS: [&str; 9] = [
     "max_key_limit",
     "RuleOptions",
     "currency",
     "prices",
     "stop_words",
     "ambiguous_words_stop",
+    "possible_opt_outs_stop",
     "opt_out_confirmation",
     "country",
 ];
@@ -90,6 +94,9 @@ pub enum AccountAction {
         /// What replies such as "cancel" stop, which may be meant for an order.
         #[arg(long, value_parser = OptOutScope::WORDS.to_vec(), value_name = "SCOPE")]
         ambiguous_words_stop: Option<String>,
+        /// What a reply that probably asks to stop does, until you confirm or dismiss it.
+        #[arg(long, value_parser = ["marketing", "nothing"], value_name = "WHAT")]
+        possible_opt_outs_stop: Option<String>,
         /// Text that a person gets once, after a reply that opts them out. An empty text clears it.
         #[arg(long, value_name = "TEXT")]
         opt_out_confirmation: Option<String>,
@@ -166,6 +173,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             on_ambiguous,
             stop_words,
             ambiguous_words_stop,
+            possible_opt_outs_stop,
             opt_out_confirmation,
             country,
             max_key_limit,
@@ -181,6 +189,9 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
                 .given(max_key_limit, |change, limit| change.max_rate_limit(limit))
                 .given(ambiguous_words_stop, |change, scope| {
                     change.ambiguous_words_stop(scope)
+                })
+                .given(possible_opt_outs_stop, |change, what| {
+                    change.possible_opt_outs_stop_marketing(what == "marketing")
                 })
                 .given(opt_out_confirmation, |change, text| {
                     change.opt_out_confirmation(text)

@@ -157,7 +157,18 @@ fn describe(person: PersonDetail) -> String {
         format!("{} until {until}", shown(&window.instance.name))
     };
     let joined = |texts: Vec<String>| Some(texts.join("; ")).filter(|all| !all.is_empty());
-    let opt_outs = joined(person.opt_outs.iter().map(opt_out).collect());
+    let possible = person.possible_opt_out.as_ref().map(|possible| {
+        let at = shown_time(possible.written_at);
+        format!("possibly, by reply at {at} (`zajil suppression confirm` or `dismiss` decides)")
+    });
+    let opt_outs = joined(
+        person
+            .opt_outs
+            .iter()
+            .map(opt_out)
+            .chain(possible)
+            .collect(),
+    );
     let windows = joined(person.windows.iter().map(window).collect());
     let messages = match &oldest_first(person.messages)[..] {
         [] => "no messages\n".to_owned(),

@@ -16,6 +16,8 @@ use crate::client::{Client, NodeClient};
 use crate::input;
 use crate::output::{self, Column, shown, shown_time};
 
+mod possible;
+
 const COLUMNS: &[Column<Suppression>] = &[
     ("recipient", |opt_out| shown(&opt_out.phone_number)),
     ("scope", |opt_out| shown(&opt_out.scope)),
@@ -64,6 +66,8 @@ pub enum SuppressionAction {
         #[arg(long)]
         country: Option<String>,
     },
+    #[command(flatten)]
+    Possible(possible::PossibleAction),
 }
 
 /// Options of `zajil suppression add` and `import`.
@@ -103,6 +107,7 @@ pub async fn run(settings: &Settings, args: SharedArgs<SuppressionAction>) -> Re
             list.hidden_rows.get_or_insert(HiddenRows::Include);
             list.import(&client, call, json).await?;
         }
+        SuppressionAction::Possible(action) => possible::run(&client, action, json).await?,
         SuppressionAction::Remove { recipient, country } => {
             let call = DeleteSuppression::call(&recipient).country(country);
             client.call(call).await?;

@@ -14,6 +14,8 @@ use crate::output::{self, Column, shown, shown_time};
 
 mod channel;
 mod content;
+mod parts;
+pub(super) mod stop_buttons;
 
 const LIST_COLUMNS: &[Column<Template>] = &[
     ("id", |template| shown(&template.id)),

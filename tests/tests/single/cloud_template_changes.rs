@@ -172,3 +172,79 @@ async fn batch_sends_a_limited_time_offer_with_a_stored_file() -> Result<()> {
     .await;
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn edit_keeps_the_parts_that_it_does_not_name() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    fs::write(scenario.folder.path().join("cover.png"), PNG)?;
+    let words = [
+        CREATE,
+        "--media cover.png --footer Shop --example name=Sara",
+        "--button Yes --button Call=+966501234567 --stop-button No=all",
+    ];
+    run(
+        &scenario,
+        &words.join(" "),
+        &["--body", "Helo {{name}}."],
+        "Shop",
+    )
+    .await;
+    run(
+        &scenario,
+        "edit sale --stop-button Yes",
+        &[],
+        "changes no part",
+    )
+    .await;
+
+    let shown = "header        (image)\n\
+                 text          Hello {{name}}.\n\
+                 buttons       Yes | No | Call=+966501234567\n\
+                 stop buttons  \"No\" stops all (declared)\n";
+    run(
+        &scenario,
+        "edit sale --no-footer",
+        &["--body", "Hello {{name}}."],
+        shown,
+    )
+    .await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn tap_opts_out_only_in_the_template_that_declares_it() -> Result<()> {
+    let scenario = CloudScenario::start_default().await?;
+    for name in ["visit", "sale"] {
+        run(
+            &scenario,
+            &CREATE.replace("sale", name),
+            &["--body", name, "--button", "No"],
+            "stop buttons  none",
+        )
+        .await;
+    }
+    run(&scenario, "stop-button add sale No", &[], "marketing").await;
+    let show = format!("person show {}", phone_number(1));
+
+    for (taps, name, expected) in [
+        (1, "visit", "opted out  no"),
+        (2, "sale", "opted out  marketing"),
+    ] {
+        let (_, sent) = send(&scenario, &json!({ "name": name }), Status::Read).await;
+        let tap = json!({
+            "from": phone_number(1), "reply_to": sent["channel_message_id"],
+            "button": { "payload": "1", "text": "No" },
+        });
+        scenario
+            .cloud_api
+            .command(Method::POST, "inbound", &tap)
+            .await;
+        eventually(seconds(20), json!(taps), async || {
+            scenario.customer.get("/messages/inbound").await.data()["total"].take()
+        })
+        .await;
+        let shown = scenario.run_command(&show, &[]).await?;
+        assert!(shown.contains(expected), "{shown}");
+    }
+    Ok(())
+}

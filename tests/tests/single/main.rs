@@ -15,6 +15,7 @@ mod cloud_isolation;
 mod cloud_kills;
 mod cloud_media;
 mod cloud_messages;
+mod cloud_possible_opt_outs;
 mod cloud_results;
 mod cloud_setup;
 mod cloud_template_changes;

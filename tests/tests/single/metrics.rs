@@ -62,6 +62,7 @@ const FAMILIES: [&str; 85] = [
     "zajil_messages_failed_total counter",
     "zajil_messages_finished_total counter",
     "zajil_pacing_tokens_granted_total counter",
+    "zajil_possible_opt_outs gauge",
     "zajil_queue_messages gauge",
     "zajil_queue_oldest_age_seconds gauge",
     "zajil_retries_total counter",

@@ -30,11 +30,12 @@ const INTENDED_CHANGES: [&str; 2] = [
 ];
 
 /// New words of enumerations. Released clients accept unknown words, but programs may not expect
-/// them. The first three come only on request. The others correct a reason that was wrong.
-const NEW_WORDS: [&str; 13] = [
+/// them. The first four come only on request. The others correct a reason that was wrong.
+const NEW_WORDS: [&str; 14] = [
     "sending_hours",
     "endpoint.gap",
     "instance.warned",
+    "recipient.possibly_opted_out",
     "dropped",
     "invalid_token",
     "missing_permission",

@@ -7,6 +7,8 @@ use tokio::time::sleep;
 use zajil_model::instance::Instance;
 use zajil_model::lease::NodeId;
 use zajil_model::lifecycle::Status;
+use zajil_model::message::Purpose;
+use zajil_model::suppression::Decision;
 use zajil_storage::{RowKey, RowWrite, Table};
 
 use super::ANNA;
@@ -187,4 +189,50 @@ async fn damaged_pending_row_does_not_keep_its_shard_closed() {
         .wait_for_status(sent.unwrap().first, Status::Sent)
         .await;
     assert_eq!(fixture.pending_rows().await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn possible_opt_out_and_the_accounts_choice_reach_all_nodes() {
+    let Fixture {
+        cluster,
+        instance,
+        nodes,
+    } = Fixture::new().await;
+    let (account, anna, other) = (
+        instance.account,
+        ANNA.parse().unwrap(),
+        cluster.engine(nodes[1]),
+    );
+    let assert_stopped = async |expected: bool| {
+        for node in nodes {
+            let set = cluster.engine(node).opt_outs().list().suppressions(account);
+            assert_eq!(
+                set.await.unwrap().suppresses(&anna, Purpose::Marketing),
+                expected
+            );
+        }
+    };
+    sleep(Duration::from_secs(60)).await;
+    let reply = written(
+        &person(Some(ANNA), Some("SA.1")),
+        "wrong number",
+        cluster.clock.now(),
+    );
+    report(other, &instance, [reply]).await.unwrap();
+    sleep(Duration::from_secs(1)).await;
+    assert_stopped(true).await;
+
+    for sends in [true, false] {
+        let changed = other
+            .directory()
+            .change_account(account, |account| account.sends_while_undecided = sends);
+        changed.await.unwrap();
+        sleep(Duration::from_secs(6)).await;
+        assert_stopped(!sends).await;
+    }
+    let decided = other
+        .opt_outs()
+        .decide(account, &anna, Decision::Dismiss, "api");
+    assert!(decided.await.unwrap().unwrap().is_confirmed());
+    assert_stopped(false).await;
 }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::{Cost, NewBatch, TimeZoneRows};
+use crate::channel_templates::StopButton;
 use crate::lists::RefusedRowBody;
 use crate::words::ListFormat;
 
@@ -44,6 +45,9 @@ pub struct Preview {
     /// Messages by time zone, if the batch has sending hours.
     #[schema(required = false)]
     pub time_zones: Vec<TimeZoneRows>,
+    /// The quick replies that opt a person out, if the batch sends a channel template.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stop_buttons: Option<Vec<StopButton>>,
     /// What Meta would charge if it delivered every template.
     pub cost: Option<Cost>,
 }

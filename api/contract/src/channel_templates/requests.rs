@@ -3,10 +3,11 @@
 use utoipa::ToSchema;
 use zajil_model::channel_template::{MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateSlots};
 
+use super::{MAX_STOP_BUTTONS, StopButtonChoice};
 use crate::json::JsonValue;
 use crate::sends::Parameters;
 use crate::validate::ValidationReport;
-use crate::validate::typed::{FromValue, request_body};
+use crate::validate::typed::{FromValue, Items, request_body};
 use crate::validate::values::{IdOrName, Text};
 use crate::validate::{FieldError, field};
 
@@ -90,6 +91,9 @@ request_body! {
         /// for parts that have an `example` in Meta's format.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         examples: Option<Parameters>,
+        /// Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
+        #[schema(value_type = Option<Vec<StopButtonChoice>>)]
+        stop_buttons: Items<StopButtonChoice, MAX_STOP_BUTTONS>,
     }
 }
 
@@ -121,6 +125,9 @@ request_body! {
         /// An example of each variable, as for a new template.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
         examples: Option<Parameters>,
+        /// Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
+        #[schema(value_type = Option<Vec<StopButtonChoice>>)]
+        stop_buttons: Items<StopButtonChoice, MAX_STOP_BUTTONS>,
     }
 }
 

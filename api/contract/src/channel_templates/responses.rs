@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
+use super::{NO_STOP_BUTTON, StopButton};
 use crate::instances::InstanceName;
 use crate::words::{TemplateCategory, TemplateStatus};
 
@@ -31,4 +32,14 @@ pub struct ListedChannelTemplate {
     /// Parts of the template, in the channel's own format.
     #[schema(value_type = Vec<Object>)]
     pub components: Value,
+    /// The quick replies that opt a person out.
+    pub stop_buttons: Option<Vec<StopButton>>,
+}
+
+impl ListedChannelTemplate {
+    /// Returns the warning for a marketing template from which people cannot opt out with a tap.
+    pub fn warning(&self) -> Option<&'static str> {
+        let has_none = self.stop_buttons.as_ref().is_some_and(Vec::is_empty);
+        (has_none && self.category == TemplateCategory::Marketing).then_some(NO_STOP_BUTTON)
+    }
 }

@@ -3,8 +3,8 @@
 use zajil_model::access::Role::{Admin, Sender, Viewer};
 
 use super::{
-    ChannelTemplateEdit, ListedChannelTemplate, NamedChannelTemplate, NewChannelTemplate,
-    SyncTemplates,
+    ChannelTemplateEdit, DeclaredStopButton, ListedChannelTemplate, NamedChannelTemplate,
+    NamedStopButton, NewChannelTemplate, NewStopButton, SyncTemplates,
 };
 use crate::route::Access::KeyOrUser;
 use crate::route::{Grant, Nothing, about, routes};
@@ -82,5 +82,41 @@ routes! {
         body: ChannelTemplateEdit,
         returns: ListedChannelTemplate,
         reference: "Templates" [200 = "The edited template."],
+    }
+
+    /// Lists the stop buttons that the account has declared.
+    ///
+    /// Those of edited and deleted templates stay, because people still tap old messages.
+    ListStopButtons {
+        list_stop_buttons: GET "/channel-templates/stop-buttons",
+        access: KeyOrUser(Grant::TEMPLATES.for_all_instances(), Viewer),
+        returns: Vec<DeclaredStopButton>,
+        reference: "Templates" [200 = "All declarations."],
+    }
+
+    /// Declares that a quick reply of a template opts out.
+    ///
+    /// Nothing changes at Meta. It holds for all instances of the account, all languages of the
+    /// template that have the label, and later taps in messages that are already sent.
+    DeclareStopButton {
+        declare_stop_button: POST "/channel-templates/stop-buttons",
+        access: KeyOrUser(Grant::TEMPLATES.for_all_instances(), Sender),
+        repeatable: true,
+        audit: StopButtonDeclared,
+        body: NewStopButton,
+        returns: DeclaredStopButton,
+        reference: "Templates" [200 = "The declaration."],
+    }
+
+    /// Removes the declaration of a stop button.
+    ///
+    /// People who have tapped it stay opted out. A label that is a stop phrase still counts.
+    RemoveStopButton {
+        remove_stop_button: POST "/channel-templates/stop-buttons/remove",
+        access: KeyOrUser(Grant::TEMPLATES.for_all_instances(), Admin),
+        audit: StopButtonRemoved,
+        body: NamedStopButton,
+        returns: Nothing,
+        reference: "Templates" [200 = "The declaration is removed."],
     }
 }

@@ -10,8 +10,8 @@ use crate::words::ChangeType;
 /// A new status of a message, an inbound message, or another event.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Change {
-    /// `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status` or
-    /// `recipient.opted_out`.
+    /// `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`,
+    /// `recipient.opted_out` or `recipient.possibly_opted_out`.
     pub r#type: ChangeType,
     /// Id of the message. `GET /messages/inbound/{id}` shows an inbound one.
     #[serde(skip_serializing_if = "Option::is_none")]

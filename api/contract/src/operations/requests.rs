@@ -37,6 +37,7 @@ request_body! {
         on_ambiguous: Option<OnAmbiguous>,
         stop_words: Option<StopWords>,
         ambiguous_words_stop: Option<OptOutScope>,
+        possible_opt_outs_stop_marketing: Option<bool>,
         /// An empty text removes it.
         opt_out_confirmation: Option<Text<0, { confirmation::MAX_TEXT }>>,
         country: Option<CountryChange>,

@@ -88,6 +88,7 @@ pub struct AccountDetail {
     pub stop_words: Vec<String>,
     /// What words such as "cancel" stop.
     pub ambiguous_words_stop: OptOutScope,
+    pub possible_opt_outs_stop_marketing: Option<bool>,
     pub opt_out_confirmation: Option<String>,
     pub country: Option<String>,
     pub suspended: bool,

@@ -9,7 +9,7 @@ use crate::contacts::Contact;
 use crate::inbound::Inbound;
 use crate::instances::InstanceName;
 use crate::messages::MessageDetail;
-use crate::opt_outs::Suppression;
+use crate::opt_outs::{PossibleOptOut, Suppression};
 use crate::time::ApiTime;
 use crate::words::{Direction, OptOutScope, OptOutSource, RequestKind, Status};
 
@@ -21,6 +21,9 @@ pub struct PersonDetail {
     pub addresses: Vec<String>,
     /// Opt-outs that are in force. The person's and yours are separate entries.
     pub opt_outs: Vec<Suppression>,
+    /// A reply that probably asks to stop, and waits for your decision.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub possible_opt_out: Option<PossibleOptOut>,
     /// Instances that may send the person free-form messages now, because the person wrote lately.
     pub windows: Vec<ReplyWindow>,
     /// Messages to and from the person, newest first.
@@ -113,7 +116,7 @@ pub struct PersonExport {
 pub struct PersonRequest {
     /// Phone number or user id.
     pub address: String,
-    /// `opt_out`, `opt_in` or `erasure`.
+    /// `opt_out`, `opt_in`, `erasure`, `possible_opt_out`, or your `dismissal` of one.
     #[schema(value_type = String)]
     pub kind: RequestKind,
     /// The messages that it concerns.

@@ -23,7 +23,7 @@ words! {
         MessageSent, MessageDelivered, MessageRead, MessageFailed, MessageExpired, MessageCancelled,
         MessageSuppressed, MessageUnknown, MessageReceived, InstanceConnected, InstanceDisconnected,
         InstanceRestricted, InstanceWarned, BatchStarted, BatchProgress, BatchFinished,
-        RecipientOptedOut, EndpointTest, EndpointDisabled, EndpointGap,
+        RecipientOptedOut, RecipientPossiblyOptedOut, EndpointTest, EndpointDisabled, EndpointGap,
     }
     FailureReason: refusal::Reason {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
@@ -88,6 +88,9 @@ words! {
         KeyCreated = "key.created", KeyRevoked = "key.revoked", KeyRotated = "key.rotated",
         PersonErased = "person.erased", PersonExported = "person.exported",
         RestoreCarriedOver = "restore.carried_over", RestoreReleased = "restore.released",
+        StopButtonDeclared = "stop_button.declared", StopButtonRemoved = "stop_button.removed",
+        SuppressionConfirmed = "suppression.confirmed",
+        SuppressionDismissed = "suppression.dismissed",
         SuppressionCreated = "suppression.created", SuppressionDeleted = "suppression.deleted",
         TemplateCreated = "template.created", TemplateDeleted = "template.deleted",
         TemplateEdited = "template.edited", TemplateUnpaused = "template.unpaused",
@@ -104,6 +107,7 @@ words! {
         MessageStatus = "message.status", MessageReceived = "message.received",
         InstanceStatus = "instance.status", InstanceWarned = "instance.warned",
         BatchStatus = "batch.status", RecipientOptedOut = "recipient.opted_out",
+        RecipientPossiblyOptedOut = "recipient.possibly_opted_out",
     }
     ConnectionStatus { Open = "open", Connecting = "connecting", Close = "close" }
     /// Result of the last attempt to post an event.
@@ -153,6 +157,9 @@ words! {
     }
     PausedBy { Client = "client", Rule = "rule" }
     /// What a person has asked for.
-    RequestKind { OptOut = "opt_out", OptIn = "opt_in", Erasure = "erasure" }
+    RequestKind {
+        OptOut = "opt_out", OptIn = "opt_in", Erasure = "erasure",
+        PossibleOptOut = "possible_opt_out", Dismissal = "dismissal",
+    }
     StoreKind { Embedded = "embedded", Cql = "cql" }
 }

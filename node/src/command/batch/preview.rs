@@ -17,6 +17,7 @@ use super::{results, upload};
 use crate::client::{Client, NodeClient};
 use crate::command::explain_instances;
 use crate::command::list_file::HiddenRows;
+use crate::command::template::stop_buttons;
 use crate::input::{name, open};
 use crate::output::{self, Column, shown};
 
@@ -37,6 +38,9 @@ const LIST: &[Column<Preview>] = &[
     ("rows", |preview| shown(&preview.rows)),
     ("hidden", |preview| shown(&preview.hidden)),
     ("counts", |preview| shown(&preview.counts)),
+    ("stop buttons", |preview| {
+        stop_buttons::describe(preview.stop_buttons.as_deref())
+    }),
 ];
 
 /// Prints the preview of the list or the audience. The node stores nothing.

@@ -1,7 +1,8 @@
 //! `zajil template channel`: lists and changes the templates that WhatsApp approves.
 
 use anyhow::{Result, ensure};
-use clap::{Args, Subcommand};
+use clap::{ArgGroup, Args, Subcommand};
+use serde_json::Value;
 use zajil_client::Reply;
 use zajil_contract::channel_templates::{
     ChannelTemplateEdit, CreateChannelTemplate, DeleteChannelTemplate, EditChannelTemplate,
@@ -11,7 +12,9 @@ use zajil_contract::channel_templates::{
 use zajil_contract::route::{Call, Fields, JsonRoute};
 use zajil_contract::words::TemplateCategory;
 
-use super::content::ContentArgs;
+use super::content::{ContentArgs, Removals};
+use super::parts::Parts;
+use super::stop_buttons::{self, StopButtonAction};
 use crate::client::{Client, NodeClient, entries};
 use crate::command::explain_instances;
 use crate::output::{self, Column, shown};
@@ -41,13 +44,24 @@ pub struct ChannelArgs {
 
 #[derive(Debug, Subcommand)]
 enum ChannelAction {
-    /// Show a template with its text, and what to do if it is rejected.
+    /// Show a template with its parts and stop buttons, and what to do if it is rejected.
     Show(Named),
     /// Submit a new template to WhatsApp's review. Needs --language and --category.
     #[command(visible_alias = "add")]
+    #[command(group(ArgGroup::new("text").args(["body", "components"]).required(true)))]
     Create(Draft),
-    /// Replace the whole content of a template. WhatsApp reviews it again.
-    Edit(Draft),
+    /// Change the named parts of a template, and keep the others. WhatsApp reviews it again.
+    ///
+    /// --button replaces all buttons, and --components all parts.
+    Edit {
+        #[command(flatten)]
+        draft: Draft,
+        #[command(flatten)]
+        removals: Removals,
+    },
+    /// Declare which quick replies opt a person out.
+    #[command(subcommand)]
+    StopButton(StopButtonAction),
     /// End the pause of a template, and send the messages that wait for it.
     Unpause(Named),
     /// Delete a template at WhatsApp, for all numbers. Its name stays blocked for 30 days.
@@ -79,14 +93,15 @@ struct Draft {
 
 /// Returns the fields of a request for a [`Draft`]. A new template and an edit have the same.
 macro_rules! drafted {
-    ($request:ident, $draft:ident, $client:ident) => {
+    ($request:ident, $draft:ident, $content:ident) => {
         $request::fields()
             .instance($draft.named.instance)
             .name($draft.named.name)
             .language($draft.named.language)
             .category($draft.category)
-            .examples($draft.content.examples())
-            .components($draft.content.components($client).await?)
+            .examples($content.examples)
+            .components($content.parts.0)
+            .given($content.stop_buttons, |body, all| body.stop_buttons(all))
     };
 }
 
@@ -95,12 +110,13 @@ pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> R
         None => return list(client, args.instance.as_deref(), args.sync, json).await,
         Some(ChannelAction::Show(named)) => return show(client, &named, json).await,
         Some(ChannelAction::Create(draft)) => {
-            let body = drafted!(NewChannelTemplate, draft, client);
+            let content = draft.content.apply(client, Parts::default()).await?;
+            let body = drafted!(NewChannelTemplate, draft, content);
             post(client, CreateChannelTemplate::call(body)).await?
         }
-        Some(ChannelAction::Edit(draft)) => {
-            let body = drafted!(ChannelTemplateEdit, draft, client);
-            post(client, EditChannelTemplate::call(body)).await?
+        Some(ChannelAction::Edit { draft, removals }) => edit(client, draft, &removals).await?,
+        Some(ChannelAction::StopButton(action)) => {
+            return stop_buttons::run(client, action, json).await;
         }
         Some(ChannelAction::Unpause(named)) => {
             post(client, UnpauseChannelTemplate::call(named.body())).await?
@@ -111,6 +127,7 @@ pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> R
             return Ok(());
         }
     };
+    output::warnings(&template);
     Ok(output::print_reply(&template, json, text)?)
 }
 
@@ -138,14 +155,46 @@ async fn list(client: &NodeClient, instance: Option<&str>, sync: bool, json: boo
     Ok(output::print_table(&templates, LIST_COLUMNS, json)?)
 }
 
+async fn edit(
+    client: &NodeClient,
+    draft: Draft,
+    removals: &Removals,
+) -> Result<Reply<ListedChannelTemplate>> {
+    let old = Parts::of(&find(client, &draft.named).await?.0.components);
+    let mut kept = old.clone();
+    removals.apply(&mut kept);
+    ensure!(
+        kept != old || draft.category.is_some() || !draft.content.leave_unchanged(&old),
+        "this changes no part: name one, such as --body. `zajil template channel stop-button add` \
+         declares a button without a review"
+    );
+    let content = draft.content.apply(client, kept).await?;
+    let keeps_file = content.parts.has_file_of_meta();
+    let body = drafted!(ChannelTemplateEdit, draft, content);
+    let edited = post(client, EditChannelTemplate::call(body)).await;
+    if edited.is_err() && keeps_file {
+        output::warning("if Meta refuses the example file of the header, name it with --media");
+    }
+    edited
+}
+
 async fn show(client: &NodeClient, named: &Named, json: bool) -> Result<()> {
+    let (template, value) = find(client, named).await?;
+    if let Some(warning) = template.warning() {
+        output::warning(warning);
+    }
+    Ok(output::print_either(&value, &text(&template), json)?)
+}
+
+/// Returns a template as WhatsApp has it now, also as the node has sent it.
+async fn find(client: &NodeClient, named: &Named) -> Result<(ListedChannelTemplate, Value)> {
     let (name, language) = (&named.name, named.language.as_deref());
     let is_meant = |template: &ListedChannelTemplate| {
         *template.name == **name && language.is_none_or(|code| *template.language == *code)
     };
     let body = SyncTemplates::fields().instance(&named.instance);
     let all = post(client, SyncChannelTemplates::call(body)).await?;
-    let found = Vec::from_iter(entries(all).filter(|template| is_meant(&template.data)));
+    let mut found = Vec::from_iter(entries(all).filter(|template| is_meant(&template.data)));
     ensure!(
         !found.is_empty(),
         "there is no such template: `zajil template channel` lists them"
@@ -154,12 +203,8 @@ async fn show(client: &NodeClient, named: &Named, json: bool) -> Result<()> {
         found.len() == 1,
         "{name} has several languages: choose one with --language"
     );
-    let template = &found[0];
-    Ok(output::print_either(
-        &template.json,
-        &text(&template.data),
-        json,
-    )?)
+    let template = found.remove(0);
+    Ok((template.data, template.json))
 }
 
 async fn post<R: JsonRoute>(client: &NodeClient, call: Call<R>) -> Result<Reply<R::Data>> {
@@ -168,11 +213,16 @@ async fn post<R: JsonRoute>(client: &NodeClient, call: Call<R>) -> Result<Reply<
 }
 
 fn text(template: &ListedChannelTemplate) -> String {
-    // The components are in Meta's format.
-    let parts = template.components.as_array().into_iter().flatten();
-    let texts: Vec<&str> = parts.filter_map(|part| part["text"].as_str()).collect();
+    let parts = Parts::of(&template.components);
     let mut fields = output::fields(template, LIST_COLUMNS);
-    fields.push(("text", shown(&texts.join(" | "))));
+    for (title, kind) in [("header", "HEADER"), ("text", "BODY"), ("footer", "FOOTER")] {
+        fields.push((title, shown(&parts.describe(kind))));
+    }
+    fields.push(("buttons", shown(&parts.describe_buttons())));
+    fields.push((
+        "stop buttons",
+        stop_buttons::describe(template.stop_buttons.as_deref()),
+    ));
     fields.push(("to do", shown(&template.remedy)));
     output::aligned(&fields)
 }

@@ -2,12 +2,14 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::Args;
 use serde_json::{Value, json};
 use zajil_contract::media::GetMedia;
+use zajil_contract::words::OptOutScope;
 use zajil_model::message::{MediaKind, link};
 
+use super::parts::Parts;
 use crate::client::{Client, NodeClient};
 use crate::command::instance::pair;
 use crate::command::media::choice::Choice;
@@ -16,7 +18,7 @@ use crate::input;
 #[derive(Args, Debug)]
 pub(super) struct ContentArgs {
     /// Text with variables such as {{name}} or {{1}}, or `-` for standard input.
-    #[arg(long, value_name = "TEXT", required_unless_present = "components")]
+    #[arg(long, value_name = "TEXT")]
     body: Option<String>,
     /// Line above the text, with at most one variable.
     #[arg(long, value_name = "TEXT", conflicts_with = "media")]
@@ -30,6 +32,10 @@ pub(super) struct ContentArgs {
     /// LABEL for a quick reply, LABEL=URL for a link, LABEL=+NUMBER for a call. Can be repeated.
     #[arg(long = "button", value_name = "BUTTON")]
     buttons: Vec<String>,
+    /// Quick reply that opts out: LABEL stops marketing, LABEL=all every message. It is added if the
+    /// template lacks it. Can be repeated.
+    #[arg(long = "stop-button", value_name = "LABEL[=SCOPE]", value_parser = stop_button)]
+    stop_buttons: Vec<(String, String)>,
     /// Example of a variable, such as name=Sara, header=May or button.0=4711. Can be repeated.
     #[arg(long = "example", value_name = "KEY=VALUE", value_parser = pair)]
     examples: Vec<(String, String)>,
@@ -38,16 +44,85 @@ pub(super) struct ContentArgs {
     components: Option<PathBuf>,
 }
 
+/// The parts that an edit removes.
+#[derive(Args, Debug)]
+pub(super) struct Removals {
+    /// Remove the line or file above the text.
+    #[arg(long, conflicts_with_all = ["header", "media", "components"])]
+    no_header: bool,
+    /// Remove the line below the text.
+    #[arg(long, conflicts_with_all = ["footer", "components"])]
+    no_footer: bool,
+    /// Remove all buttons.
+    #[arg(long, conflicts_with_all = ["buttons", "components"])]
+    no_buttons: bool,
+}
+
+/// The fields of a request that describe the content.
+pub(super) struct Content {
+    pub(super) parts: Parts,
+    pub(super) examples: Value,
+    pub(super) stop_buttons: Option<Value>,
+}
+
+impl Removals {
+    pub(super) fn apply(&self, parts: &mut Parts) {
+        for (is_removed, kind) in [
+            (self.no_header, "HEADER"),
+            (self.no_footer, "FOOTER"),
+            (self.no_buttons, "BUTTONS"),
+        ] {
+            if is_removed {
+                parts.remove(kind);
+            }
+        }
+    }
+}
+
 impl ContentArgs {
-    pub(super) fn examples(&self) -> Value {
-        self.examples.iter().cloned().collect()
+    /// Whether the options only declare quick replies that `parts` has, or are none at all.
+    pub(super) fn leave_unchanged(&self, parts: &Parts) -> bool {
+        let texts = [&self.body, &self.header, &self.media, &self.footer];
+        texts.iter().all(|text| text.is_none())
+            && self.buttons.is_empty()
+            && self.examples.is_empty()
+            && self.components.is_none()
+            && self
+                .stop_buttons
+                .iter()
+                .all(|(label, _)| parts.has_button(label))
     }
 
-    /// Uploads the file of the header if necessary.
-    pub(super) async fn components(self, client: &NodeClient) -> Result<Value> {
+    /// Replaces those of `parts` that the options name. Uploads the file of the header if necessary.
+    pub(super) async fn apply(mut self, client: &NodeClient, mut parts: Parts) -> Result<Content> {
+        let examples = json!(parts.take_examples(&self.examples));
+        let stop_buttons = std::mem::take(&mut self.stop_buttons);
         if let Some(file) = &self.components {
-            return input::json_file(file);
+            let components: Value = input::json_file(file)?;
+            ensure!(
+                components.is_array(),
+                "--components must name a file with a JSON array"
+            );
+            parts = Parts::of(&components);
         }
+        self.named_parts(client)
+            .await?
+            .into_iter()
+            .for_each(|part| parts.set(part));
+        stop_buttons
+            .iter()
+            .for_each(|(label, _)| parts.ensure_quick_reply(label));
+        let choices = stop_buttons
+            .iter()
+            .map(|(label, scope)| json!({ "label": label, "scope": scope }));
+        Ok(Content {
+            parts,
+            examples,
+            stop_buttons: (!stop_buttons.is_empty()).then(|| choices.collect()),
+        })
+    }
+
+    async fn named_parts(self, client: &NodeClient) -> Result<Vec<Value>> {
         input::ensure_one_stdin(&[self.body.as_deref(), self.media.as_deref()])?;
         let header = match &self.media {
             Some(media) => Some(file_header(client, media).await?),
@@ -90,4 +165,14 @@ fn button(option: &str) -> Value {
         }
         _ => json!({ "type": "QUICK_REPLY", "text": option }),
     }
+}
+
+/// Returns the label and the scope.
+fn stop_button(option: &str) -> Result<(String, String)> {
+    let (label, scope) = option.rsplit_once('=').unwrap_or((option, "marketing"));
+    ensure!(
+        OptOutScope::WORDS.contains(&scope),
+        "the scope after = must be marketing or all"
+    );
+    Ok((label.to_owned(), scope.to_owned()))
 }

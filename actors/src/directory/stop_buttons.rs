@@ -1,0 +1,99 @@
+//! Declared stop buttons. They belong to the account and are stored apart from the templates, because
+//! people tap messages whose template has long been edited or deleted.
+
+use zajil_model::id::AccountId;
+use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, label_key};
+use zajil_storage::{StoreError, Table};
+
+use super::{Directory, DirectoryError};
+use crate::rows::{SCAN_ROWS, Terminated, TypedRow, TypedTable};
+
+/// Two for each of the 6,000 templates that Meta allows. A list of templates reads all: about 1 MB.
+const MAX_BUTTONS: usize = 12_000;
+
+/// By [`label_key`] and the name of the template.
+const BUTTONS: TypedTable<AccountId, (Terminated, String), DeclaredButton> =
+    TypedTable::new(Table::People, "stop button").prefixed("stop buttons");
+
+impl Directory {
+    /// Makes later taps on a button opt out, on all nodes. The template need not be stored.
+    ///
+    /// # Errors
+    /// `Field` if the account has too many.
+    pub async fn declare_stop_button(
+        &self,
+        account: AccountId,
+        button: &DeclaredButton,
+    ) -> Result<(), DirectoryError> {
+        let (row, store) = (
+            row_of(account, &button.template, &button.label),
+            self.store(),
+        );
+        if row.get(store).await?.is_none()
+            && BUTTONS.scan(account).count(store, SCAN_ROWS).await? >= MAX_BUTTONS as u64
+        {
+            let message = format!(
+                "An account has at most {MAX_BUTTONS} stop buttons: remove those of old templates."
+            );
+            return Err(DirectoryError::Field {
+                field: "label",
+                message,
+            });
+        }
+        Ok(row.set(store, button).await?)
+    }
+
+    /// Returns whether the button was declared.
+    pub async fn remove_stop_button(
+        &self,
+        account: AccountId,
+        template: &str,
+        label: &str,
+    ) -> Result<bool, StoreError> {
+        let row = row_of(account, template, label);
+        let is_declared = row.get_bytes(self.store()).await?.is_some();
+        if is_declared {
+            self.store().write(vec![row.delete()]).await?;
+        }
+        Ok(is_declared)
+    }
+
+    pub async fn button_rules(&self, account: AccountId) -> Result<ButtonRules, StoreError> {
+        Ok(ButtonRules {
+            words: self.opt_out_rules(account).await?.0,
+            declared: BUTTONS.scan(account).all(self.store()).await?,
+        })
+    }
+
+    /// Returns the declarations of a label in all templates.
+    pub(crate) async fn stop_buttons_with(
+        &self,
+        account: AccountId,
+        label: &str,
+    ) -> Result<Vec<DeclaredButton>, StoreError> {
+        let (scan, label) = (BUTTONS.scan(account), Terminated(label_key(label)));
+        let found = scan.of_first(self.store(), label, None, MAX_BUTTONS, |_| true);
+        Ok(found.await?.into_iter().map(|(_, button)| button).collect())
+    }
+}
+
+fn row_of(account: AccountId, template: &str, label: &str) -> TypedRow<DeclaredButton> {
+    BUTTONS.row(account, (Terminated(label_key(label)), template.to_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let key = row_of(id(1), "sale", " Não,  obrigado").key;
+        assert_key(
+            &key,
+            Table::People,
+            &[b"stop buttons", ONE],
+            &[b"nao, obrigado\0sale"],
+        );
+    }
+}

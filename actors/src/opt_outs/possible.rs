@@ -1,0 +1,155 @@
+//! Possible opt-outs: replies that probably ask to stop, and wait for the decision of the account.
+//!
+//! They and the decisions are requests like any other, so they reach all nodes and linked addresses.
+
+use zajil_model::address::Address;
+use zajil_model::id::AccountId;
+use zajil_model::message::Purpose;
+use zajil_model::suppression::{Decision, OptOutRequest, Wish};
+use zajil_model::time::Timestamp;
+use zajil_storage::StoreError;
+
+use super::{OptOutPage, OptOuts};
+use crate::directory::{Account, Directory, PageRequest};
+use crate::feed::events::AccountEvent;
+use crate::inbound::{self, InboundRecord};
+use crate::rows::read_all;
+use crate::runtime::{Barrier, EngineError};
+
+#[derive(Debug)]
+pub struct PossibleOptOut {
+    pub recipient: Address,
+    pub written_at: Timestamp,
+    /// `None` after an erasure, or the end of its retention.
+    pub reply: Option<InboundRecord>,
+    pub stops_marketing: bool,
+}
+
+impl OptOuts {
+    pub async fn possible(
+        &self,
+        account: AccountId,
+        address: &Address,
+    ) -> Result<Option<PossibleOptOut>, StoreError> {
+        let Some(request) = self.undecided(account, address).await?.pop() else {
+            return Ok(None);
+        };
+        let reply = match request.wish {
+            Wish::PossibleStop(Some(id)) => inbound::find(self.list.store(), account, id).await?,
+            _ => None,
+        };
+        let set = self.list.suppressions(account).await?;
+        Ok(Some(PossibleOptOut {
+            recipient: request.recipient,
+            written_at: request.at,
+            reply,
+            stops_marketing: set.suppresses(address, Purpose::Marketing),
+        }))
+    }
+
+    /// Returns a page in the order of the opt-outs.
+    pub async fn possible_page(
+        &self,
+        account: AccountId,
+        below: Option<&Address>,
+        page: PageRequest,
+    ) -> Result<OptOutPage<PossibleOptOut>, StoreError> {
+        let set = self.list.suppressions(account).await?;
+        let skip = usize::try_from(page.skip).unwrap_or(usize::MAX);
+        let mut addresses = set.undecided_page(below, skip, page.limit + 1);
+        let has_more = addresses.len() > page.limit;
+        addresses.truncate(page.limit);
+        let entries = read_all(
+            addresses
+                .iter()
+                .map(|address| self.possible(account, address)),
+        )
+        .await?;
+        Ok(OptOutPage {
+            entries: entries.into_iter().flatten().collect(),
+            total: set.undecided() as u64,
+            next: addresses.pop().filter(|_| has_more),
+        })
+    }
+
+    /// Decides for all addresses of a person. Returns `None` if nothing waits for a decision.
+    pub async fn decide(
+        &self,
+        account: AccountId,
+        address: &Address,
+        decision: Decision,
+        source: &str,
+    ) -> Result<Option<Barrier>, EngineError> {
+        let mut requests = Vec::new();
+        for address in self.identity.addresses_of(account, address).await? {
+            let undecided = self.undecided(account, &address).await?.into_iter();
+            requests.extend(undecided.map(|possible| decision.request(possible, source)));
+        }
+        if requests.is_empty() {
+            return Ok(None);
+        }
+        let mut recipients =
+            Vec::from_iter(requests.iter().map(|request| request.recipient.clone()));
+        recipients.dedup();
+        let opt_outs = self.clone();
+        let enter = async move {
+            let barrier = opt_outs.enter(account, requests).await?;
+            if let Decision::Confirm(scope) = decision {
+                for recipient in recipients {
+                    let event = AccountEvent::OptedOut { recipient, scope };
+                    opt_outs
+                        .feed
+                        .write_with((account.shard(), account), &event, Vec::new())
+                        .await?;
+                }
+            }
+            Ok::<_, EngineError>(Some(barrier))
+        };
+        self.node.run_to_end(enter).await?
+    }
+
+    /// Applies the choice of an account on this node. The others [read it](Self::read_choices).
+    pub fn on_account_changed(&self, account: &Account) {
+        if let Some(set) = self.list.in_memory(account.id) {
+            set.change_choice(|_| account.sends_while_undecided);
+        }
+    }
+
+    /// Reads again whether possible opt-outs stop marketing, unless no account could be affected.
+    pub(crate) async fn read_choices(&self, directory: &Directory) {
+        if self
+            .list
+            .all_in_memory()
+            .iter()
+            .any(|set| set.depends_on_choice())
+        {
+            match directory.accounts().await {
+                Ok(accounts) => accounts
+                    .iter()
+                    .for_each(|account| self.on_account_changed(account)),
+                Err(error) => tracing::warn!(%error, "cannot read what possible opt-outs stop"),
+            }
+        }
+    }
+
+    pub(crate) fn observe_gauges(&self) {
+        let count = self
+            .list
+            .all_in_memory()
+            .iter()
+            .map(|set| set.undecided())
+            .sum();
+        self.node.metrics.gauges.set_possible_opt_outs(count);
+    }
+
+    /// An address can have the same possible opt-out as its own request and as a copy.
+    async fn undecided(
+        &self,
+        account: AccountId,
+        address: &Address,
+    ) -> Result<Vec<OptOutRequest>, StoreError> {
+        let (consent, mut requests) = self.list.read(account, address).await?;
+        requests.retain(|request| consent.is_undecided(request));
+        Ok(requests)
+    }
+}

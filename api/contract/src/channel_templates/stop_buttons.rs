@@ -1,0 +1,90 @@
+//! Stop buttons: quick replies of templates that opt a person out.
+
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use zajil_model::channel_template::MAX_NAME;
+use zajil_model::opt_out::button::MAX_LABEL;
+use zajil_model::suppression::OptOutScope;
+
+use crate::validate::typed::request_body;
+use crate::validate::values::{IdOrName, Text};
+use crate::words;
+
+/// Ten cards with two buttons each are the most that a template has.
+pub const MAX_STOP_BUTTONS: usize = 20;
+
+/// Warning about a marketing template.
+pub const NO_STOP_BUTTON: &str = "No button of this marketing template opts out, so people may block \
+    the number instead. Add a quick reply such as \"Stop offers\", or declare one with `zajil \
+    template channel stop-button add` or POST /channel-templates/stop-buttons.";
+
+/// A quick reply that opts a person out.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct StopButton {
+    /// Label of the quick reply.
+    pub label: String,
+    /// What a tap stops: `marketing` or `all` messages.
+    pub scope: words::OptOutScope,
+    /// Whether you have declared it. Otherwise, its label is a stop phrase.
+    pub declared: bool,
+}
+
+/// The declaration that a quick reply opts a person out.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct DeclaredStopButton {
+    /// Name of the template.
+    pub name: String,
+    /// Label of the quick reply.
+    pub label: String,
+    /// What a tap stops: `marketing` or `all` messages.
+    pub scope: words::OptOutScope,
+}
+
+request_body! {
+    /// A quick reply of the submitted template that opts out.
+    #[derive(ToSchema)]
+    pub struct StopButtonChoice {
+        /// Label of the quick reply.
+        #[schema(value_type = String)]
+        label: Text<1, MAX_LABEL>,
+        /// What a tap stops: `marketing` (default) or `all` messages.
+        #[schema(value_type = Option<String>, format = "OptOutScope")]
+        scope: Option<OptOutScope>,
+    }
+}
+
+request_body! {
+    /// A quick reply of an existing template that opts out.
+    #[derive(ToSchema)]
+    #[schema(example = json!({
+        "instance": "my-instance", "name": "autumn_offer", "label": "Stop offers",
+    }))]
+    pub struct NewStopButton {
+        /// Id or name of an instance that has the template.
+        #[schema(value_type = String, format = "InstanceIdOrName", example = "my-instance")]
+        instance: IdOrName,
+        /// Name of the template.
+        #[schema(value_type = String)]
+        name: Text<1, MAX_NAME>,
+        /// Label of the quick reply.
+        #[schema(value_type = String)]
+        label: Text<1, MAX_LABEL>,
+        /// What a tap stops: `marketing` (default) or `all` messages.
+        #[schema(value_type = Option<String>, format = "OptOutScope")]
+        scope: Option<OptOutScope>,
+    }
+}
+
+request_body! {
+    /// A declared stop button.
+    #[derive(ToSchema)]
+    #[schema(example = json!({ "name": "autumn_offer", "label": "Stop offers" }))]
+    pub struct NamedStopButton {
+        /// Name of the template.
+        #[schema(value_type = String)]
+        name: Text<1, MAX_NAME>,
+        /// Label of the quick reply.
+        #[schema(value_type = String)]
+        label: Text<1, MAX_LABEL>,
+    }
+}

@@ -1,0 +1,190 @@
+//! Routes that declare stop buttons, and what other routes say about them.
+
+use std::slice::from_ref;
+
+use axum::extract::{Request, State};
+use zajil_actors::batch::BatchRecord;
+use zajil_contract::channel_templates::{
+    DeclareStopButton, DeclaredStopButton, ListStopButtons, NO_STOP_BUTTON, NamedStopButton,
+    NewStopButton, RemoveStopButton, StopButton, StopButtonChoice,
+};
+use zajil_contract::route::{AuditedRoute, Nothing};
+use zajil_contract::validate::typed::read_strictly;
+use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateDraft};
+use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, is_same_label};
+use zajil_model::suppression::OptOutScope;
+
+use super::lookup::UNKNOWN_TEMPLATE;
+use crate::auth::{Authorized, Caller};
+use crate::body::MAX_BODY;
+use crate::envelope::{self, HandlerResult};
+use crate::error::ApiError;
+use crate::instances::lookup::find_in_field;
+use crate::request::WriteRequest;
+use crate::state::ApiState;
+
+/// Returns the stop buttons of a batch's template, and warns if it should have one.
+pub(crate) async fn of_batch(
+    api: &ApiState,
+    batch: &BatchRecord,
+    warnings: &mut Vec<String>,
+) -> Result<Option<Vec<StopButton>>, ApiError> {
+    let Some(chosen) = &batch.text.channel_template else {
+        return Ok(None);
+    };
+    let rules = api.engine.directory().button_rules(batch.account).await?;
+    let buttons = show_stop_buttons(&rules, &chosen.template);
+    if buttons.is_empty() && chosen.template.category == TemplateCategory::Marketing {
+        warnings.push(NO_STOP_BUTTON.to_owned());
+    }
+    Ok(Some(buttons))
+}
+
+pub(super) fn show_stop_buttons(
+    rules: &ButtonRules,
+    template: &ChannelTemplate,
+) -> Vec<StopButton> {
+    let buttons = rules.stop_buttons(template).into_iter();
+    Vec::from_iter(buttons.map(|button| StopButton {
+        label: button.label,
+        scope: button.scope.into(),
+        declared: button.is_declared,
+    }))
+}
+
+pub(super) async fn list_stop_buttons(
+    State(api): State<ApiState>,
+    caller: Authorized<ListStopButtons>,
+) -> HandlerResult<Vec<DeclaredStopButton>> {
+    let rules = api.engine.directory().button_rules(caller.account).await?;
+    envelope::data(Vec::from_iter(
+        rules.declared.into_iter().map(show_declared),
+    ))
+    .answer()
+}
+
+pub(super) async fn declare_stop_button(
+    State(api): State<ApiState>,
+    caller: Authorized<DeclareStopButton>,
+    request: Request,
+) -> HandlerResult<DeclaredStopButton> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = request.read(read_strictly::<NewStopButton>)?;
+    report.into_warnings()?;
+    let instance = find_in_field(&api, &caller, &body.instance.0).await?;
+    let (templates, name) = (api.engine.channel_templates(), &body.name.0);
+    let mut languages = templates.find(&instance, name, None).await?;
+    if !languages
+        .iter()
+        .any(|template| template.has_quick_reply(&body.label.0))
+    {
+        languages = templates.current(&instance, name).await?;
+    }
+    let choice = StopButtonChoice {
+        label: body.label,
+        scope: body.scope,
+    };
+    let button = find_button(&api, &languages, &choice, "label")?;
+    declare(&api, &caller, &button).await?;
+    envelope::data(show_declared(button)).answer()
+}
+
+pub(super) async fn remove_stop_button(
+    State(api): State<ApiState>,
+    caller: Authorized<RemoveStopButton>,
+    request: Request,
+) -> HandlerResult<Nothing> {
+    let request = WriteRequest::json(&api, request, MAX_BODY).await?;
+    let (body, report) = request.parse::<NamedStopButton>()?;
+    let (warnings, name, label) = (report.into_warnings()?, body.name.0, body.label.0);
+    let work = Box::pin(async {
+        let directory = api.engine.directory();
+        if !directory
+            .remove_stop_button(caller.account, &name, &label)
+            .await?
+        {
+            let error =
+                "is not declared in this template: see GET /channel-templates/stop-buttons.";
+            return Err(ApiError::field("label", error));
+        }
+        caller.audit(&api, name, Some(label)).await;
+        envelope::message_only("Stop button removed")
+            .warnings(warnings)
+            .answer()
+    });
+    request.run_once(&api, &caller, work).await
+}
+
+/// Checks the stop buttons that are submitted with a template.
+pub(super) fn of_draft(
+    api: &ApiState,
+    draft: &TemplateDraft,
+    choices: Option<Vec<StopButtonChoice>>,
+) -> Result<Vec<DeclaredButton>, ApiError> {
+    let template = draft.submitted();
+    let find = |(index, choice)| {
+        let field = format!("stop_buttons.{index}.label");
+        find_button(api, from_ref(&template), &choice, &field)
+    };
+    choices
+        .into_iter()
+        .flatten()
+        .enumerate()
+        .map(find)
+        .collect()
+}
+
+pub(super) async fn declare(
+    api: &ApiState,
+    caller: &Caller,
+    button: &DeclaredButton,
+) -> Result<(), ApiError> {
+    let directory = api.engine.directory();
+    directory
+        .declare_stop_button(caller.account, button)
+        .await?;
+    let detail = Some(format!("{} ({})", button.label, button.scope.label()));
+    caller
+        .audit_as(api, DeclareStopButton::ACTION, &button.template, detail)
+        .await;
+    Ok(())
+}
+
+/// `field` names the label in an error.
+fn find_button(
+    api: &ApiState,
+    languages: &[ChannelTemplate],
+    choice: &StopButtonChoice,
+    field: &str,
+) -> Result<DeclaredButton, ApiError> {
+    api.require_upgraded("Stop buttons")?;
+    let Some(template) = languages.first() else {
+        return Err(ApiError::field("name", UNKNOWN_TEMPLATE));
+    };
+    let labels = Vec::from_iter(languages.iter().flat_map(ChannelTemplate::quick_replies));
+    let Some(label) = labels
+        .iter()
+        .find(|label| is_same_label(label, &choice.label.0))
+    else {
+        let all = if labels.is_empty() {
+            "none".to_owned()
+        } else {
+            format!("\"{}\"", labels.join("\", \""))
+        };
+        let error = format!("must be a quick reply of the template, which has {all}.");
+        return Err(ApiError::field(field, error));
+    };
+    Ok(DeclaredButton {
+        template: template.name.clone(),
+        label: label.as_str().into(),
+        scope: choice.scope.unwrap_or(OptOutScope::Marketing),
+    })
+}
+
+fn show_declared(button: DeclaredButton) -> DeclaredStopButton {
+    DeclaredStopButton {
+        name: button.template.into(),
+        label: button.label.into(),
+        scope: button.scope.into(),
+    }
+}

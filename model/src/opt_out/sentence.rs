@@ -1,0 +1,152 @@
+//! Finds a request to stop in a sentence, by the [roles](super::lexicon) of its words.
+//!
+//! A request is certain only if every word of the reply is known and belongs to it, because only the
+//! person can lift the opt-out. Any other is possible, and the account decides.
+
+use super::lexicon::{
+    self, BREAK, HINT, LIST, MESSAGES, MORE, NOT, OFFERS, OTHER, PUNCTUATION, QUIT, RECEIVE,
+    REMOVE, Roles, SEND, STOP, WANT,
+};
+use super::{MAX_REPLY, words_of};
+use crate::fold::folded;
+use crate::suppression::OptOutScope;
+
+/// Number of characters that are read: WhatsApp's limit for a text.
+const MAX_TEXT: usize = 4_096;
+
+/// How many words apart two parts of one request may be, without fillers.
+const REACH: usize = 3;
+
+/// The same for a word that shows another subject, as in "send no more invoices".
+const OTHER_REACH: usize = 2;
+
+const TOPIC: Roles = MESSAGES | OFFERS;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Verdict {
+    Possible,
+    Certain(OptOutScope),
+}
+
+/// How clearly a word asks to stop, with those around it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Sign {
+    /// It names no subject, as in "I don't want any more".
+    Bare,
+    Likely,
+    Clear,
+}
+
+pub(super) fn read(text: &str) -> Option<Verdict> {
+    let (is_question, is_short) = (
+        text.contains(['?', '؟', '¿']),
+        text.chars().nth(MAX_REPLY).is_none(),
+    );
+    let text = unstretched(text);
+    let clauses = text.split(|mark| ".,;:!?\n،؛؟۔।".contains(mark));
+    let clauses = clauses.map(|clause| lexicon::without_apostrophes(&folded(clause)));
+    let clauses: Vec<_> = clauses.collect();
+    let words = clauses
+        .iter()
+        .flat_map(|clause| words_of(clause).chain([PUNCTUATION]));
+    let verdict = |roles: Vec<Roles>| {
+        let signs = roles
+            .split(|word| *word == BREAK)
+            .filter(|clause| !clause.is_empty());
+        let signs = signs.map(|clause| (0..clause.len()).filter_map(|at| sign(clause, at)).max());
+        let signs: Vec<_> = signs.collect();
+        let is_plain = is_short && !is_question && !roles.contains(&0) && !has(&roles, OTHER);
+        match signs.iter().flatten().max()? {
+            Sign::Clear if is_plain && !signs.contains(&None) => {
+                Some(Verdict::Certain(scope(&roles)))
+            }
+            Sign::Bare if is_question || has(&roles, OTHER) => None,
+            _ => Some(Verdict::Possible),
+        }
+    };
+    lexicon::readings(&Vec::from_iter(words))
+        .into_iter()
+        .filter_map(verdict)
+        .max()
+}
+
+fn sign(clause: &[Roles], at: usize) -> Option<Sign> {
+    let around = |reach: usize| &clause[at.saturating_sub(reach)..clause.len().min(at + reach + 1)];
+    let (is, near) = (
+        |roles| clause[at] & roles != 0,
+        |roles| has(around(REACH), roles),
+    );
+    if has(around(OTHER_REACH), OTHER) || (is(QUIT | STOP | REMOVE) && is_negated(clause, at)) {
+        return None;
+    }
+    let is_refusal = is(SEND | WANT) && is_refused(clause, at);
+    // "I don't want to text" may be about the person's own messages.
+    let is_demand = is_refusal && (is(SEND) || !near(SEND));
+    let is_bare = !around(REACH).contains(&0);
+    // "No more offers", but not "I get no more offers".
+    let is_verbless = is(NOT) && is_bare && !near(SEND | WANT | RECEIVE | QUIT | STOP | REMOVE);
+    if is(QUIT)
+        || (is(STOP) && near(SEND | TOPIC))
+        || (is(REMOVE) && near(LIST))
+        || (is_demand && (near(TOPIC) || (is_bare && near(MORE) && near(RECEIVE))))
+        || (is_verbless && near(TOPIC) && near(MORE))
+    {
+        Some(Sign::Clear)
+    } else if is(HINT)
+        || (is(REMOVE) && (near(OFFERS) || (is_bare && near(MESSAGES))))
+        || (is(STOP) && near(LIST | RECEIVE))
+        || (is_refusal && (near(TOPIC | LIST) || (near(MORE) && near(SEND | RECEIVE))))
+    {
+        Some(Sign::Likely)
+    } else {
+        let asks = is(STOP | REMOVE) || is_refusal || (is_verbless && near(OFFERS | MORE));
+        (is_bare && asks).then_some(Sign::Bare)
+    }
+}
+
+/// Whether a word such as "stop" is turned into its opposite: "I don't want to stop".
+fn is_negated(clause: &[Roles], at: usize) -> bool {
+    let before = clause[..at]
+        .iter()
+        .rfind(|word| ![WANT, LIST].contains(word));
+    let is_not = |word: &Roles| word & !MORE == NOT;
+    // In "stop, don't write", the negation belongs to the next verb.
+    let after = &clause[at + 1..clause.len().min(at + 1 + REACH)];
+    before.is_some_and(|word| is_not(word) || *word == NOT | WANT && has(after, TOPIC | LIST))
+        || (after.contains(&NOT) && !has(after, SEND | WANT | MORE) && !after.contains(&0))
+}
+
+/// Whether a verb has a negation, with at most its object in between.
+fn is_refused(clause: &[Roles], at: usize) -> bool {
+    let counts = |word: &&Roles| **word == 0 || **word & !(TOPIC | MORE | LIST) != 0;
+    let (before, after) = (&clause[..at], &clause[at + 1..]);
+    let neighbours = [
+        before.iter().rev().take(REACH).find(counts),
+        after.iter().take(REACH).find(counts),
+    ];
+    let has_negation = neighbours.into_iter().flatten().any(|word| word & NOT != 0);
+    let mut near = at.saturating_sub(REACH)..clause.len().min(at + REACH + 1);
+    let is_taken =
+        near.any(|at| clause[at] & (QUIT | STOP | REMOVE) != 0 && is_negated(clause, at));
+    (clause[at] & NOT != 0 || has_negation) && !is_taken
+}
+
+fn scope(words: &[Roles]) -> OptOutScope {
+    if has(words, OFFERS) {
+        OptOutScope::Marketing
+    } else {
+        OptOutScope::All
+    }
+}
+
+fn has(words: &[Roles], roles: Roles) -> bool {
+    words.iter().any(|word| word & roles != 0)
+}
+
+/// Turns "stoooop" into "stop". A double letter stays.
+fn unstretched(text: &str) -> String {
+    let letters: Vec<_> = text.chars().take(MAX_TEXT).collect();
+    let runs = letters.chunk_by(char::eq);
+    runs.flat_map(|run| if run.len() > 2 { &run[..1] } else { run })
+        .collect()
+}

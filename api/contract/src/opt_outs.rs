@@ -17,7 +17,7 @@ use crate::validate::values::{Text, WrittenAddress};
 use crate::validate::{FieldError, field};
 use crate::words::{self, HiddenRows, OptOutSource};
 
-pub(crate) mod possible;
+pub mod possible;
 
 pub use possible::*;
 

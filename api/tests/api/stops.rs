@@ -16,7 +16,8 @@ async fn receive(server: &TestServer, phone: &str, seconds_ago: u64, mut message
     let instances = server.engine.directory().instances(server.account, None, 1);
     let instance = instances.await.unwrap().remove(0);
     message["at"] = json!(server.engine.clock().now() - Duration::from_secs(seconds_ago));
-    message["sender"] = json!({ "phone": phone, "user": format!("SA.{}", &phone[12..]) });
+    let digits: u64 = phone.parse().unwrap();
+    message["sender"] = json!({ "phone": digits, "user": format!("SA.{}", &phone[12..]) });
     message["channel_id"] = json!(format!("{phone} {seconds_ago}"));
     let events = vec![TransportEvent::Inbound(
         serde_json::from_value(message).unwrap(),

@@ -119,7 +119,7 @@ mod tests {
             selected_kinds(&selection).len()
         };
 
-        assert_eq!(StatusEvents::ALL.map(count), [20, 19, 12]);
+        assert_eq!(StatusEvents::ALL.map(count), [21, 20, 13]);
         for choice in StatusEvents::ALL {
             assert_eq!(StatusEvents::parse(choice.label()), Some(choice));
         }

@@ -30,3 +30,25 @@ fn examples_for_the_rules_are_read_as_labelled() {
     });
     assert_eq!(Vec::from_iter(wrong), []);
 }
+
+/// These replies were written apart from the rules. Never change a rule because of one of them: add
+/// examples to `development.tsv`. `docs/OPT_OUTS.md` states the figures.
+#[test]
+fn held_out_replies_have_the_stated_errors() {
+    let mut replies = Vec::from_iter(read(include_str!("replies/held-out.tsv")));
+    // Both sets have some of the most usual phrases.
+    let examples = include_str!("replies/development.tsv").to_lowercase();
+    replies.retain(|(.., text)| !examples.contains(&format!("\t{}\n", text.to_lowercase())));
+    let counts = ["stop", "unsure", "ordinary"].map(|label| {
+        let [mut certain, mut possible, mut nothing] = [0; 3];
+        for (_, wish, _) in replies.iter().filter(|reply| reply.0 == label) {
+            match wish {
+                Some(Wish::Stop(_)) => certain += 1,
+                Some(Wish::PossibleStop(_)) => possible += 1,
+                _ => nothing += 1,
+            }
+        }
+        [certain, possible, nothing]
+    });
+    assert_eq!(counts, [[81, 85, 85], [0, 13, 33], [0, 7, 401]]);
+}

@@ -84,7 +84,7 @@ routes! {
         reference: "Templates" [200 = "The edited template."],
     }
 
-    /// Lists the stop buttons that the account has declared.
+    /// Lists the declared stop buttons.
     ///
     /// Those of edited and deleted templates stay, because people still tap old messages.
     ListStopButtons {

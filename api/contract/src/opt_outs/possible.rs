@@ -17,7 +17,7 @@ use crate::validate::typed::request_body;
 use crate::validate::values::WrittenAddress;
 
 routes! {
-    /// Lists replies that probably ask to stop, and wait for your decision.
+    /// Lists replies that probably ask to stop.
     ///
     /// A person has an entry for each address: user ids first, then phone numbers in descending
     /// order. An API key needs `manage_contacts` and `read_messages`.

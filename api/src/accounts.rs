@@ -48,6 +48,7 @@ async fn update_account(
     let directory = api.engine.directory();
     let before = directory.campaign_settings(caller.account).await?.rules;
     let fields = RuleFields {
+        country: country::default_country(&api, &caller).await?,
         sending_hours: body.sending_hours,
         end_at: None,
         rate: body.rate,
@@ -59,12 +60,18 @@ async fn update_account(
         .0
         .map(|prices| prices.map(|prices| prices.check(&mut report)));
     let mut warnings = report.into_warnings()?;
+    if body.list_language.flatten().is_some() {
+        api.require_upgraded("Languages of lists")?;
+    }
     if let Some(cap) = body.marketing_cap.0 {
         warnings.extend(set_marketing_cap(&api, caller.account, cap.map(Into::into)).await?);
     }
     let change = |settings: &mut CampaignSettings| {
         if rules != before {
             settings.rules = rules.clone();
+        }
+        if let Some(language) = body.list_language {
+            settings.list_language = language.map(|language| language.to_string());
         }
         if let Some(prices) = &prices {
             settings.prices.clone_from(prices);
@@ -111,12 +118,17 @@ async fn set_marketing_cap(
 fn show_account_settings(
     api: &ApiState,
     account: AccountId,
-    CampaignSettings { rules, prices }: CampaignSettings,
+    CampaignSettings {
+        rules,
+        list_language,
+        prices,
+    }: CampaignSettings,
 ) -> AccountSettings {
     AccountSettings {
         sending_hours: rules.hours.as_deref().map(SendingHours::from),
         rate: rules.rate.map(Rate::from),
         auto_pause: AutoPauseRules::of(&rules.auto_pause),
+        list_language,
         prices: prices.map(Prices::from),
         marketing_cap: api.engine.marketing_caps().of(account).map(Into::into),
     }

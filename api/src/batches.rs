@@ -25,6 +25,7 @@ use crate::validate;
 use view::{show_batch_detail, show_batch_summary};
 
 mod audience;
+mod clocks;
 mod content;
 mod create;
 mod csv_text;
@@ -224,6 +225,10 @@ async fn change(
             let mut warnings = warnings::late(&view, api.now());
             if command == BatchCommand::Start {
                 warnings.extend(warnings::at_start(api, &view).await);
+            }
+            // A scheduled batch starts without a request, and rows can follow a start.
+            if matches!(command, BatchCommand::Start | BatchCommand::Seal) {
+                warnings.extend(clocks::of_batch(api, &view).await);
             }
             let code = status(&barrier, StatusCode::OK);
             envelope::data(show_batch_detail(api, &view, barrier.missing).await)

@@ -42,5 +42,6 @@ pub(crate) fn list_options(
         recipient_column: form.optional("recipient_column", field::text(1, MAX_NAME)),
         includes_hidden_rows: hidden_rows.unwrap_or(includes_hidden_by_default),
         worksheet: form.optional("worksheet", field::text(1, MAX_NAME)),
+        ..ListOptions::default()
     }
 }

@@ -21,6 +21,13 @@ const ERROR_VALUES: &[&str] = &[
     "#ДЕЛ/0!", "#ИМЯ?", "#ЧИСЛО!",
 ];
 
+/// The date 0 in the CSV files of Excel, and of other spreadsheets.
+#[rustfmt::skip]
+const ZERO_DATES: [&str; 9] = [
+    "1/0/1900", "01/00/1900", "00/01/1900", "00.01.1900", "1900-01-00",
+    "12/30/1899", "30/12/1899", "30.12.1899", "1899-12-30",
+];
+
 /// Reason why a cell has no text for a message. Its message completes "The cell …".
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum CellFault {
@@ -44,6 +51,9 @@ pub enum CellFault {
         "cannot be shown in its number format: choose another one, or save the list as `CSV UTF-8`"
     )]
     Format,
+    /// A date is 0, as after the lookup of an empty cell.
+    #[error("has the date 0, which stands for an empty cell: type the date, or empty the cell")]
+    NoDate,
 }
 
 impl CellFault {
@@ -53,6 +63,9 @@ impl CellFault {
         if let Some(code) = text.strip_prefix("Err:") {
             return matches!(code.parse(), Ok(500..600_u16)).then_some(Self::ErrorValue);
         }
+        if ZERO_DATES.contains(&text) {
+            return Some(Self::NoDate);
+        }
         if !text.starts_with('#') {
             return None;
         }
@@ -60,7 +73,7 @@ impl CellFault {
         if text.starts_with("###") && text.bytes().all(|byte| byte == b'#') {
             return Some(Self::Format);
         }
-        let mut own = [Self::NoResult, Self::Calendar, Self::Format].into_iter();
+        let mut own = [Self::NoResult, Self::Calendar, Self::Format, Self::NoDate].into_iter();
         own.find(|fault| fault.text() == text)
             .or_else(|| ERROR_VALUES.contains(&text).then_some(Self::ErrorValue))
     }
@@ -71,6 +84,7 @@ impl CellFault {
             Self::NoResult => "#NO_RESULT!",
             Self::Calendar => "#CALENDAR!",
             Self::Format => "#FORMAT!",
+            Self::NoDate => "#NO_DATE!",
         }
     }
 }

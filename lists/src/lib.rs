@@ -36,6 +36,7 @@ pub use excel::ExcelCsv;
 pub use file::read_list;
 pub use header::{ColumnReason, RecipientColumn};
 pub use names::{CallingCodeName, is_time_of_sending};
+pub use number_format::Language;
 pub use reader::{ListOptions, ListReader};
 pub use row::{FlaggedCells, Row, RowContent, RowError};
 pub use summary::{Format, HiddenRows, Summary};
@@ -43,3 +44,4 @@ pub use warnings::{
     DOUBTED_CONSENT, NATIONAL_NUMBERS, RepeatedWarnings, TWO_MOBILE_NUMBERS, empty_values_warning,
     ignored_columns_warning, left_out_warning,
 };
+pub use workbook::is_workbook;

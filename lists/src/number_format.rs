@@ -11,12 +11,14 @@ mod calendar;
 mod clock;
 mod code;
 mod date;
+mod language;
 mod locale;
 mod number;
 mod writer;
 
 pub(crate) use calendar::Epoch;
 use code::{Section, Token};
+pub use language::Language;
 pub(crate) use number::plain_number;
 pub(crate) use writer::Writer;
 
@@ -34,11 +36,11 @@ pub(crate) struct NumberFormat {
 
 impl NumberFormat {
     /// Returns `None` if the code is not understood.
-    pub(crate) fn parse(code: &str) -> Option<Self> {
+    pub(crate) fn parse(code: &str, language: Language) -> Option<Self> {
         if code.chars().count() > MAX_CODE {
             return None;
         }
-        let mut numbers = code::sections(if code.is_empty() { "General" } else { code })?;
+        let mut numbers = code::sections(if code.is_empty() { "General" } else { code }, language)?;
         let has_all = numbers.len() > NUMBER_SECTIONS;
         let text = numbers.pop_if(|last| has_all || last.tokens.contains(&Token::Text));
         (numbers.len() <= NUMBER_SECTIONS).then_some(Self { numbers, text })

@@ -5,6 +5,7 @@ use crate::decoder::Decoder;
 use crate::error::ListError;
 use crate::json::JsonReader;
 use crate::limits::{MAX_FILE_BYTES, MAX_ROWS};
+use crate::number_format::Language;
 use crate::row::{Row, RowContent, RowError};
 use crate::summary::Summary;
 use crate::table::Table;
@@ -21,6 +22,8 @@ pub struct ListOptions {
     pub worksheet: Option<String>,
     /// Whether rows that a worksheet does not show are read, too.
     pub includes_hidden_rows: bool,
+    /// Language of amounts and dates in workbooks whose formats name none.
+    pub language: Language,
 }
 
 /// Reads CSV and JSON rows from bytes that arrive in pieces of any size.

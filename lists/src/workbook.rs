@@ -44,7 +44,8 @@ const COMPOUND: &[u8] = b"\xD0\xCF\x11\xE0\xA1\xB1\x1A\xE1";
 type Each<'e> = &'e mut dyn FnMut(Row) -> ControlFlow<()>;
 
 /// Returns whether a file may be a workbook, judged by its first bytes.
-pub(crate) fn is_workbook(bytes: &[u8]) -> bool {
+#[must_use]
+pub fn is_workbook(bytes: &[u8]) -> bool {
     bytes.starts_with(ZIP) || bytes.starts_with(COMPOUND)
 }
 
@@ -68,13 +69,13 @@ pub(crate) fn read(
         rows.finish()
     };
     if bytes.starts_with(COMPOUND) {
-        return read(Format::Xls, &Xls::open(bytes)?);
+        return read(Format::Xls, &Xls::open(bytes, options.language)?);
     }
     let archive = Archive::new(&bytes)?;
     if archive.has(ods::CONTENT) {
         return read(Format::Ods, &Ods(&archive));
     }
-    read(Format::Xlsx, &Xlsx::open(&archive)?)
+    read(Format::Xlsx, &Xlsx::open(&archive, options.language)?)
 }
 
 #[expect(clippy::needless_pass_by_value, reason = "for `map_err`")]

@@ -1,10 +1,11 @@
 //! Time zones of recipients, by name and by the first digits of a phone number.
 //!
-//! Each line of `zone/zones.tsv` has a zone, or several that one area spans, and its prefixes. The
-//! number of the line is stored with messages, so new zones go at the end.
+//! Each line of `zone/zones.tsv` has a zone, or several that one area spans with the main one of
+//! them. Its prefixes follow, and the countries whose main zone it is. The number of the line is
+//! stored with messages, so new zones go at the end.
 //!
-//! The prefixes are derived from libphonenumber (Apache-2.0, © The Libphonenumber Authors). Where it
-//! names a foreign zone for a country, as for Morocco, the table has that of the IANA database.
+//! `zone/make_zones.py` derives the table from libphonenumber (Apache-2.0, © The Libphonenumber
+//! Authors), and corrects it with the towns of GeoNames (CC BY 4.0, geonames.org).
 
 use std::fmt;
 use std::sync::LazyLock;
@@ -13,8 +14,14 @@ use jiff::tz::TimeZone;
 use rustc_hash::FxHashMap;
 use serde::{Deserialize, Serialize};
 
-use crate::phone::Phone;
+use crate::phone::{Country, Phone};
 use crate::time::Timestamp;
+
+/// Number of lines that the table has in version 0.3.
+const RELEASED_LINES: u16 = 631;
+
+/// Mobile numbers of Russia, Australia and Indonesia, which are the same in zones hours apart.
+const WITHOUT_AREA: [u64; 3] = [79, 614, 628];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -36,17 +43,51 @@ impl Zone {
 
     /// Returns the zone of the longest prefix.
     pub fn of(phone: Phone) -> Option<Self> {
-        let shorter = |digits: &u64| (*digits >= 10).then_some(digits / 10);
-        std::iter::successors(Some(phone.opt_out_key().digits()), shorter)
-            .find_map(|prefix| TABLE.by_prefix.get(&prefix).copied())
+        prefixes(phone).find_map(|prefix| TABLE.by_prefix.get(&prefix).copied())
+    }
+
+    /// Returns whether [`Self::of`] only knows where most people with such a number live.
+    pub fn is_assumed_for(phone: Phone) -> bool {
+        prefixes(phone).any(|prefix| WITHOUT_AREA.contains(&prefix))
+    }
+
+    /// Returns the zone in which most people of a country live.
+    pub fn of_country(country: Country) -> Option<Self> {
+        TABLE.by_country.get(country.to_string().as_str()).copied()
+    }
+
+    /// Of several zones, returns the one with the most people.
+    #[must_use]
+    pub fn main(self) -> Self {
+        let main = TABLE.main.get(&self);
+        main.and_then(|name| Self::named(name)).unwrap_or(self)
+    }
+
+    /// Returns a zone that nodes of version 0.3 know. For others, they would use the fallback.
+    #[must_use]
+    pub fn released(self) -> Self {
+        if self.0 < RELEASED_LINES {
+            self
+        } else {
+            self.main()
+        }
+    }
+
+    /// Returns whether a clock of this zone shows the same time as one of `other`.
+    pub fn agrees_with(self, other: Self, at: Timestamp) -> bool {
+        let offsets = |zone: Self| {
+            zone.clocks()
+                .into_iter()
+                .map(move |clock| clock.to_offset(instant(at)))
+        };
+        offsets(self).any(|own| offsets(other).any(|offset| offset == own))
     }
 
     /// Returns a function that writes local times as spreadsheets read them: `2027-01-15 11:00:00`.
     pub fn time_writer(self) -> impl Fn(Timestamp) -> String {
         let clock = self.clocks().pop().unwrap_or(TimeZone::UTC);
         move |time| {
-            let time = jiff::Timestamp::from_second(time.as_seconds());
-            let local = clock.to_datetime(time.unwrap_or(jiff::Timestamp::MAX));
+            let local = clock.to_datetime(instant(time));
             format!("{} {}", local.date(), local.time())
         }
     }
@@ -74,11 +115,23 @@ impl fmt::Display for Zone {
     }
 }
 
+pub(crate) fn instant(at: Timestamp) -> jiff::Timestamp {
+    jiff::Timestamp::from_second(at.as_seconds()).unwrap_or(jiff::Timestamp::MAX)
+}
+
+/// Returns the longest first.
+fn prefixes(phone: Phone) -> impl Iterator<Item = u64> {
+    let shorter = |digits: &u64| (*digits >= 10).then_some(digits / 10);
+    std::iter::successors(Some(phone.opt_out_key().digits()), shorter)
+}
+
 #[derive(Default)]
 struct Table {
     names: Vec<&'static str>,
     by_name: FxHashMap<String, Zone>,
     by_prefix: FxHashMap<u64, Zone>,
+    by_country: FxHashMap<&'static str, Zone>,
+    main: FxHashMap<Zone, &'static str>,
 }
 
 static TABLE: LazyLock<Table> = LazyLock::new(|| {
@@ -90,9 +143,15 @@ static TABLE: LazyLock<Table> = LazyLock::new(|| {
         if !name.contains(',') {
             table.by_name.insert(name.to_ascii_lowercase(), zone);
         }
-        table
-            .by_prefix
-            .extend(words.filter_map(|prefix| Some((prefix.parse::<u64>().ok()?, zone))));
+        for word in words {
+            if let Ok(prefix) = word.parse() {
+                table.by_prefix.insert(prefix, zone);
+            } else if let Some(main) = word.strip_prefix("main=") {
+                table.main.insert(zone, main);
+            } else {
+                table.by_country.insert(word, zone);
+            }
+        }
     }
     table
 });
@@ -109,6 +168,13 @@ mod tests {
             ("+5592991234567", "America/Manaus"),
             ("+5216641234567", "America/Tijuana"),
             ("+14155550123", "America/Los_Angeles"),
+            ("+5581991234501", "America/Sao_Paulo"),
+            ("+5591991234501", "America/Belem"),
+            ("+526141234567", "America/Chihuahua"),
+            ("+526631234567", "America/Tijuana"),
+            ("+13105550123", "America/Los_Angeles"),
+            ("+14235550123", "America/New_York"),
+            ("+18505550123", "America/Chicago,America/New_York"),
             ("+212612345678", "Africa/Casablanca"),
             ("+213551234567", "Africa/Algiers"),
             ("+351912345678", "Atlantic/Azores,Europe/Lisbon"),
@@ -121,6 +187,11 @@ mod tests {
     fn every_zone_has_its_rules() {
         for (zone, name) in (0..).map(Zone).zip(&TABLE.names) {
             assert_eq!(zone.clocks().len(), name.split(',').count(), "{name}");
+            assert!(
+                name.split(',').any(|own| own == zone.main().name()),
+                "{name}"
+            );
+            assert!(zone.released().0 < RELEASED_LINES, "{name}");
         }
     }
 

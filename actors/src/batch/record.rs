@@ -42,6 +42,9 @@ pub struct BatchText {
     /// which keeps the file for the batch.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub media: Option<Box<MediaMessage>>,
+    /// Language of the amounts and dates that workbooks fill in, such as `pt-BR`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub list_language: Option<String>,
 }
 
 impl BatchText {

@@ -332,9 +332,12 @@ impl LocalUpload {
             progress,
             messages,
             refused,
-            zones,
+            mut zones,
             cells,
         } = converted;
+        if !self.ports.upgraded.load(Ordering::Acquire) {
+            zones.values_mut().for_each(|zone| *zone = zone.released());
+        }
         // The cache is invalid until the outcome of the write is known.
         let recipients = self.cache.recipients.take();
         // Version 0.3 would neither export nor delete cells.

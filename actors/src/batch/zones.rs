@@ -22,6 +22,9 @@ pub(super) type RowZones = FxHashMap<u64, Zone>;
 pub struct ZoneRows {
     pub zone: Zone,
     pub rows: u64,
+    /// Those of `rows` that have no zone of their own.
+    #[serde(default)]
+    pub without_zone: u64,
     /// `None` if it is open now, or at the start of a scheduled batch.
     pub opens_at: Option<Timestamp>,
 }
@@ -112,6 +115,10 @@ impl BatchRecord {
             ZoneRows {
                 zone,
                 rows,
+                without_zone: counts
+                    .get(&None)
+                    .filter(|_| zone == hours.zone)
+                    .map_or(0, |rows| *rows),
                 opens_at: local.span(at).opens_at(),
             }
         });

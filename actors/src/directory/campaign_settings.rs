@@ -18,6 +18,8 @@ const SETTINGS: TypedTable<AccountId, (), CampaignSettings> =
 pub struct CampaignSettings {
     /// Copied into each new batch.
     pub rules: BatchRules,
+    /// Copied into each new batch that names none.
+    pub list_language: Option<String>,
     pub prices: Option<Prices>,
 }
 

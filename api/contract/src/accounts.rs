@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+use zajil_lists::Language;
 use zajil_model::access::Role::{Admin, Viewer};
 
 use crate::batches::{AutoPauseRules, SendingHours, SendingHoursFields};
@@ -45,6 +46,8 @@ pub struct AccountSettings {
     pub rate: Option<Rate>,
     /// Your own rules for pausing a batch.
     pub auto_pause: Option<AutoPauseRules>,
+    /// Language of amounts and dates in workbooks whose formats name none.
+    pub list_language: Option<String>,
     /// What you pay for a message.
     pub prices: Option<Prices>,
     /// Limit of marketing messages for each person.
@@ -70,6 +73,9 @@ request_body! {
         /// Your own rules for pausing a batch.
         #[schema(value_type = Option<AutoPauseRules>)]
         auto_pause: Setting<AutoPauseRules>,
+        /// Language of amounts and dates in workbooks whose formats name none.
+        #[schema(value_type = Option<String>, example = "pt-BR")]
+        list_language: Option<Option<Language>>,
         /// Replaces all prices. Estimates of existing batches follow.
         #[schema(value_type = Option<Prices>)]
         prices: Setting<PricesFields>,

@@ -81,17 +81,19 @@ pub(super) async fn complete_batch(
         Some(choice) => choice.find(api, caller, &mut report).await?,
         None => None,
     };
+    let settings = api
+        .engine
+        .directory()
+        .campaign_settings(caller.account)
+        .await?;
     let base = match body.account_rules {
         Some(false) => BatchRules::default(),
-        _ => {
-            api.engine
-                .directory()
-                .campaign_settings(caller.account)
-                .await?
-                .rules
-        }
+        _ => settings.rules,
     };
+    let defaults = api.engine.directory().defaults(caller.account).await?;
+    let country = body.country.or(defaults.country);
     let rules = RuleFields {
+        country,
         sending_hours: body.sending_hours.without_null(),
         end_at: Some(body.end_at),
         rate: body.rate.without_null(),
@@ -139,7 +141,13 @@ pub(super) async fn complete_batch(
     }
     text.variables = body.template_variables.unwrap_or_default().0;
     text.purpose = body.purpose;
-    let defaults = api.engine.directory().defaults(caller.account).await?;
+    if body.list_language.is_some() {
+        api.require_upgraded("Languages of lists")?;
+    }
+    text.list_language = body
+        .list_language
+        .map(|language| language.to_string())
+        .or(settings.list_language);
     let new = batch::NewBatch {
         name: body.name.0,
         instances: senders,
@@ -149,7 +157,7 @@ pub(super) async fn complete_batch(
         deadline: body.deadline,
         duplicates: body.duplicates.unwrap_or_default(),
         on_ambiguous: body.on_ambiguous.unwrap_or(defaults.on_ambiguous),
-        country: body.country.or(defaults.country),
+        country,
         recipient_column: body.recipient_column.map(|column| column.0),
         rules,
         exclude,

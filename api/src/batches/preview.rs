@@ -9,11 +9,12 @@ use zajil_actors::batch::{BatchPreview, Progress};
 use zajil_contract::batches::{Cost, Preview, PreviewBatch, PreviewCounts, read_new_batch};
 use zajil_contract::channel_templates::StopButton;
 use zajil_contract::words::ListFormat;
-use zajil_lists::{ListOptions, Row, Summary, read_list};
+use zajil_lists::{Language, ListOptions, Row, Summary, read_list};
 use zajil_model::message::Message;
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 
+use super::clocks;
 use super::create::complete_batch;
 use super::results::estimate_cost;
 use super::view::show_time_zone_rows;
@@ -118,6 +119,7 @@ pub(super) async fn preview_batch(
         recipient_column: new.recipient_column.clone(),
         worksheet: form.worksheet.clone(),
         includes_hidden_rows: form.includes_hidden_rows,
+        language: Language::stored(new.text.list_language.as_deref()),
     };
     let permit = api.acquire_read_permit().await?;
     let preview = api.engine.batches().preview(caller.account, new).await?;
@@ -135,6 +137,8 @@ pub(super) async fn answer_preview(
 ) -> HandlerResult<Preview> {
     let (people, rows) = (&preview.people, preview.progress.accepted);
     warnings.extend(closed_windows(api, preview.record(), people, rows).await);
+    let zones = preview.zones(api.now());
+    warnings.extend(clocks::of_rows(preview.record(), &zones, people, api.now()));
     let charges = charges(&preview);
     warnings.extend(united_states(&charges));
     let cost = estimate_cost(api, preview.record().account, charges).await;

@@ -7,7 +7,7 @@ use zajil_contract::batches::{self, BatchChange, BatchDetail, RuleFields, Update
 use zajil_contract::validate::typed::FromObject;
 
 use super::view::show_batch_detail;
-use super::{find_record, warnings};
+use super::{clocks, find_record, warnings};
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult, status};
@@ -32,6 +32,7 @@ pub(super) async fn update_batch(
         body
     })?;
     let rules = RuleFields {
+        country: record.country,
         sending_hours: body.sending_hours,
         end_at: body.end_at,
         rate: body.rate,
@@ -49,10 +50,12 @@ pub(super) async fn update_batch(
     report.into_warnings()?;
     let BatchUpdate { view, barrier } = api.engine.batches().change(&record, settings).await?;
     caller.audit(&api, record.id, None).await;
+    let mut warnings = warnings::late(&view, api.now());
+    warnings.extend(clocks::of_batch(&api, &view).await);
     let code = status(&barrier, StatusCode::OK);
     envelope::data(show_batch_detail(&api, &view, barrier.missing).await)
         .status(code)
         .message("Batch updated successfully")
-        .warnings(warnings::late(&view, api.now()))
+        .warnings(warnings)
         .answer()
 }

@@ -11,7 +11,7 @@ use zajil_actors::batch::{BatchRecord, UploadProgress};
 use zajil_contract::batches::UploadRecipients;
 use zajil_contract::lists::UploadResult;
 use zajil_contract::validate::{ObjectReader, field};
-use zajil_lists::ListOptions;
+use zajil_lists::{Language, ListOptions};
 use zajil_model::phone::Country;
 
 use super::find_record;
@@ -77,6 +77,7 @@ impl UploadQuery {
     ) -> Result<Self, ApiError> {
         let column = &mut self.options.recipient_column;
         *column = column.take().or_else(|| batch.recipient_column.clone());
+        self.options.language = Language::stored(batch.text.list_language.as_deref());
         self.country = self.country.or(batch.country);
         if self.country.is_none() {
             self.country = default_country(api, caller).await?;

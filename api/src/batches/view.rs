@@ -34,6 +34,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         on_ambiguous: record.on_ambiguous.into(),
         country: record.country.map(String::from),
         recipient_column: record.recipient_column.clone(),
+        list_language: record.text.list_language.clone(),
         start_at: optional_time(record.start_at),
         deadline: optional_time(record.deadline),
         created_at: ApiTime(record.life.created_at),

@@ -63,12 +63,20 @@ pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Option<String>
     let record = &view.record;
     let mut senders = record.senders.iter();
     senders.find(|sender| window(api, record, sender.instance).is_some())?;
+    let people = last_people(api, record).await?;
+    closed_windows(api, record, &people, view.progress.accepted).await
+}
+
+/// Returns the recipients of the last rows of a batch, with their instances.
+pub(super) async fn last_people(
+    api: &ApiState,
+    record: &BatchRecord,
+) -> Option<Vec<(InstanceId, Address)>> {
     let batches = api.engine.batches();
     let page = batches.messages(record.account, record.id, None, None, SAMPLED_PEOPLE);
     let messages = page.await.ok()?.messages.into_iter();
     let people = messages.map(|record| (record.chunk.instance, record.message().recipient.clone()));
-    let people: Vec<_> = people.collect();
-    closed_windows(api, record, &people, view.progress.accepted).await
+    Some(people.collect())
 }
 
 /// Warns if a batch of `rows` rows sends free text to people who have not written lately. `people`

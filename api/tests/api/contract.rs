@@ -72,6 +72,7 @@ async fn shown_settings_can_be_sent_back() {
         },
         "rate": { "count": 600.0, "per": "minute" },
         "auto_pause": null,
+        "list_language": "pt-BR",
         "marketing_cap": { "messages": 2, "days": 7 },
         "prices": {
             "currency": "USD",

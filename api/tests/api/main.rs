@@ -13,6 +13,8 @@ mod errors;
 mod isolation;
 mod json;
 mod list_cells;
+mod list_consent;
+mod list_readings;
 mod lists;
 mod media;
 mod numbers;

@@ -3,10 +3,11 @@
 use std::cmp::Ordering;
 
 use super::calendar::Calendar;
+use super::language::Language;
 use super::locale::Locale;
 
 /// The part of a code between two semicolons.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Section {
     pub(super) tokens: Vec<Token>,
     pub(super) condition: Option<Condition>,
@@ -54,11 +55,16 @@ const COLOURS: [&str; 9] = [
     "black", "blue", "cyan", "green", "magenta", "red", "white", "yellow", "color",
 ];
 
-pub(super) fn sections(mut code: &str) -> Option<Vec<Section>> {
-    let mut sections = vec![Section::default()];
+pub(super) fn sections(mut code: &str, language: Language) -> Option<Vec<Section>> {
+    let empty = || Section {
+        tokens: Vec::new(),
+        condition: None,
+        locale: Locale::of(language),
+    };
+    let mut sections = vec![empty()];
     while !code.is_empty() {
         if let Some(rest) = code.strip_prefix(';') {
-            sections.push(Section::default());
+            sections.push(empty());
             code = rest;
         } else {
             code = sections.last_mut()?.read(code)?;
@@ -160,8 +166,11 @@ impl Section {
         let lower = text.to_ascii_lowercase();
         match lower.chars().next()? {
             '$' => match text[1..].split_once('-').unwrap_or((&text[1..], "")) {
-                ("", locale) => self.locale = Locale::parse(&locale.to_ascii_lowercase())?,
-                (currency, _) => self.tokens.extend(currency.chars().map(Token::Literal)),
+                ("", locale) => self.locale = self.locale.with(&locale.to_ascii_lowercase())?,
+                (currency, locale) => {
+                    self.tokens.extend(currency.chars().map(Token::Literal));
+                    self.locale.set_currency(&locale.to_ascii_lowercase());
+                }
             },
             unit @ ('h' | 'm' | 's') if lower.chars().all(|it| it == unit) => {
                 self.tokens

@@ -30,6 +30,9 @@ pub(super) fn show(
     let ticks_a_second = 10_i64.pow(decimals as u32);
     let ticks = clock::ticks(value, ticks_a_second, tokens, writer);
     let seconds = ticks / ticks_a_second;
+    if seconds < DAY_SECONDS && shows_date(tokens) {
+        return Err(CellFault::NoDate);
+    }
     let day = section.locale.calendar.day(seconds / DAY_SECONDS, epoch);
     let moment = Moment {
         section,
@@ -120,11 +123,9 @@ impl Moment<'_> {
             },
             (hour, minute),
         ) = (self.day, self.clock());
-        let tokens = || self.section.tokens.iter();
-        let has_date = tokens()
-            .any(|it| matches!(it, Token::Date('y' | 'd' | 'a', _) | Token::Date('m', 3..)));
-        let has_time = tokens().any(|it| matches!(it, Token::Date('h', _)));
-        let date = has_date.then(|| format!("{year:04}-{month:02}-{day:02}"));
+        let tokens = &self.section.tokens;
+        let has_time = tokens.iter().any(|it| matches!(it, Token::Date('h', _)));
+        let date = shows_date(tokens).then(|| format!("{year:04}-{month:02}-{day:02}"));
         let time = has_time.then(|| format!("{hour:02}:{minute:02}"));
         date.into_iter().chain(time).collect::<Vec<_>>().join(" ")
     }
@@ -142,6 +143,15 @@ fn has_doubtful_calendar(Section { tokens, locale, .. }: &Section, writer: Write
         [Token::Literal('B'), Token::Literal('1' | '2'), ..]
     ) || tokens.windows(4).any(|it| it == [Token::Literal('b'); 4]);
     has_letters || (writer != Writer::Excel && locale.calendar == Calendar::UmmAlQura)
+}
+
+fn shows_date(tokens: &[Token]) -> bool {
+    tokens.iter().any(|token| {
+        matches!(
+            token,
+            Token::Date('y' | 'b' | 'd' | 'a', _) | Token::Date('m', 3..)
+        )
+    })
 }
 
 fn year_text(year: i32, letters: u8) -> String {

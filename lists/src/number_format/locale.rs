@@ -1,11 +1,7 @@
 //! Language, calendar and digits of a number format, from a part such as `[$-1170401]`.
 
 use super::calendar::Calendar;
-
-/// A line for each language: its ids and tags, and the columns of [`Names`], with `|` between the
-/// names. The first line is for formats without a language. The names are those that LibreOffice
-/// 7.4 shows, and from `hi-in` on those of Unicode's CLDR.
-const LANGUAGES: &str = include_str!("languages.tsv");
+use super::language::Language;
 
 const HIJRI_MONTHS: &str = "محرم|صفر|ربيع الأول|ربيع الثاني|جمادى الأولى|جمادى الثانية|\
                             رجب|شعبان|رمضان|شوال|ذو القعدة|ذو الحجة";
@@ -22,12 +18,13 @@ const ZEROS: [(u8, char); 5] = [
 /// Languages of India, which write 12,34,567. Their tags end in `-in`.
 const INDIAN: [&str; 7] = ["4009", "439", "445", "447", "449", "44a", "44e"];
 
-/// Columns of [`LANGUAGES`].
+/// Ids that stand for the language of the computer.
+const OF_COMPUTER: [&str; 3] = ["0", "f400", "x-systime"];
+
+/// Columns of `languages.tsv`.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Names {
-    /// Before decimals, and between thousands.
-    Separators = 1,
-    HalfDays,
+    HalfDays = 2,
     /// From Sunday.
     Days,
     ShortDays,
@@ -40,27 +37,36 @@ pub(super) enum Names {
 
 #[derive(Debug)]
 pub(super) struct Locale {
-    /// A line of [`LANGUAGES`], if the language is known.
+    /// A line of `languages.tsv`, if the language is known.
     language: Option<&'static str>,
+    /// Before decimals, and between thousands.
+    separators: (&'static str, &'static str),
     pub(super) calendar: Calendar,
     zero: Option<char>,
     is_indian: bool,
 }
 
-impl Default for Locale {
-    fn default() -> Self {
+impl Locale {
+    pub(super) fn of(language: Language) -> Self {
         Self {
-            language: LANGUAGES.lines().next(),
+            language: Some(language.line),
+            separators: language.separators(),
             calendar: Calendar::default(),
             zero: None,
-            is_indian: false,
+            is_indian: is_indian(language.id),
         }
     }
-}
 
-impl Locale {
+    /// Takes the separators from the part behind a currency, such as `416` in `[$R$-416]`.
+    pub(super) fn set_currency(&mut self, text: &str) {
+        let id = u32::from_str_radix(text, 16).map(|id| format!("{:x}", id & 0xFFFF));
+        if let Some(language) = Language::with_id(id.as_deref().unwrap_or(text)) {
+            (self.separators, self.is_indian) = (language.separators(), is_indian(language.id));
+        }
+    }
+
     /// Reads `1170401` or `ar-sa,117`: the digits 1, the calendar 0x17 and the language 0x401.
-    pub(super) fn parse(text: &str) -> Option<Self> {
+    pub(super) fn with(&self, text: &str) -> Option<Self> {
         let (language, options) = match (u32::from_str_radix(text, 16), text.split_once(',')) {
             (Ok(id), _) => (format!("{:x}", id & 0xFFFF), (id >> 16) as u16),
             (_, Some((tag, options))) => (tag.to_owned(), u16::from_str_radix(options, 16).ok()?),
@@ -76,14 +82,14 @@ impl Locale {
             12 => "ar-dz",
             _ => language.split("-x-").next()?,
         };
-        let is_named = |line: &&str| {
-            let ids = line.split('\t').next().unwrap_or_default();
-            ids.split(' ').any(|id| id == language)
-        };
+        let line = Language::with_id(language).map(|language| language.line);
+        let separators = line.and_then(|line| line.split('\t').nth(1)?.split_once('|'));
+        let is_of_computer = OF_COMPUTER.contains(&language);
         Some(Self {
-            language: LANGUAGES.lines().find(is_named),
+            language: if is_of_computer { self.language } else { line },
+            separators: separators.unwrap_or(self.separators),
             calendar: Calendar::of(calendar),
-            is_indian: INDIAN.contains(&language) || language.ends_with("-in"),
+            is_indian: is_indian(language) || (is_of_computer && self.is_indian),
             zero: ZEROS
                 .iter()
                 .find_map(|(id, zero)| (*id == digits).then_some(*zero)),
@@ -106,14 +112,14 @@ impl Locale {
     }
 
     pub(super) fn point(&self) -> &'static str {
-        self.name(Names::Separators, 0).unwrap_or(".")
+        self.separators.0
     }
 
     /// Returns what follows the digit of a power of ten in a number with separators.
     pub(super) fn separator_behind(&self, power: usize) -> &'static str {
         let group = if self.is_indian { 2 } else { 3 };
         match power.checked_sub(3) {
-            Some(above) if above % group == 0 => self.name(Names::Separators, 1).unwrap_or(","),
+            Some(above) if above % group == 0 => self.separators.1,
             _ => "",
         }
     }
@@ -125,4 +131,8 @@ impl Locale {
         let own = |it: char| char::from_u32(u32::from(zero) + it.to_digit(10)?);
         text.chars().map(|it| own(it).unwrap_or(it)).collect()
     }
+}
+
+fn is_indian(id: &str) -> bool {
+    INDIAN.contains(&id) || id.ends_with("-in")
 }

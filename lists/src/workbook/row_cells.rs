@@ -50,6 +50,19 @@ impl RowCells {
         Ok(())
     }
 
+    /// Returns whether `next` has further cells of this row.
+    pub(super) fn is_continued_by(&self, next: &Self) -> bool {
+        let mut pairs = self.cells.iter().zip(&next.cells);
+        self.line == next.line
+            && pairs.all(|(own, other)| own.text.is_empty() || other.text.is_empty())
+    }
+
+    pub(super) fn join(&mut self, next: Self) -> Result<(), ListError> {
+        self.is_hidden |= next.is_hidden;
+        let mut cells = next.cells.into_iter().enumerate();
+        cells.try_for_each(|(column, cell)| self.set(column, || Ok(cell)))
+    }
+
     pub(super) fn take(&mut self, column: usize) -> Cell {
         let cell = self
             .cells

@@ -6,7 +6,7 @@ use super::cell::Cell;
 use crate::cell_fault::CellFault;
 use crate::error::ListError;
 use crate::limits::MAX_NUMBER_FORMATS;
-use crate::number_format::{Epoch, NumberFormat, Writer, plain_number};
+use crate::number_format::{Epoch, Language, NumberFormat, Writer};
 
 /// Formats with lower ids need no code in the workbook.
 const BUILT_IN: u16 = 82;
@@ -17,23 +17,28 @@ pub(super) struct Styles {
     formats: BTreeMap<u16, Option<NumberFormat>>,
     /// The id of each style's format.
     styles: Vec<u16>,
+    language: Language,
     pub(super) epoch: Epoch,
     pub(super) writer: Writer,
 }
 
-impl Default for Styles {
-    fn default() -> Self {
-        let format = |id| (id, built_in(id).and_then(NumberFormat::parse));
+impl Styles {
+    pub(super) fn new(language: Language) -> Self {
+        let format = |id| {
+            (
+                id,
+                built_in(id).and_then(|code| NumberFormat::parse(code, language)),
+            )
+        };
         Self {
             formats: (1..BUILT_IN).map(format).collect(),
             styles: Vec::new(),
+            language,
             epoch: Epoch::default(),
             writer: Writer::default(),
         }
     }
-}
 
-impl Styles {
     pub(super) fn add_format(&mut self, id: u16, code: &str) -> Result<(), ListError> {
         if self.formats.len() >= MAX_NUMBER_FORMATS {
             return Err(ListError::TooMany {
@@ -41,7 +46,8 @@ impl Styles {
                 limit: MAX_NUMBER_FORMATS,
             });
         }
-        self.formats.insert(id, NumberFormat::parse(code));
+        self.formats
+            .insert(id, NumberFormat::parse(code, self.language));
         Ok(())
     }
 
@@ -52,7 +58,7 @@ impl Styles {
     pub(super) fn number(&self, value: f64, style: usize) -> Cell {
         let text = match self.format(style) {
             _ if !value.is_finite() => Err(CellFault::ErrorValue),
-            None => return Cell::text(plain_number(value)),
+            None => return Cell::text(self.language.number(value)),
             Some(None) => Err(CellFault::Format),
             Some(Some(format)) => format.number(value, self.epoch, self.writer),
         };

@@ -11,7 +11,7 @@ use super::shared_texts::SharedTexts;
 use super::sheet::{Sheet, SheetReceiver, Workbook};
 use super::styles::Styles;
 use crate::error::ListError;
-use crate::number_format::{Epoch, Writer};
+use crate::number_format::{Epoch, Language, Writer};
 
 mod records;
 mod worksheet;
@@ -32,9 +32,9 @@ const NUMBER_FORMAT: u16 = 0x041E;
 /// Version of the format since Excel 97, which has texts in Unicode.
 const UNICODE_VERSION: u16 = 0x0600;
 
-const PROTECTED: &str = "a password protects it";
+const PROTECTED: &str = "a password protects it, or its structure is locked";
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Xls {
     stream: Vec<u8>,
     /// Each with the position of its records.
@@ -48,11 +48,22 @@ pub(super) struct Xls {
 }
 
 impl Xls {
-    pub(super) fn open(bytes: Vec<u8>) -> Result<Self, ListError> {
-        let (stream, mut workbook) = (unwrap_records(bytes)?, Self::default());
+    pub(super) fn open(bytes: Vec<u8>, language: Language) -> Result<Self, ListError> {
+        let stream = unwrap_records(bytes)?;
+        let mut workbook = Self {
+            stream: Vec::new(),
+            sheets: Vec::new(),
+            texts: SharedTexts::default(),
+            styles: Styles::new(language),
+            code_page: None,
+            is_calculated: false,
+        };
         for record in records(&stream).take_while(|record| record.kind != END) {
             workbook.load(record)?;
         }
+        // Old versions of Excel do not record that they have calculated.
+        workbook.is_calculated =
+            workbook.is_calculated || records(&stream).any(worksheet::has_result);
         Ok(Self { stream, ..workbook })
     }
 

@@ -6,7 +6,7 @@ use super::sheet::{Sheet, SheetReceiver, Workbook};
 use super::styles::Styles;
 use super::xml::{Node, each_node};
 use crate::error::ListError;
-use crate::number_format::{Epoch, Writer};
+use crate::number_format::{Epoch, Language, Writer};
 
 mod links;
 mod text;
@@ -28,7 +28,7 @@ pub(super) struct Xlsx<'a> {
 }
 
 impl<'a> Xlsx<'a> {
-    pub(super) fn open(archive: &'a Archive<'a>) -> Result<Self, ListError> {
+    pub(super) fn open(archive: &'a Archive<'a>, language: Language) -> Result<Self, ListError> {
         let memory = &mut Allowance::for_memory();
         let main = Links::of(archive, "", memory)?.target("officeDocument", "xl/workbook.xml");
         if !archive.has(&main) || main.ends_with(".bin") {
@@ -39,7 +39,7 @@ impl<'a> Xlsx<'a> {
             archive,
             sheets: Vec::new(),
             texts: SharedTexts::default(),
-            styles: Styles::default(),
+            styles: Styles::new(language),
         };
         workbook.load_sheets(archive.open(&main, memory)?, &mut links)?;
         if workbook.sheets.is_empty() {

@@ -90,7 +90,6 @@ fn missing_candidate_lists_the_columns() {
 #[test]
 fn missing_header_is_an_error() {
     assert!(error(file("24-no-header.csv")).starts_with("line 1 holds a phone number"));
-    assert!(error("966501110001\n966501110002\n").starts_with("line 1 holds a phone number"));
 }
 
 #[test]
@@ -157,4 +156,29 @@ fn unnamed_columns_have_no_variables() {
 
     assert_eq!(show(&rows), [CLEAN[1]]);
     assert_eq!(summary.columns, ["phone", "name"]);
+}
+
+#[test]
+fn only_a_single_column_needs_no_header() {
+    assert_eq!(
+        rows("0501110001\n0501110002\n"),
+        ["0501110001", "0501110002"]
+    );
+    for list in [
+        "966501110001\t5\n",
+        "+966501110001,5\n",
+        "+966501110009\nphone,name\n+966501110001,Sara\n",
+    ] {
+        assert!(
+            error(list).starts_with("line 1 holds a phone number"),
+            "{list}"
+        );
+    }
+}
+
+#[test]
+fn web_pages_and_address_books_are_named() {
+    assert!(error("\u{feff}\n<HTML><table>\n<tr><th>Phone</th></tr>").contains("web page"));
+    assert!(error("BEGIN:VCARD\nTEL:+966501110001\nEND:VCARD\n").contains("vCard"));
+    assert_eq!(rows("<id>,phone\n7,+1\n"), ["+1 <id>=7"]);
 }

@@ -1,8 +1,9 @@
 //! Tests of numbers and dates in the format of their cell.
 
 use rust_xlsxwriter::Format;
+use zajil_lists::{Language, ListOptions};
 
-use crate::support::{file, rows};
+use crate::support::{file, read_with, rows, show};
 use crate::workbooks::xlsx;
 
 /// 5 March 2027.
@@ -95,4 +96,39 @@ fn phone_number_keeps_its_prefix_and_its_digits() {
     ] {
         assert_eq!(read_as(code, &[501_110_007.0])[0].0, recipient, "{code}");
     }
+}
+
+#[test]
+fn language_of_format_comes_before_that_of_list() {
+    for (language, code, value, text) in [
+        ("en", r"[$R$-416]\ #,##0", 1_500.0, "R$ 1.500"),
+        ("en", "[$Rp-421]#,##0", 150_000.0, "Rp150.000"),
+        ("en", r"#,##0.00\ [$€-de-DE]", 1_250.5, "1.250,50 €"),
+        ("en", "[$₹-4009]#,##0", 1_234_567.0, "₹12,34,567"),
+        ("de", "[$$-409]#,##0.00", 1_250.5, "$1,250.50"),
+        ("de", "[$€-2]#,##0.00", 1_250.5, "€1.250,50"),
+        ("pt_br", "#,##0.00", 1_250.5, "1.250,50"),
+        ("pt-BR", "General", 2.5, "2,5"),
+        ("pt-BR", r#"d" de "mmmm"#, FRIDAY, "5 de março"),
+        ("pt-BR", "[$-409]d mmmm", FRIDAY, "5 March"),
+        ("ar", "#,##0.00", 1_250.5, "1,250.50"),
+    ] {
+        let options = ListOptions {
+            language: Language::named(language).unwrap(),
+            ..ListOptions::default()
+        };
+
+        let row = show(&read_with(&formatted(code, &[value]), &options).unwrap().1).remove(0);
+
+        assert!(row.ends_with(&format!(" v={text} x=")), "{code}: {row}");
+    }
+    assert_eq!(["es", "416", "xx-YY", ""].map(Language::named), [None; 4]);
+}
+
+#[test]
+fn date_of_zero_is_refused_but_midnight_is_not() {
+    let texts =
+        ["yyyy-mm-dd", "mmmm", "d/m h:mm", "h:mm"].map(|code| read_as(code, &[0.0]).remove(0).1);
+
+    assert_eq!(texts, ["#NO_DATE!", "#NO_DATE!", "#NO_DATE!", "0:00"]);
 }

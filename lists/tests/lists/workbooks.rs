@@ -306,3 +306,41 @@ pub(crate) fn repacked(
         .map(|(name, text)| (name.as_str(), text.as_bytes()));
     packed(&parts.collect::<Vec<_>>())
 }
+
+#[test]
+fn pieces_of_a_row_are_joined_unless_they_overlap() {
+    let piece = |(place, value): (&str, u8)| {
+        format!(
+            r#"<row r="{}"><c r="{place}"><v>{value}</v></c></row>"#,
+            &place[1..]
+        )
+    };
+    let pieces = [("A2", 1), ("B2", 2), ("B3", 4), ("A3", 3), ("A3", 5)].map(piece);
+
+    assert_eq!(
+        rows(xlsx_of_rows(&pieces.concat(), "")),
+        ["1 v=2", "3 v=4", "5 v="]
+    );
+}
+
+#[test]
+fn result_of_zero_counts_beside_other_results() {
+    let first_row = |other: f64| {
+        let cells = [
+            cell_records(&[(0, 0, "phone"), (0, 1, "v"), (1, 0, "1")]),
+            cell_record(0x0006, 1, 1, &[0; 8]),
+            cell_record(0x0006, 2, 1, &other.to_le_bytes()),
+        ];
+        rows(xls_of(&[], 1, &cells.concat())).remove(0)
+    };
+
+    assert_eq!([7.0, 0.0].map(first_row), ["1 v=0", "1 v=#NO_RESULT!"]);
+}
+
+#[test]
+fn worksheet_of_bare_numbers_needs_no_header() {
+    assert_eq!(
+        rows(xls(&[(0, 0, "966501110001"), (1, 0, "966501110002")])),
+        ["966501110001", "966501110002"]
+    );
+}

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::MAX_BATCH_AGE;
 use crate::time::Timestamp;
-use crate::zone::Zone;
+use crate::zone::{Zone, instant};
 
 /// Three for each day of the week.
 pub const MAX_WINDOWS: usize = 21;
@@ -71,16 +71,8 @@ impl Span {
 }
 
 impl LocalHours {
-    /// If the clocks of a zone are never open together in the week from `start`, its rows are treated
-    /// like those without a zone.
     pub fn new(hours: &Arc<SendingHours>, zone: Option<Zone>, start: Timestamp) -> Self {
-        let own = zone.filter(|_| hours.by_recipient).map(Zone::clocks);
-        let is_usable = |clocks: &Vec<TimeZone>| match clocks.len() {
-            0 => false,
-            1 => true,
-            _ => hours.have_common_time(clocks, start),
-        };
-        let clocks = own.filter(is_usable).unwrap_or_else(|| hours.zone.clocks());
+        let clocks = hours.zone_for(zone, start).clocks();
         Self {
             hours: Arc::clone(hours),
             clocks,
@@ -115,6 +107,19 @@ impl LocalHours {
 }
 
 impl SendingHours {
+    /// Returns the zone that rows with the zone `own` follow. If its clocks are never open together
+    /// in the week from `start`, that is the main one of them.
+    pub fn zone_for(&self, own: Option<Zone>, start: Timestamp) -> Zone {
+        let Some(own) = own.filter(|_| self.by_recipient) else {
+            return self.zone;
+        };
+        match &own.clocks()[..] {
+            [] => self.zone,
+            clocks @ [_, _, ..] if !self.have_common_time(clocks, start) => own.main(),
+            _ => own,
+        }
+    }
+
     fn is_in_window(&self, time: DateTime) -> bool {
         let (day, minute) = (
             time.weekday().to_sunday_zero_offset() as usize,
@@ -172,8 +177,4 @@ impl SendingHours {
 
 fn minute_of(time: DateTime) -> u16 {
     time.hour() as u16 * 60 + time.minute() as u16
-}
-
-fn instant(at: Timestamp) -> jiff::Timestamp {
-    jiff::Timestamp::from_second(at.as_seconds()).unwrap_or(jiff::Timestamp::MAX)
 }

@@ -73,11 +73,19 @@ fn night_belongs_to_its_first_day_but_closed_dates_cut_it() {
 }
 
 #[test]
-fn several_zones_are_all_open_or_else_use_the_fallback() {
+fn several_zones_are_all_open_or_else_the_main_one() {
     let portugal = Zone::of("+351912345678".parse().unwrap());
     let opens = |to| next_changes(&local(daily(9 * 60, to), portugal), "2027-01-04T00:00Z");
     assert_eq!(opens(12 * 60), [at("2027-01-04T10:00Z")]);
     assert_eq!(opens(10 * 60), [at("2027-01-04T09:00Z")]);
+    let indonesia = local(
+        daily(19 * 60, 20 * 60),
+        Zone::of("+6281123456701".parse().unwrap()),
+    );
+    assert_eq!(
+        next_changes(&indonesia, "2027-01-04T00:00Z"),
+        [at("2027-01-04T19:00+07")]
+    );
 }
 
 #[test]

@@ -3,16 +3,19 @@
 //! Every row becomes a JSON line, even if it cannot be read. So the node and this command count the
 //! same rows, and an interrupted upload resumes at the right row.
 
-use std::io::Read;
+use std::io::{self, Cursor, Read};
 use std::ops::ControlFlow;
 use std::path::Path;
+use std::sync::{Arc, OnceLock};
 use std::thread::{self, JoinHandle};
 
 use anyhow::{Context, Result, anyhow, ensure};
 use bytes::Bytes;
 use tokio::sync::mpsc;
-use zajil_lists::limits::MAX_ROW_BYTES;
-use zajil_lists::{ListError, ListOptions, Row, RowError, Summary, read_list};
+use zajil_lists::limits::{MAX_ROW_BYTES, MAX_WORKBOOK_BYTES};
+use zajil_lists::{
+    Language, ListError, ListOptions, Row, RowError, Summary, is_workbook, read_list,
+};
 
 use crate::input::{name, open};
 use crate::output;
@@ -26,6 +29,9 @@ const BLOCK_BYTES: usize = 1 << 20;
 
 /// Number of blocks that are read ahead of the upload.
 const WAITING_BLOCKS: usize = 2;
+
+/// Number of bytes that show whether a file is a workbook.
+const SIGNATURE_BYTES: u64 = 8;
 
 /// What happens to hidden and filtered rows of a workbook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -48,6 +54,9 @@ pub(super) struct RecipientFile {
     blocks: mpsc::Receiver<RowBlock>,
     reader: Option<JoinHandle<Result<(u64, Summary), ListError>>>,
     first: Option<RowBlock>,
+    options: ListOptions,
+    /// The file, if it is a workbook. A pipe cannot be opened again.
+    workbook: Arc<OnceLock<Bytes>>,
     /// Number of rows that the node already has.
     stored_rows: u64,
     /// Number of hidden rows that were left out. Known at the end of the list.
@@ -60,18 +69,7 @@ impl RecipientFile {
     /// Opens a file, or standard input for `-`, and skips the `stored_rows` that the node already
     /// has. Fails if there are no rows.
     pub(super) async fn open(file: &Path, options: ListOptions, stored_rows: u64) -> Result<Self> {
-        let input = open(file)?;
-        let (sender, blocks) = mpsc::channel(WAITING_BLOCKS);
-        let reader = thread::Builder::new().name("list".into());
-        let reader = reader.spawn(move || read(input, &options, stored_rows, &sender))?;
-        let mut rows = Self {
-            blocks,
-            reader: Some(reader),
-            first: None,
-            stored_rows,
-            hidden: 0,
-            warnings: Vec::new(),
-        };
+        let mut rows = Self::start(open(file)?, options, stored_rows)?;
         let first = rows.block().await;
         rows.first = first.with_context(|| format!("cannot read {}", name(file)))?;
         // If all rows are hidden, the list has ended already.
@@ -82,6 +80,45 @@ impl RecipientFile {
             name(file)
         );
         Ok(rows)
+    }
+
+    /// Begins again if the list is a workbook that was opened with another language.
+    pub(super) fn set_language(&mut self, language: Language) -> Result<()> {
+        if language != self.options.language
+            && let Some(workbook) = self.workbook.get()
+        {
+            let options = ListOptions {
+                language,
+                ..self.options.clone()
+            };
+            *self = Self::start(
+                Box::new(Cursor::new(workbook.clone())),
+                options,
+                self.stored_rows,
+            )?;
+        }
+        Ok(())
+    }
+
+    fn start(input: Box<dyn Read + Send>, options: ListOptions, stored_rows: u64) -> Result<Self> {
+        let (sender, blocks) = mpsc::channel(WAITING_BLOCKS);
+        let workbook = Arc::new(OnceLock::new());
+        let (kept, own_options) = (Arc::clone(&workbook), options.clone());
+        let reader = thread::Builder::new().name("list".into()).spawn(move || {
+            let input =
+                keep_workbook(input, &kept).map_err(|error| ListError::Io(error.to_string()))?;
+            read(input, &own_options, stored_rows, &sender)
+        })?;
+        Ok(Self {
+            blocks,
+            reader: Some(reader),
+            first: None,
+            options,
+            workbook,
+            stored_rows,
+            hidden: 0,
+            warnings: Vec::new(),
+        })
     }
 
     pub(super) fn print_warnings(&mut self) {
@@ -122,9 +159,28 @@ pub(super) fn add_names(all: &mut Vec<String>, names: Vec<String>) {
     }
 }
 
+/// Returns the same bytes as `input`, and puts them into `kept` if they are a workbook.
+fn keep_workbook(mut input: impl Read, kept: &OnceLock<Bytes>) -> io::Result<impl Read> {
+    let mut bytes = Vec::new();
+    input
+        .by_ref()
+        .take(SIGNATURE_BYTES)
+        .read_to_end(&mut bytes)?;
+    let start = if is_workbook(&bytes) {
+        input
+            .by_ref()
+            .take(MAX_WORKBOOK_BYTES)
+            .read_to_end(&mut bytes)?;
+        kept.get_or_init(|| bytes.into()).clone()
+    } else {
+        Bytes::from(bytes)
+    };
+    Ok(Cursor::new(start).chain(input))
+}
+
 /// Sends the rows in blocks until the list ends. Returns the number of rows.
 fn read(
-    input: Box<dyn Read + Send>,
+    input: impl Read,
     options: &ListOptions,
     stored_rows: u64,
     blocks: &mpsc::Sender<RowBlock>,
@@ -225,6 +281,19 @@ mod tests {
         assert_eq!((block.first, block.rows), (2, 1));
         let body = std::str::from_utf8(&block.body).unwrap();
         assert!(body.starts_with("{\"recipient\":\"+3\""), "{body}");
+        assert!(rows.block().await.unwrap().is_none());
+    }
+
+    #[tokio::test]
+    async fn workbook_is_read_again_in_another_language() {
+        let workbook = include_bytes!("../../../lists/tests/files/45-amount.xlsx");
+        let mut rows = open(workbook, 0).await.unwrap();
+
+        rows.set_language(Language::named("pt-BR").unwrap())
+            .unwrap();
+
+        let block = rows.block().await.unwrap().unwrap();
+        assert!(String::from_utf8_lossy(&block.body).contains("1.250,50"));
         assert!(rows.block().await.unwrap().is_none());
     }
 

@@ -8,6 +8,7 @@ use utoipa::ToSchema;
 use zajil_model::batch::hours::{
     self, DAYS, MAX_CLOSED_DATES, MAX_WINDOWS, MINUTES_PER_DAY, Window,
 };
+use zajil_model::phone::Country;
 use zajil_model::zone::Zone;
 
 use crate::json::JsonValue;
@@ -48,7 +49,8 @@ request_body! {
         /// else the zone of its phone number.
         #[schema(example = "recipient")]
         time_zone: Option<String>,
-        /// With `recipient`: the zone of rows that have none, such as user ids. Default: UTC.
+        /// With `recipient`: the zone of rows that have none, such as user ids. Default: the main
+        /// zone of the batch's or account's country, or else UTC.
         #[schema(example = "Asia/Riyadh")]
         fallback_time_zone: Option<String>,
         /// 1 to 21 times of the week.
@@ -89,6 +91,7 @@ impl SendingHoursFields {
     pub fn applied_to(
         self,
         base: Option<&hours::SendingHours>,
+        country: Option<Country>,
         report: &mut ValidationReport,
     ) -> hours::SendingHours {
         let by_recipient = self
@@ -121,6 +124,7 @@ impl SendingHoursFields {
             by_recipient,
             zone: zone
                 .or(base.map(|base| base.zone))
+                .or_else(|| Zone::of_country(country?))
                 .unwrap_or_else(Zone::utc),
             windows: report
                 .check("sending_hours.windows", windows)

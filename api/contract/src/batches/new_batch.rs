@@ -1,6 +1,7 @@
 //! Request body for a new batch, and its validation.
 
 use utoipa::ToSchema;
+use zajil_lists::Language;
 use zajil_model::batch::{DEFAULT_ROW_TTL_SECONDS, Duplicates, MAX_INSTANCES};
 use zajil_model::id::TemplateId;
 use zajil_model::message::{OnAmbiguous, Purpose, limits};
@@ -80,6 +81,10 @@ request_body! {
         /// `phone`, or the only column with a usual name.
         #[schema(value_type = Option<String>, example = "Mobile")]
         recipient_column: Option<Text<1, MAX_NAME>>,
+        /// Language of amounts and dates in workbooks whose formats name none.
+        /// Default: the account's, or else English.
+        #[schema(value_type = Option<String>, example = "pt-BR")]
+        list_language: Option<Language>,
         /// What the messages are for: `marketing` (default) or `service`. For a `channel_template`,
         /// its category decides.
         #[schema(value_type = Option<String>, format = "Purpose", example = "marketing")]

@@ -49,6 +49,8 @@ pub struct BatchSummary {
     pub country: Option<String>,
     /// Column of the lists that contains the phone numbers, if the batch names one.
     pub recipient_column: Option<String>,
+    /// Language of amounts and dates in workbooks whose formats name none.
+    pub list_language: Option<String>,
     /// Time at which the batch starts automatically.
     pub start_at: Option<ApiTime>,
     /// Target completion time.

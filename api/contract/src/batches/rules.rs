@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use zajil_model::batch::BatchRules;
 use zajil_model::batch::rate::BatchRate;
+use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 
 use super::{AutoPauseRules, SendingHoursFields};
@@ -39,6 +40,8 @@ const TYPOS_FROM: usize = 5;
 
 #[derive(Debug)]
 pub struct RuleFields {
+    /// Gives new sending hours their fallback zone.
+    pub country: Option<Country>,
     pub sending_hours: Setting<SendingHoursFields>,
     pub end_at: Option<Option<Timestamp>>,
     pub rate: Setting<RateFields>,
@@ -48,8 +51,9 @@ pub struct RuleFields {
 impl RuleFields {
     pub fn applied_to(self, mut rules: BatchRules, report: &mut ValidationReport) -> BatchRules {
         if let Some(hours) = self.sending_hours.0 {
-            rules.hours =
-                hours.map(|hours| Arc::new(hours.applied_to(rules.hours.as_deref(), report)));
+            rules.hours = hours.map(|hours| {
+                Arc::new(hours.applied_to(rules.hours.as_deref(), self.country, report))
+            });
         }
         if let Some(rate) = self.rate.0 {
             let valid = |fields| {

@@ -1,6 +1,7 @@
 //! Value types for the fields of request bodies, such as a text with a maximum length. Each type
 //! checks its input.
 
+use zajil_lists::Language;
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 
@@ -98,6 +99,12 @@ impl FromValue for f64 {
 impl FromValue for Country {
     fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
         field::country(value)
+    }
+}
+
+impl FromValue for Language {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        Self::named(&field::any_text(value)?).ok_or(Self::EXPECTED.into())
     }
 }
 

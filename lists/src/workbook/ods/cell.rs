@@ -17,6 +17,7 @@ pub(super) struct StoredCell {
     fallback: Cell,
     is_error: bool,
     is_date: bool,
+    is_day_zero: bool,
     paragraphs: usize,
     /// Number of open elements in the cell. Paragraphs of notes and drawings are deeper than its
     /// own.
@@ -40,6 +41,9 @@ impl StoredCell {
             number: tag.number("value").filter(|it: &f64| it.is_finite()),
             fallback,
             is_date: tag.text("date-value").is_some(),
+            is_day_zero: tag
+                .text("date-value")
+                .is_some_and(|date| date.starts_with("1899-12-30")),
             is_error: tag.text("calcext:value-type").as_deref() == Some("error"),
             ..Self::default()
         }
@@ -66,6 +70,7 @@ impl StoredCell {
         let Self { text, number, .. } = self;
         match number {
             _ if self.is_error => Cell::error(&text),
+            _ if self.is_day_zero => Cell::fault(CellFault::NoDate),
             _ if self.paragraphs == 0 => self.fallback,
             _ if self.is_date && has_calendar_letters(&text) => Cell::fault(CellFault::Calendar),
             Some(_) if text.starts_with("###") => Cell::fault(CellFault::Format),

@@ -64,6 +64,15 @@ pub(super) fn read(
     Ok(())
 }
 
+/// Returns whether a record is a formula with a number as its result that no library would write.
+pub(super) fn has_result(mut record: Record<'_>) -> bool {
+    record.kind == FORMULA
+        && record
+            .skip(6)
+            .and_then(Record::bytes)
+            .is_ok_and(|result| f64::from_le_bytes(result).is_normal())
+}
+
 /// Where the cells of each row are. Libraries write them in any order.
 #[derive(Debug, Default)]
 struct RowIndex {

@@ -34,6 +34,8 @@ pub(super) fn read_rows(
     let (mut line, mut column) = (0, 0);
     // For each column: the last line of a formula that fills a range, but stands in its first cell.
     let mut filled_to = vec![0; MAX_COLUMNS];
+    // A row waits for the next one, because some exporters give each cell a `<row>` of its own.
+    let mut waiting: Option<RowCells> = None;
     each_node(part, |node| {
         match node {
             Node::Start("row", tag) => {
@@ -61,12 +63,31 @@ pub(super) fn read_rows(
                 cell.value.clear();
                 column += 1;
             }
-            Node::End("row") => return receiver.push(std::mem::take(&mut row), 1),
+            Node::End("row") => return end_row(&mut waiting, std::mem::take(&mut row), receiver),
             Node::End("sheetData") => return Ok(false),
             node => cell.value.read(node)?,
         }
         Ok(true)
-    })
+    })?;
+    waiting.map_or(Ok(()), |last| receiver.push(last, 1).map(drop))
+}
+
+/// Returns whether more rows are wanted.
+fn end_row(
+    waiting: &mut Option<RowCells>,
+    row: RowCells,
+    receiver: &mut dyn SheetReceiver,
+) -> Result<bool, ListError> {
+    if let Some(begun) = waiting
+        && begun.is_continued_by(&row)
+    {
+        return begun.join(row).map(|()| true);
+    }
+    let wants_more = waiting
+        .take()
+        .map_or(Ok(true), |whole| receiver.push(whole, 1))?;
+    *waiting = wants_more.then_some(row);
+    Ok(wants_more)
 }
 
 /// A cell as the file has it.

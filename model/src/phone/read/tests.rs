@@ -47,6 +47,11 @@ fn marks_spaces_and_brackets_do_not_count() {
         "+٩٦٦٥٠١٢٣٤٥٦٧",
         "\u{ff0b}\u{ff19}\u{ff16}\u{ff16}501234567",
         "+966501234567;",
+        "966501234567@s.whatsapp.net",
+        "966501234567:12@s.whatsapp.net",
+        "+966501234567@c.us",
+        "whatsapp:+966501234567",
+        "https://wa.me/966501234567",
     ] {
         assert_eq!(read(text), SAUDI, "{text:?}");
     }
@@ -179,6 +184,21 @@ fn examples_of_all_countries_are_read_in_every_format() {
             Ok(expected),
             "{country} {national}"
         );
+    }
+}
+
+#[test]
+fn mobile_number_without_plus_never_becomes_a_landline() {
+    let examples = examples().into_iter();
+    let phones =
+        examples.map(|(country, number)| (country, Phone::parse(&number.to_string()).unwrap()));
+    for (own, phone) in phones.filter(|(_, phone)| is_mobile(*phone)) {
+        let digits = phone.digits().to_string();
+        assert_eq!(Phone::read(&digits, Some(own)), Ok(phone), "{own}");
+        for country in ["DE", "AT", "ID", "FI"] {
+            let read = Phone::read(&digits, country.parse().ok());
+            assert!(read.ok().is_none_or(is_mobile), "{country} {digits}");
+        }
     }
 }
 

@@ -2,6 +2,7 @@
 
 use anyhow::{Context, Result};
 use clap::Args;
+use serde_json::json;
 use zajil_contract::accounts::{
     AccountSettings, AccountSettingsChange, GetAccount, Price, Prices, UpdateAccount,
 };
@@ -30,6 +31,7 @@ const RULES: &[Column<AccountSettings>] = &[
                 .map(|cap| MarketingCap::from(cap).to_string()),
         )
     }),
+    ("list language", |account| shown(&account.list_language)),
     ("currency", |account| {
         shown(&account.prices.as_ref().map(|prices| &prices.currency))
     }),
@@ -50,6 +52,9 @@ pub struct CampaignOptions {
     /// Most marketing messages that one person gets in some days, such as 2/7d, or `none`.
     #[arg(long, value_name = "MESSAGES/DAYSd", value_parser = marketing_cap)]
     pub marketing_cap: Option<CapChoice>,
+    /// Language of amounts and dates in workbooks whose formats name none, such as pt-BR, or `none`.
+    #[arg(long, value_name = "LANGUAGE")]
+    pub list_language: Option<String>,
     /// Currency of the prices, such as USD. Another than before removes the earlier prices.
     #[arg(long, requires = "prices")]
     pub currency: Option<String>,
@@ -83,6 +88,9 @@ impl CampaignOptions {
             .given(self.marketing_cap, |body, cap| body.marketing_cap(cap))
             .given(self.rules.sending_hours(), |body, hours| {
                 body.sending_hours(hours)
+            })
+            .given(self.list_language.as_ref(), |body, language| {
+                body.list_language(json!((language != NONE).then_some(language)))
             })
             .given(self.rules.rate.as_ref(), |body, rate| body.rate(rate))
             .given(self.rules.auto_pause.as_ref(), |body, rules| {

@@ -81,6 +81,10 @@ pub struct SendArgs {
     /// Country of phone numbers without a country code, such as SA [default: that of the account].
     #[arg(long)]
     pub country: Option<String>,
+    /// Language of amounts and dates in a workbook whose formats name none, such as pt-BR [default:
+    /// that of the account, or English].
+    #[arg(long, value_name = "LANGUAGE", conflicts_with = "resume")]
+    pub list_language: Option<String>,
     /// Name of the batch [default: the name of the file].
     #[arg(long)]
     pub name: Option<String>,
@@ -266,6 +270,7 @@ pub(super) fn request(
         .template_id(args.template)
         .ttl(args.ttl.map(|time| time.as_secs()))
         .country(&args.country)
+        .list_language(&args.list_language)
         .account_rules(args.no_account_rules.then_some(false))
         .recipient_column(&args.column)
         .duplicates(duplicates)

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use zajil_contract::batches::{BatchDetail, UploadRecipients};
+use zajil_contract::batches::{BatchDetail, GetBatch, UploadRecipients};
 use zajil_contract::lists::RefusedRowBody;
-use zajil_lists::{ListOptions, RepeatedWarnings, empty_values_warning, left_out_warning};
+use zajil_lists::{
+    Language, ListOptions, RepeatedWarnings, empty_values_warning, left_out_warning,
+};
 
 use super::send::SendArgs;
-use crate::client::{NodeClient, with_options};
+use crate::client::{Client, NodeClient, with_options};
 use crate::command::list_file::upload::upload_block;
 use crate::command::list_file::{HiddenRows, RecipientFile, add_names};
 use crate::output::{self, shown};
@@ -36,6 +38,7 @@ impl ListUpload {
             recipient_column: args.column.as_ref().or(stored).cloned(),
             worksheet: args.worksheet.clone(),
             includes_hidden_rows: args.hidden_rows == HiddenRows::Include,
+            language: Language::stored(args.list_language.as_deref()),
         };
         let recipient_column = options.recipient_column.as_ref().map(|_| "recipient");
         let stored_rows = batch.map_or(0, |detail| detail.rows_received);
@@ -52,6 +55,10 @@ impl ListUpload {
         client: &NodeClient,
         id: u64,
     ) -> Result<Vec<RefusedRowBody>> {
+        // The list is opened before the batch exists, which gets its language from the account.
+        let batch = client.call(GetBatch::call(id)).await?.data.batch;
+        self.rows
+            .set_language(Language::stored(batch.list_language.as_deref()))?;
         let call = UploadRecipients::call(id).recipient_column(self.recipient_column);
         let (mut refusals, mut empty_values) = (Vec::new(), BTreeMap::<String, u64>::new());
         let mut warnings = RepeatedWarnings::default();

@@ -70,6 +70,7 @@ impl ImportFile {
             recipient_column: self.recipient_column,
             worksheet: self.worksheet,
             includes_hidden_rows: self.hidden_rows == Some(HiddenRows::Include),
+            ..ListOptions::default()
         };
         let mut rows = RecipientFile::open(&self.file, options, 0).await?;
         let (mut total, mut progress) = (Imported::default(), Progress::new(None, "rows read"));

@@ -1,0 +1,153 @@
+//! Tests of columns of consent, in batches and imports.
+
+use serde_json::{Value, json};
+
+use crate::lists::{batch, preview, send, texts, upload};
+use crate::support::{TestResponse, TestServer};
+
+const EXPORT: &str = "Phone,Name,WhatsApp Opted\n+966501110021,Sara,TRUE\n\
+                      +966501110022,Omar,FALSE\n+966501110023,Noor,maybe\n+966501110024,Ali\n";
+
+async fn preview_cell(
+    server: &TestServer,
+    purpose: &str,
+    column: &str,
+    cell: &str,
+) -> TestResponse {
+    let batch =
+        json!({"name": "b", "instance": "my-instance", "content": "Hi", "purpose": purpose});
+    preview(
+        server,
+        &batch,
+        format!("phone,{column}\n+966501110001,{cell}\n").as_bytes(),
+    )
+    .await
+}
+
+fn counts(imported: &Value) -> [u64; 3] {
+    ["added", "left_out", "refused"].map(|name| imported[name].as_u64().unwrap())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn batch_takes_only_rows_with_consent() {
+    let server = TestServer::new().await;
+    let path = batch(&server, "Hi {{name}}").await;
+
+    let uploaded = send(&server, &format!("{path}/recipients"), "text/csv", EXPORT).await;
+
+    let counts =
+        ["taken", "suppressed", "left_out", "refused"].map(|name| uploaded.data()[name].take());
+    assert_eq!(counts, [1, 1, 1, 2]);
+    assert!(uploaded.text.contains("because of `WhatsApp Opted`: 1."));
+    assert_eq!(texts(&server, &path).await, ["Hi Sara"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn cells_are_obeyed_refused_or_pointed_out() {
+    let server = TestServer::new().await;
+    for (column, cell, count, is_doubted) in [
+        ("status", "Unsubscribed", "suppressed", false),
+        ("status", "shipped", "taken", false),
+        ("status", "blocked", "taken", true),
+        ("do not contact", "x", "suppressed", false),
+        ("opt_out", "1", "suppressed", false),
+        ("opt_out", "", "taken", false),
+        ("opt_out", "active", "refused", false),
+        ("HasOptedOutOfSMS", "true", "suppressed", false),
+        (
+            "unsubscribed_at",
+            "2026-03-05T10:00:00Z",
+            "suppressed",
+            false,
+        ),
+        ("unsubscribed_at", "0000-00-00", "refused", false),
+        ("Accepts SMS Marketing", "no", "suppressed", false),
+        ("Accepts Email Marketing", "no", "taken", true),
+        ("Consentimento", "NÃO", "suppressed", false),
+        ("الموافقة", "نعم", "taken", false),
+        ("Opt-in", "x", "refused", false),
+        ("Opt-in", "#N/A", "refused", false),
+        ("opt_in,opt_out", "yes,yes", "suppressed", false),
+        ("unsubscribe_url", "https://example.com/u", "taken", false),
+        ("paid", "no", "taken", false),
+    ] {
+        let shown = preview_cell(&server, "marketing", column, cell).await;
+
+        assert_eq!(shown.data()["counts"][count], 1, "{column} {cell}");
+        assert_eq!(shown.data()["left_out"], u64::from(count == "suppressed"));
+        assert_eq!(
+            shown.text.contains("not certain"),
+            is_doubted,
+            "{column} {cell}"
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn consent_to_marketing_does_not_stop_service() {
+    let server = TestServer::new().await;
+    for (column, taken) in [("Accepts Marketing", 1), ("WhatsApp Opt-in", 0)] {
+        let shown = preview_cell(&server, "service", column, "no").await;
+
+        assert_eq!(shown.data()["counts"]["taken"], taken, "{column}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn null_is_no_consent() {
+    let server = TestServer::new().await;
+    let rows = json!([
+        {"phone": "+966501110001", "opt_in": null},
+        {"phone": "+966501110002", "variables": {"opt_in": false}},
+    ]);
+    let path = batch(&server, "Hi").await;
+
+    let counts = upload(
+        &server,
+        &path,
+        "application/x-ndjson",
+        rows.to_string().into(),
+    )
+    .await;
+
+    assert_eq!(counts, [0, 0, 1, 1]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn imports_take_opposite_rows_of_one_export() {
+    let server = TestServer::new().await;
+    for (path, phone, ignored) in [
+        ("/contacts", "966501110021", json!([])),
+        ("/suppressions", "966501110022", json!(["Name"])),
+    ] {
+        let imported = send(&server, &format!("{path}/import"), "text/csv", EXPORT)
+            .await
+            .data();
+
+        assert_eq!(counts(&imported), [1, 1, 2], "{path}");
+        assert_eq!(imported["ignored_columns"], ignored);
+        assert!(server.get(path).await.text.contains(phone), "{path}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn opt_outs_are_read_from_exports_of_gateways() {
+    let server = TestServer::new().await;
+    let import =
+        async |list: &'static str| send(&server, "/suppressions/import", "text/csv", list).await;
+    for (list, expected) in [
+        ("+966501110051\n+966501110052\n", [2, 0, 0]),
+        (
+            "phone\n966501110053@s.whatsapp.net\nwhatsapp:+966501110054\n",
+            [2, 0, 0],
+        ),
+        ("966501110055@c.us\n", [1, 0, 0]),
+        (
+            "phone,status\n+966501110056,active\n+966501110057,subscribed\n",
+            [0, 1, 1],
+        ),
+    ] {
+        assert_eq!(counts(&import(list).await.data()), expected, "{list}");
+    }
+    assert_eq!(import("").await.invalid_fields(), ["file"]);
+}

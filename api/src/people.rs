@@ -78,6 +78,12 @@ async fn get_person(
         addresses: search.addresses.iter().map(Address::to_string).collect(),
         opt_outs: opt_outs.await?.into_iter().map(show_opt_out).collect(),
         possible_opt_out: possible::of_person(&api, &caller, &address).await?,
+        capped: api
+            .engine
+            .marketing_caps()
+            .are_reached(account, &search.addresses[..1], api.now())
+            .await?
+            .contains(&true),
         windows: search.windows(&instances).await?,
         messages,
         next_cursor: last

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, InstanceId};
-use zajil_model::message::{Message, Payload};
+use zajil_model::message::{Message, Payload, Purpose};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
@@ -20,6 +20,7 @@ use super::source::UploadRow;
 use super::upload::channels;
 use super::wording::Wording;
 use super::{BatchError, Batches, NewBatch, SHOWN_REFUSALS, ZoneRows};
+use crate::marketing_cap::MarketingCaps;
 use crate::opt_outs::SuppressionSet;
 
 /// Maximum number of messages in a preview.
@@ -32,6 +33,7 @@ pub const SAMPLED_PEOPLE: usize = 200;
 pub struct BatchPreview {
     batches: Batches,
     record: BatchRecord,
+    caps: MarketingCaps,
     wording: Wording,
     senders: Vec<(InstanceId, f64)>,
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
@@ -43,6 +45,8 @@ pub struct BatchPreview {
     pub countries: FxHashMap<Option<Country>, u64>,
     /// Expected result of the rows so far.
     pub progress: Progress,
+    /// Accepted rows that the marketing cap would skip at the start.
+    pub capped: u64,
     /// The first messages, with their row numbers.
     pub samples: Vec<(u64, Message)>,
     /// Recipients of the first messages, with their instances.
@@ -58,6 +62,7 @@ impl Batches {
         &self,
         account: AccountId,
         new: NewBatch,
+        caps: &MarketingCaps,
     ) -> Result<BatchPreview, BatchError> {
         let ports = &self.0.ports;
         let now = ports.clock.now();
@@ -73,6 +78,8 @@ impl Batches {
             suppressed: ports.opt_outs.suppressions(account).await?,
             excluded: Box::pin(self.excluded_people(&record)).await?,
             batches: self.clone(),
+            caps: caps.clone(),
+            capped: 0,
             record,
             recipients: PersonSet::default(),
             zones: BTreeMap::new(),
@@ -115,12 +122,16 @@ impl BatchPreview {
         let from = self.progress.rows_received;
         let converted = converter.convert(self.progress, from, rows, people, &mut self.recipients);
         self.progress = converted.progress;
-        for (row, message) in converted.messages.values().flatten() {
+        let messages: Vec<_> = converted.messages.values().flatten().collect();
+        let mut capped = self.are_capped(&messages).await?.into_iter();
+        for (row, message) in messages {
+            let is_capped = capped.next() == Some(true);
+            self.capped += u64::from(is_capped);
             *self
                 .zones
                 .entry(converted.zones.get(row).copied())
                 .or_default() += 1;
-            if matches!(message.payload, Payload::Template(_)) {
+            if matches!(message.payload, Payload::Template(_)) && !is_capped {
                 *self
                     .countries
                     .entry(message.recipient.phone().and_then(Country::of))
@@ -143,5 +154,19 @@ impl BatchPreview {
             self.samples.truncate(SAMPLES);
         }
         Ok(())
+    }
+
+    /// Returns nothing if no cap applies.
+    async fn are_capped(&self, rows: &[&(u64, Message)]) -> Result<Vec<bool>, BatchError> {
+        let account = self.record.account;
+        if self.record.text.purpose() != Purpose::Marketing || self.caps.of(account).is_none() {
+            return Ok(Vec::new());
+        }
+        let recipients: Vec<_> = rows
+            .iter()
+            .map(|(_, message)| message.recipient.clone())
+            .collect();
+        let start = self.record.sends_from(self.batches.0.ports.clock.now());
+        Ok(self.caps.are_reached(account, &recipients, start).await?)
     }
 }

@@ -62,7 +62,11 @@ pub(super) async fn preview_batch_audience(
     };
     let audience = lookup.find(body.audience.unwrap_or_default()).await?;
     let _permit = api.acquire_read_permit().await?;
-    let mut preview = api.engine.batches().preview(caller.account, new).await?;
+    let mut preview = api
+        .engine
+        .batches()
+        .preview(caller.account, new, api.engine.marketing_caps())
+        .await?;
     let mut rows = AudienceRows::open(&api, preview.record(), &audience)?;
     let mut columns = ListColumns::default();
     while let Some(block) = rows.next_block().await? {

@@ -94,6 +94,7 @@ fn show_preview(
         rows: rows_received,
         hidden: list.hidden,
         left_out: consent.left_out,
+        capped: preview.capped,
         consent_columns: consent.columns,
         counts: PreviewCounts {
             taken: accepted,
@@ -122,7 +123,11 @@ pub(super) async fn preview_batch(
         language: Language::stored(new.text.list_language.as_deref()),
     };
     let permit = api.acquire_read_permit().await?;
-    let preview = api.engine.batches().preview(caller.account, new).await?;
+    let preview = api
+        .engine
+        .batches()
+        .preview(caller.account, new, api.engine.marketing_caps())
+        .await?;
     let (list, preview, reader) = try_out(permit, preview, form, options).await?;
     warnings.extend(list.warnings().into_iter().chain(reader.warnings()));
     answer_preview(&api, list.into(), reader.consent, preview, warnings).await
@@ -139,6 +144,12 @@ pub(super) async fn answer_preview(
     warnings.extend(closed_windows(api, preview.record(), people, rows).await);
     let zones = preview.zones(api.now());
     warnings.extend(clocks::of_rows(preview.record(), &zones, people, api.now()));
+    warnings.extend((preview.capped > 0).then(|| {
+        format!(
+            "The marketing cap of the account would skip {} of {rows} messages.",
+            preview.capped
+        )
+    }));
     let charges = charges(&preview);
     warnings.extend(united_states(&charges));
     let cost = estimate_cost(api, preview.record().account, charges).await;

@@ -277,3 +277,35 @@ async fn start_in_the_past_is_never_silent() {
         made.text
     );
 }
+
+#[tokio::test]
+async fn misspelt_marketing_cap_is_refused() {
+    let server = TestServer::new().await;
+    for (body, field) in [
+        (
+            json!({ "marketing_caps": { "messages": 2, "days": 7 } }),
+            "marketing_caps",
+        ),
+        (
+            json!({ "marketing_cap": { "messages": 2, "days": 7, "hours": 1 } }),
+            "marketing_cap.hours",
+        ),
+        (
+            json!({ "marketing_cap": { "messages": 2 } }),
+            "marketing_cap.days",
+        ),
+        (
+            json!({ "marketing_cap": { "messages": 0, "days": 7 } }),
+            "marketing_cap.messages",
+        ),
+    ] {
+        assert_eq!(
+            server
+                .dashboard("PATCH", "/account", body)
+                .await
+                .invalid_fields(),
+            [field]
+        );
+    }
+    assert_eq!(server.engine.marketing_caps().of(server.account), None);
+}

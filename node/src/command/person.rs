@@ -169,13 +169,18 @@ fn describe(person: PersonDetail) -> String {
             .chain(possible)
             .collect(),
     );
+    let capped = if person.capped {
+        "marketing  skipped: the cap of the account is reached\n"
+    } else {
+        ""
+    };
     let windows = joined(person.windows.iter().map(window).collect());
     let messages = match &oldest_first(person.messages)[..] {
         [] => "no messages\n".to_owned(),
         messages => output::table(messages, MESSAGE_COLUMNS),
     };
     format!(
-        "addresses  {}\nopted out  {}\nwindow     {}\n\n{messages}",
+        "addresses  {}\nopted out  {}\nwindow     {}\n{capped}\n{messages}",
         shown(&person.addresses),
         opt_outs.as_deref().unwrap_or("no"),
         windows.as_deref().unwrap_or("closed"),

@@ -10,6 +10,7 @@ mod export_import;
 mod left_out;
 mod lists;
 mod logs;
+mod marketing_cap;
 mod media;
 mod node;
 mod offline;

@@ -36,6 +36,9 @@ pub struct Preview {
     /// Columns that were read as consent.
     #[serde(default)]
     pub consent_columns: Vec<String>,
+    /// Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.
+    #[serde(default)]
+    pub capped: u64,
     /// Number of rows by result.
     pub counts: PreviewCounts,
     /// The first messages that would be sent, at most 10.

@@ -24,6 +24,9 @@ pub struct PersonDetail {
     /// A reply that probably asks to stop, and waits for your decision.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_opt_out: Option<PossibleOptOut>,
+    /// Whether the marketing cap of the account would skip a message now.
+    #[serde(default)]
+    pub capped: bool,
     /// Instances that may send the person free-form messages now, because the person wrote lately.
     pub windows: Vec<ReplyWindow>,
     /// Messages to and from the person, newest first.

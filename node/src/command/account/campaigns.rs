@@ -79,7 +79,7 @@ impl CampaignOptions {
             let earlier = client.call(GetAccount::call()).await?.data.prices;
             body = body.prices(self.prices_beside(earlier)?);
         }
-        client.call(UpdateAccount::call(body)).await?;
+        output::warnings(&client.call(UpdateAccount::call(body)).await?);
         Ok(())
     }
 

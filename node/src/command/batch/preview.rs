@@ -38,6 +38,7 @@ const LIST: &[Column<Preview>] = &[
     ("rows", |preview| shown(&preview.rows)),
     ("hidden", |preview| shown(&preview.hidden)),
     ("counts", |preview| shown(&preview.counts)),
+    ("capped", |preview| shown(&preview.capped)),
     ("stop buttons", |preview| {
         stop_buttons::describe(preview.stop_buttons.as_deref())
     }),

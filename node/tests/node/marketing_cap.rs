@@ -1,0 +1,43 @@
+//! The marketing cap in the commands for accounts, batches and people.
+
+use serde_json::{Value, json};
+
+use super::process::{Running, result, zajil};
+
+#[test]
+fn preview_counts_and_report_explains_skipped_rows() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let result = |line: &str| result(folder.path(), &Vec::from_iter(line.split(' ')));
+    std::fs::write(folder.path().join("one.csv"), "phone\n+966501234561\n").unwrap();
+    std::fs::write(
+        folder.path().join("two.csv"),
+        "phone\n+966501234561\n+966501234562\n",
+    )
+    .unwrap();
+    let send = "batch send --instance my-instance --content Hi";
+    assert_eq!(
+        result("account set --marketing-cap 1/7d")["marketing_cap"],
+        json!({ "messages": 1, "days": 7 })
+    );
+    result(&format!("{send} one.csv"));
+
+    let preview = result(&format!("{send} two.csv --dry-run"));
+    let id = result(&format!("{send} two.csv"))["id"].to_string();
+
+    assert_eq!(preview["capped"], 1);
+    assert_eq!(result("person show +966501234562")["capped"], true);
+    let report = zajil(folder.path(), &["batch", "report", &id]);
+    let skipped: Vec<_> = report
+        .lines()
+        .filter(|line| line.contains("marketing_cap"))
+        .collect();
+    assert!(
+        matches!(skipped[..], [line] if line.contains("+966501234561")),
+        "{report}"
+    );
+    assert_eq!(
+        result("account set --marketing-cap none")["marketing_cap"],
+        Value::Null
+    );
+}

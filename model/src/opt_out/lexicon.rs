@@ -2,7 +2,7 @@
 //!
 //! A line of a file in `lexicon/` is `roles: phrase, phrase`. In a phrase, `a|b` is either word, and
 //! `a*` is any word that begins so. A full stop is the end of a clause. The longest phrase wins, so
-//! `bus stop` hides `stop`.
+//! `bus stop` hides `stop`. Of two equal phrases, the later one wins.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 use crate::fold::folded;
 
 /// A set of roles. An unknown word has none.
-pub(super) type Roles = u16;
+pub(super) type Roles = u32;
 
 /// A whole request, such as "unsubscribe".
 pub(super) const QUIT: Roles = 1;
@@ -34,13 +34,20 @@ pub(super) const OTHER: Roles = 1 << 12;
 const FILLER: Roles = 1 << 13;
 /// Ends a clause.
 pub(super) const BREAK: Roles = 1 << 14;
+/// A [`HINT`] only in a reply that names the messages, such as "every day" or "lawyer".
+pub(super) const GRIPE: Roles = 1 << 15;
+/// A weaker [`OTHER`], such as "today": it does not hide a request that names the messages.
+pub(super) const ASIDE: Roles = 1 << 16;
+/// Marks a wide stem or a word with further meanings. A reply that has one is never certain.
+/// A word with no other role is skipped like a filler.
+pub(super) const LOOSE: Roles = 1 << 17;
 
 /// Stands for punctuation among the words of a text.
 pub(super) const PUNCTUATION: &str = ".";
 
 /// The names of the roles in the files, from the lowest bit.
-const NAMES: &str =
-    "quit stop remove not send want receive messages offers list more hint other filler break";
+const NAMES: &str = "quit stop remove not send want receive messages offers list more hint other \
+                     filler break gripe aside loose";
 
 /// Words that people use in every language.
 const SHARED: &str = include_str!("lexicon/any.txt");

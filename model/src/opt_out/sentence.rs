@@ -4,8 +4,8 @@
 //! person can lift the opt-out. Any other is possible, and the account decides.
 
 use super::lexicon::{
-    self, BREAK, HINT, LIST, MESSAGES, MORE, NOT, OFFERS, OTHER, PUNCTUATION, QUIT, RECEIVE,
-    REMOVE, Roles, SEND, STOP, WANT,
+    self, ASIDE, BREAK, GRIPE, HINT, LIST, LOOSE, MESSAGES, MORE, NOT, OFFERS, OTHER, PUNCTUATION,
+    QUIT, RECEIVE, REMOVE, Roles, SEND, STOP, WANT,
 };
 use super::{MAX_REPLY, words_of};
 use crate::fold::folded;
@@ -20,6 +20,9 @@ const REACH: usize = 3;
 /// The same for a word that shows another subject, as in "send no more invoices".
 const OTHER_REACH: usize = 2;
 
+/// How many unknown words may stand around a bare "stop": enough for a name or a curse.
+const MAX_UNKNOWN: usize = 2;
+
 const TOPIC: Roles = MESSAGES | OFFERS;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -31,6 +34,8 @@ pub(super) enum Verdict {
 /// How clearly a word asks to stop, with those around it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Sign {
+    /// It counts only if the reply names the messages or the list somewhere.
+    Faint,
     /// It names no subject, as in "I don't want any more".
     Bare,
     Likely,
@@ -49,25 +54,40 @@ pub(super) fn read(text: &str) -> Option<Verdict> {
     let words = clauses
         .iter()
         .flat_map(|clause| words_of(clause).chain([PUNCTUATION]));
-    let verdict = |roles: Vec<Roles>| {
-        let signs = roles
-            .split(|word| *word == BREAK)
-            .filter(|clause| !clause.is_empty());
-        let signs = signs.map(|clause| (0..clause.len()).filter_map(|at| sign(clause, at)).max());
-        let signs: Vec<_> = signs.collect();
-        let is_plain = is_short && !is_question && !roles.contains(&0) && !has(&roles, OTHER);
-        match signs.iter().flatten().max()? {
-            Sign::Clear if is_plain && !signs.contains(&None) => {
-                Some(Verdict::Certain(scope(&roles)))
-            }
-            Sign::Bare if is_question || has(&roles, OTHER) => None,
-            _ => Some(Verdict::Possible),
-        }
-    };
     lexicon::readings(&Vec::from_iter(words))
         .into_iter()
-        .filter_map(verdict)
+        .filter_map(|roles| verdict(roles, is_question, is_short))
         .max()
+}
+
+fn verdict(mut roles: Vec<Roles>, is_question: bool, is_short: bool) -> Option<Verdict> {
+    let (is_known, has_other) = (!roles.contains(&0), has(&roles, OTHER | ASIDE));
+    let is_plain =
+        is_short && is_known && !is_question && !has_other && !has(&roles, LOOSE | GRIPE);
+    roles.retain(|word| *word != LOOSE);
+    for word in &mut roles {
+        *word &= !LOOSE;
+    }
+    let clauses = roles
+        .split(|word| *word == BREAK)
+        .filter(|clause| !clause.is_empty());
+    let strongest = |clause: &[Roles]| (0..clause.len()).filter_map(|at| sign(clause, at)).max();
+    let signs = Vec::from_iter(clauses.clone().map(strongest));
+    let is_on_topic = |words: &[Roles]| has(words, TOPIC | LIST) && !has(words, OTHER | ASIDE);
+    let is_possible = match signs.iter().flatten().max()? {
+        Sign::Clear if is_plain && signs.iter().all(|sign| *sign >= Some(Sign::Bare)) => {
+            return Some(Verdict::Certain(scope(&roles)));
+        }
+        Sign::Clear | Sign::Likely => true,
+        // "Can you stop?", but not "No offers?"
+        _ if is_question => has(&roles, STOP) && !has_other && (is_known || is_on_topic(&roles)),
+        Sign::Bare if !has_other => true,
+        Sign::Bare | Sign::Faint => {
+            let mut clauses = clauses.zip(&signs);
+            is_on_topic(&roles) || clauses.any(|(words, sign)| sign.is_some() && is_on_topic(words))
+        }
+    };
+    is_possible.then_some(Verdict::Possible)
 }
 
 fn sign(clause: &[Roles], at: usize) -> Option<Sign> {
@@ -99,8 +119,16 @@ fn sign(clause: &[Roles], at: usize) -> Option<Sign> {
     {
         Some(Sign::Likely)
     } else {
-        let asks = is(STOP | REMOVE) || is_refusal || (is_verbless && near(OFFERS | MORE));
-        (is_bare && asks).then_some(Sign::Bare)
+        let asks = is(STOP | REMOVE) || is_refusal || (is_verbless && near(OFFERS | MORE | LIST));
+        let wide = around(2 * REACH);
+        let unknown = wide.iter().filter(|word| **word == 0);
+        let is_curt = is(STOP) && unknown.count() <= MAX_UNKNOWN;
+        if (is_bare && asks) || (is_refusal && is(SEND)) || is_curt {
+            return Some(Sign::Bare);
+        }
+        let denies =
+            is(NOT) && !has(wide, QUIT | STOP | REMOVE) && (has(wide, OFFERS) || near(MORE));
+        (asks || denies || is(GRIPE)).then_some(Sign::Faint)
     }
 }
 

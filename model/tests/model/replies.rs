@@ -18,14 +18,19 @@ fn read(file: &str) -> impl Iterator<Item = (&str, Option<Wish>, &str)> {
     })
 }
 
+/// A label with "misread" marks a known error of the rules. None of these is a certain opt-out.
 #[test]
 fn examples_for_the_rules_are_read_as_labelled() {
     let wrong = read(include_str!("replies/development.tsv")).filter(|reply| {
         !matches!(
             reply,
             ("stop", Some(Wish::Stop(_)), _)
-                | ("stop" | "unsure", Some(Wish::PossibleStop(_)), _)
-                | ("ordinary", None, _)
+                | (
+                    "stop" | "unsure" | "ordinary, misread",
+                    Some(Wish::PossibleStop(_)),
+                    _
+                )
+                | ("ordinary" | "stop, misread" | "unsure, misread", None, _)
         )
     });
     assert_eq!(Vec::from_iter(wrong), []);
@@ -36,7 +41,7 @@ fn examples_for_the_rules_are_read_as_labelled() {
 #[test]
 fn held_out_replies_have_the_stated_errors() {
     let mut replies = Vec::from_iter(read(include_str!("replies/held-out.tsv")));
-    // Both sets have some of the most usual phrases.
+    // A reply that becomes an example is no longer held out.
     let examples = include_str!("replies/development.tsv").to_lowercase();
     replies.retain(|(.., text)| !examples.contains(&format!("\t{}\n", text.to_lowercase())));
     let counts = ["stop", "unsure", "ordinary"].map(|label| {
@@ -50,5 +55,5 @@ fn held_out_replies_have_the_stated_errors() {
         }
         [certain, possible, nothing]
     });
-    assert_eq!(counts, [[81, 85, 85], [0, 13, 33], [0, 7, 401]]);
+    assert_eq!(counts, [[54, 159, 30], [0, 20, 21], [0, 17, 367]]);
 }

@@ -6,7 +6,7 @@ use zajil_contract::validate::{ObjectReader, field};
 use zajil_lists::ListOptions;
 
 pub(crate) mod block;
-mod columns;
+pub(crate) mod columns;
 pub(crate) mod consent;
 pub(crate) mod import;
 mod media_type;

@@ -41,7 +41,8 @@ pub use reader::{ListOptions, ListReader};
 pub use row::{FlaggedCells, Row, RowContent, RowError};
 pub use summary::{Format, HiddenRows, Summary};
 pub use warnings::{
-    DOUBTED_CONSENT, NATIONAL_NUMBERS, RepeatedWarnings, TWO_MOBILE_NUMBERS, empty_values_warning,
-    ignored_columns_warning, left_out_warning,
+    DATED_OPT_INS, DOUBTED_CONSENT, LATE_REFUSAL, NATIONAL_NUMBERS, ONLY_MARKETING,
+    RepeatedWarnings, TWO_MOBILE_NUMBERS, empty_values_warning, ignored_columns_warning,
+    left_out_warning,
 };
 pub use workbook::is_workbook;

@@ -6,8 +6,9 @@ use std::sync::LazyLock;
 mod consent;
 mod consent_words;
 mod contact;
+mod date;
 
-pub use consent::{Consent, ConsentColumn};
+pub use consent::{Consent, ConsentColumn, Medium, says_stop};
 pub use contact::{ContactColumn, person_name};
 
 /// Returns whether two names differ only in details, such as `Phone_Number` and `phone number`, or
@@ -25,6 +26,19 @@ pub fn is_time_zone(name: &str) -> bool {
     ZONES.stands_among(&key(name), &[&ZONE_QUALIFIERS])
 }
 
+/// Returns whether a name has a word for country, as `Country/Region` and `BillingCountry` do.
+pub fn mentions_country(name: &str) -> bool {
+    let mut words = name.split([' ', '_', '-', '/', '.', ':', '(']).map(key);
+    words.any(|word| word.contains("country") || COUNTRIES.has(&word))
+}
+
+static COUNTRIES: LazyLock<Words> = LazyLock::new(|| {
+    Words::new(
+        "الدولة, دولة, البلد, بلد, کشور, ülke, ülkesi, Land, Lieferland, Rechnungsland, pays, país, \
+         paese, nazione, negara, страна, страны, देश, 国家",
+    )
+});
+
 static ZONES: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "time zone, tz, المنطقة الزمنية, منطقة زمنية, النطاق الزمني, منطقه زمانی, ٹائم زون, \
@@ -33,11 +47,11 @@ static ZONES: LazyLock<Words> = LazyLock::new(|| {
     )
 });
 
-/// Other words, as in `Event Time Zone`, may mean a place where the recipient is not.
+/// Other words, as in `Event Time Zone` or `IP Timezone`, may mean a place where the recipient is not.
 static ZONE_QUALIFIERS: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "preferred, local, home, contact, customer, client, user, recipient, subscriber, member, \
-         lead, person, location, IANA, IP, name, id, للعميل, del cliente, do cliente",
+         lead, person, location, IANA, name, id, للعميل, del cliente, do cliente",
     )
 });
 

@@ -139,7 +139,7 @@ impl Template {
     /// Finds the column of each placeholder, once for all rows with these columns.
     ///
     /// An exact match takes precedence. Otherwise, case, surrounding spaces and invisible
-    /// characters are ignored, if only one column matches.
+    /// characters are ignored, and then also accents and punctuation, if only one column matches.
     ///
     /// # Errors
     /// A placeholder has neither a column nor a default, or several columns match.

@@ -31,10 +31,11 @@ impl Zone {
     /// Completes a sentence that begins with the name of a field.
     pub const EXPECTED: &str = "must be an IANA time zone, such as Asia/Riyadh.";
 
-    /// Finds an IANA name, in any case and with spaces for underscores.
+    /// Finds an IANA name, in any case and with spaces for underscores. Some exports spell out
+    /// the slash: `america_slash_new_york`.
     pub fn named(name: &str) -> Option<Self> {
         let name = name.trim().to_ascii_lowercase().replace(' ', "_");
-        TABLE.by_name.get(&name).copied()
+        TABLE.by_name.get(&name.replace("_slash_", "/")).copied()
     }
 
     pub fn utc() -> Self {

@@ -130,6 +130,8 @@ pub(super) async fn preview_batch(
         .await?;
     let (list, preview, reader) = try_out(permit, preview, form, options).await?;
     warnings.extend(list.warnings().into_iter().chain(reader.warnings()));
+    let batch = preview.record();
+    warnings.extend(list.language_warning(batch.text.list_language.as_deref(), batch.country));
     answer_preview(&api, list.into(), reader.consent, preview, warnings).await
 }
 

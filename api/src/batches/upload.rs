@@ -113,6 +113,10 @@ pub(super) async fn upload_recipients(
     let skipped = rows.min(stored.saturating_sub(query.from_row));
     let mut warnings = list.warnings();
     warnings.extend(reader.warnings());
+    if let Some(summary) = &list.summary {
+        let language = batch.text.list_language.as_deref();
+        warnings.extend(summary.language_warning(language, query.country));
+    }
     warnings.extend((skipped > 0).then(|| skipped_rows(skipped, uploaded.progress.rows_received)));
     let message = upload_message(&uploaded);
     envelope::data(UploadResult {

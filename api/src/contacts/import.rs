@@ -102,6 +102,7 @@ async fn run(
         }
     }
     import.result.contacts = Some(counts);
+    import.result.ignored_columns = reader.passed_over;
     let (imported, mut warnings) = import.finish(&list)?;
     warnings.extend(counts.warnings());
     Ok((imported, warnings))

@@ -5,25 +5,42 @@ use zajil_actors::directory::NewContact;
 use zajil_contract::contacts::MAX_WORDS;
 use zajil_model::column::{ContactColumn, person_name};
 
-/// Has the columns of the last row. Nearly all rows have the same, so they are looked up once.
+use crate::lists::columns::note_name;
+
 #[derive(Default)]
-pub(super) struct ContactReader(Vec<(String, Option<ContactColumn>)>);
+pub(super) struct ContactReader {
+    /// Those of the last row. Nearly all rows have the same, so they are looked up once.
+    columns: Vec<(String, Option<ContactColumn>)>,
+    /// Columns with a whole name in place of which a row got another.
+    pub(super) passed_over: Vec<String>,
+}
 
 impl ContactReader {
     pub(super) fn read(&mut self, row: &NewRow) -> Result<NewContact, RowErrors> {
         let names = || row.variables.iter().map(|(name, _)| name);
-        if !self.0.iter().map(|(name, _)| name).eq(names()) {
-            self.0 = names()
+        if !self.columns.iter().map(|(name, _)| name).eq(names()) {
+            self.columns = names()
                 .map(|name| (name.clone(), ContactColumn::named(name)))
                 .collect();
         }
         let cell = |wanted| {
-            let cells = self.0.iter().zip(&row.variables);
+            let cells = self.columns.iter().zip(&row.variables);
             cells
                 .filter(|((_, column), _)| *column == Some(wanted))
                 .map(|(_, (_, text))| text.trim())
                 .find(|text| !text.is_empty())
         };
+        let name = person_name(cell);
+        for ((header, column), (_, text)) in self.columns.iter().zip(&row.variables) {
+            let is_whole = matches!(column, Some(ContactColumn::Name | ContactColumn::FullName));
+            if is_whole
+                && name
+                    .as_ref()
+                    .is_some_and(|name| !name.contains(text.trim()))
+            {
+                note_name(&mut self.passed_over, header);
+            }
+        }
         let no_phone = || {
             refusal(
                 "recipient",
@@ -33,7 +50,7 @@ impl ContactReader {
         let group = cell(ContactColumn::GroupId).map(str::parse).transpose();
         Ok(NewContact {
             phone: row.recipient.phone().ok_or_else(no_phone)?,
-            name: limited("name", person_name(cell))?,
+            name: limited("name", name)?,
             label: limited("label", cell(ContactColumn::Label).map(str::to_owned))?,
             group_id: group.map_err(|_| refusal("group_id", "must be a whole number"))?,
         })

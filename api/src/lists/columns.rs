@@ -4,6 +4,7 @@ use zajil_actors::batch::Wording;
 use zajil_lists::limits::MAX_COLUMNS;
 use zajil_lists::{CallingCodeName, RowContent};
 use zajil_model::column::ConsentColumn;
+use zajil_model::phone::Phone;
 use zajil_model::template::ColumnUse;
 
 use super::recipient::CodeCell;
@@ -23,7 +24,10 @@ impl Column {
         let is_certain = match self.calling_code {
             _ if text.is_empty() => return None,
             Some(CallingCodeName::Certain) => true,
-            Some(CallingCodeName::Possible) if self.usage == ColumnUse::Unused => has_plus,
+            Some(CallingCodeName::Possible) if self.usage == ColumnUse::Unused => {
+                // `Home Country Phone` has whole numbers.
+                has_plus && Phone::read(text, None).is_err()
+            }
             // Digits in a `code` that the message shows are a coupon.
             Some(CallingCodeName::Possible) if !text.contains(char::is_numeric) => false,
             _ if has_plus && text[1..].parse::<u16>().is_ok() => false,
@@ -72,18 +76,18 @@ impl Columns {
     pub(super) fn with_cells<'r>(
         &'r self,
         row: &'r RowContent,
-    ) -> impl Iterator<Item = (&'r Column, &'r str)> {
+    ) -> impl Iterator<Item = (&'r Column, &'r str)> + Clone {
         self.0.iter().zip(cells(row).map(|(_, text)| text.trim()))
     }
 }
 
 /// Adds a name to those for a response. Each JSON row can have new ones.
-pub(super) fn note_name(names: &mut Vec<String>, name: &str) {
+pub(crate) fn note_name(names: &mut Vec<String>, name: &str) {
     if names.len() < MAX_COLUMNS && !names.iter().any(|known| known == name) {
         names.push(name.to_owned());
     }
 }
 
-pub(super) fn cells(row: &RowContent) -> impl Iterator<Item = &(String, String)> {
+pub(super) fn cells(row: &RowContent) -> impl Iterator<Item = &(String, String)> + Clone {
     row.variables.iter().chain(&row.flagged.faulty)
 }

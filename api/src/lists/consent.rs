@@ -1,10 +1,20 @@
 //! Obeys the columns of consent in a list, and counts the rows that they leave out.
 
+use std::collections::HashSet;
+
 use zajil_actors::batch::RowErrors;
-use zajil_lists::{DOUBTED_CONSENT, left_out_warning};
-use zajil_model::column::Consent;
+use zajil_lists::{
+    CellFault, DATED_OPT_INS, DOUBTED_CONSENT, LATE_REFUSAL, ONLY_MARKETING, left_out_warning,
+};
+use zajil_model::address::Address;
+use zajil_model::column::{Consent, Medium, says_stop};
+use zajil_model::suppression::OptOutScope;
+use zajil_model::template::ColumnUse;
 
 use super::columns::{Column, note_name};
+
+/// Number of people with consent, and of those without, whom a request remembers: about 10 MB.
+const MAX_PEOPLE: usize = 200_000;
 
 /// The people whom a list is meant to have.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -12,7 +22,7 @@ pub(super) enum Wanted {
     #[default]
     ForMarketing,
     ForService,
-    OptedOut,
+    OptedOut(OptOutScope),
 }
 
 /// Reason why a row is not taken.
@@ -29,17 +39,46 @@ pub(crate) struct ConsentCheck {
     /// Columns in which a cell was obeyed.
     pub(crate) columns: Vec<String>,
     doubted: Vec<String>,
+    taken: HashSet<Address>,
+    denied: HashSet<Address>,
+    /// The first person who was denied after being taken.
+    late_refusal: Option<Address>,
+    has_widened_scope: bool,
+    has_dated_opt_ins: bool,
 }
 
 impl ConsentCheck {
     pub(super) fn check<'r>(
         &mut self,
-        cells: impl Iterator<Item = (&'r Column, &'r str)>,
+        cells: impl Iterator<Item = (&'r Column, &'r str)> + Clone,
     ) -> Option<Objection> {
-        let answers =
-            cells.filter_map(|(column, text)| Some((self.read(column, text)?, &column.name)));
-        let (consent, name) = answers.max()?;
-        let is_left_out = match (consent, self.wanted == Wanted::OptedOut) {
+        let ignores_sms = cells.clone().any(is_answer_for_whatsapp);
+        let mut cells =
+            cells.filter(|(column, _)| !ignores_sms || medium(column) != Some(Medium::Sms));
+        let answers = cells.clone().filter_map(|(column, text)| {
+            let is_for_all = !column.consent?.is_for_marketing;
+            Some((self.read(column, text)?, is_for_all, &column.name))
+        });
+        let (consent, is_for_all, name) = answers.max()?;
+        let wants_opt_outs = matches!(self.wanted, Wanted::OptedOut(_));
+        self.has_dated_opt_ins |= wants_opt_outs && consent == Consent::Dated;
+        self.has_widened_scope |= self.wanted == Wanted::OptedOut(OptOutScope::All)
+            && consent == Consent::Denied
+            && !is_for_all;
+        if wants_opt_outs
+            && consent == Consent::Given
+            && let Some((other, _)) = cells.find(|cell| suggests_opt_out(*cell))
+        {
+            let sentence = format!(
+                "The columns `{name}` and `{}` contradict each other: correct or remove one.",
+                other.name
+            );
+            return Some(Objection {
+                errors: vec![(format!("variables.{name}"), vec![sentence])],
+                is_left_out: false,
+            });
+        }
+        let is_left_out = match (consent, wants_opt_outs) {
             (Consent::Denied, false) | (Consent::Given, true) => true,
             (Consent::Unclear, _) | (Consent::Probable, true) => false,
             _ => return None,
@@ -59,6 +98,37 @@ impl ConsentCheck {
         })
     }
 
+    /// Remembers the person of a row that is left out.
+    pub(super) fn deny(&mut self, recipient: &Address) {
+        let person = recipient.opt_out_key();
+        if self.late_refusal.is_none() && self.taken.contains(&person) {
+            self.late_refusal = Some(recipient.clone());
+        }
+        if self.denied.len() < MAX_PEOPLE {
+            self.denied.insert(person);
+        }
+    }
+
+    /// Leaves out a row without a fault of its own if an earlier row of the person denied consent.
+    pub(super) fn check_person(&mut self, recipient: &Address) -> Option<Objection> {
+        if self.columns.is_empty() || matches!(self.wanted, Wanted::OptedOut(_)) {
+            return None;
+        }
+        let person = recipient.opt_out_key();
+        if self.denied.contains(&person) {
+            self.left_out += 1;
+            let sentence = "An earlier row says that this person wants no messages.".to_owned();
+            return Some(Objection {
+                errors: vec![("recipient".to_owned(), vec![sentence])],
+                is_left_out: true,
+            });
+        }
+        if self.taken.len() < MAX_PEOPLE {
+            self.taken.insert(person);
+        }
+        None
+    }
+
     pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
         let doubted = (!self.doubted.is_empty()).then(|| {
             format!(
@@ -67,9 +137,15 @@ impl ConsentCheck {
                 self.doubted.join("`, `")
             )
         });
+        let late = self.late_refusal.as_ref().map(|person| {
+            format!("{LATE_REFUSAL}: the first is {person}. Import the list as opt-outs.")
+        });
         left_out_warning(self.left_out, &self.columns)
             .into_iter()
             .chain(doubted)
+            .chain(late)
+            .chain(self.has_widened_scope.then(|| ONLY_MARKETING.to_owned()))
+            .chain(self.has_dated_opt_ins.then(|| DATED_OPT_INS.to_owned()))
     }
 
     fn read(&mut self, column: &Column, text: &str) -> Option<Consent> {
@@ -77,7 +153,10 @@ impl ConsentCheck {
         if kind.is_for_marketing && self.wanted == Wanted::ForService {
             return None;
         }
-        let consent = kind.read(text)?;
+        let consent = match kind.read(text)? {
+            Consent::Unclear if is_content(column, text) => Consent::Doubted,
+            consent => consent,
+        };
         let names = match consent {
             Consent::Doubted => &mut self.doubted,
             _ => &mut self.columns,
@@ -85,4 +164,31 @@ impl ConsentCheck {
         note_name(names, &column.name);
         Some(consent)
     }
+}
+
+fn medium(column: &Column) -> Option<Medium> {
+    column.consent?.medium
+}
+
+fn is_answer_for_whatsapp((column, text): (&Column, &str)) -> bool {
+    medium(column) == Some(Medium::WhatsApp)
+        && !text.is_empty()
+        && matches!(
+            column.consent.and_then(|kind| kind.read(text)),
+            Some(Consent::Dated | Consent::Given | Consent::Denied)
+        )
+}
+
+fn suggests_opt_out((column, text): (&Column, &str)) -> bool {
+    match column.consent {
+        Some(kind) if kind.is_certain() || kind.medium == Some(Medium::Email) => false,
+        Some(kind) if kind.read(text) == Some(Consent::Doubted) => true,
+        _ => says_stop(text),
+    }
+}
+
+/// Returns whether a cell is meant for a message, as the link in a column `Unsubscribe` is.
+fn is_content(column: &Column, text: &str) -> bool {
+    let is_shown = column.usage != ColumnUse::Unused && CellFault::of(text).is_none();
+    is_shown || text.contains("://") || text.starts_with("www.")
 }

@@ -5,6 +5,7 @@ use zajil_actors::batch::{NewRow, RefusedRow, RowErrors};
 use zajil_contract::lists::Imported;
 use zajil_lists::{ListError, Row, ignored_columns_warning};
 use zajil_model::phone::Country;
+use zajil_model::suppression::OptOutScope;
 
 use super::columns::{cells, note_name};
 use super::consent::Wanted;
@@ -19,7 +20,7 @@ const SHOWN_REFUSALS: usize = 100;
 #[derive(Clone, Copy)]
 pub(crate) enum Subject {
     Contacts,
-    OptOuts,
+    OptOuts(OptOutScope),
 }
 
 pub(crate) struct Import {
@@ -35,7 +36,7 @@ impl Import {
         let mut reader = RowReader::new(country, None);
         reader.consent.wanted = match subject {
             Subject::Contacts => Wanted::ForMarketing,
-            Subject::OptOuts => Wanted::OptedOut,
+            Subject::OptOuts(scope) => Wanted::OptedOut(scope),
         };
         Self {
             result: Imported::default(),
@@ -89,7 +90,8 @@ impl Import {
             mut columns,
         } = self;
         let used = [&reader.code_columns, &reader.consent.columns];
-        columns.retain(|name| !reads(name) && !used.iter().any(|names| names.contains(name)));
+        let is_read = |name: &String| reads(name) && !result.ignored_columns.contains(name);
+        columns.retain(|name| !is_read(name) && !used.iter().any(|names| names.contains(name)));
         let mut warnings = list.warnings();
         warnings.extend(reader.warnings().chain(ignored_columns_warning(&columns)));
         if result.rows == 0 {

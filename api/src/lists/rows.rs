@@ -9,6 +9,7 @@ use zajil_lists::{
     empty_values_warning, is_time_of_sending,
 };
 use zajil_model::address::Address;
+use zajil_model::column::ConsentColumn;
 use zajil_model::message::Purpose;
 use zajil_model::phone::{Country, Phone};
 use zajil_model::template::ColumnUse;
@@ -71,9 +72,10 @@ impl RowReader {
             ..RowSource::default()
         };
         let row = match row.content {
-            Ok(content) => match self.check(&content, &mut source) {
+            Ok(mut content) => match self.check(&content, &mut source) {
                 Ok(recipient) => {
                     self.count_empty_values(&content);
+                    self.keep_faulty_consent(&mut content);
                     Ok(new_row(recipient, content))
                 }
                 Err(errors) => {
@@ -131,7 +133,13 @@ impl RowReader {
             errors.extend(row_error("send_at", remedy.to_owned()));
         }
         match self.recipient(row) {
-            Ok(recipient) if errors.is_empty() => return Ok(recipient),
+            Ok(recipient) if errors.is_empty() => {
+                let Some(objection) = self.consent.check_person(&recipient) else {
+                    return Ok(recipient);
+                };
+                (source.is_left_out, errors) = (objection.is_left_out, objection.errors);
+            }
+            Ok(recipient) if source.is_left_out => self.consent.deny(&recipient),
             Ok(_) => {}
             Err(error) => errors.extend(row_error(
                 "recipient",
@@ -184,6 +192,16 @@ impl RowReader {
         errors.collect()
     }
 
+    /// Without these cells, an audience would take the row for one that needs no consent.
+    fn keep_faulty_consent(&self, row: &mut RowContent) {
+        let faulty = self.columns.with_cells(row).skip(row.variables.len());
+        let kept: Cells = faulty
+            .filter(|(column, _)| column.consent.is_some_and(ConsentColumn::is_certain))
+            .map(|(column, text)| (column.name.clone(), text.to_owned()))
+            .collect();
+        row.variables.extend(kept);
+    }
+
     fn ignored_instruction(&self, row: &RowContent) -> Option<(String, Vec<String>)> {
         self.wording.as_ref()?;
         let (column, _) = self.columns.with_cells(row).find(|(column, _)| {
@@ -211,7 +229,11 @@ impl RowReader {
             ..RowContent::default()
         };
         self.columns.adopt(&content, self.wording.as_ref());
-        if let Some(objection) = self.consent.check(self.columns.with_cells(&content)) {
+        let objection = self.consent.check(self.columns.with_cells(&content));
+        if let Some(objection) = objection.or_else(|| self.consent.check_person(&row.recipient)) {
+            if objection.is_left_out {
+                self.consent.deny(&row.recipient);
+            }
             (content.recipient, content.client_ref) =
                 (row.recipient.to_string(), row.client_ref.take());
             (copy.source.fields, copy.source.cells) = cells(content);

@@ -17,7 +17,7 @@ pub(crate) struct ListSource<'a> {
     /// `None` after the last block.
     rest: Option<Rest>,
     /// Known after the last block.
-    summary: Option<Summary>,
+    pub(crate) summary: Option<Summary>,
 }
 
 enum Rest {

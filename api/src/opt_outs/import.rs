@@ -34,7 +34,7 @@ pub(super) async fn import_suppressions(
         let scope = form.optional("scope", field::choice(OptOutScope::CHOICES));
         let reason = form.optional("reason", field::text(0, MAX_REASON));
         (
-            scope,
+            scope.unwrap_or_default(),
             reason,
             country::country(form, country),
             // A filter that somebody forgot must not lose opt-outs.
@@ -42,13 +42,13 @@ pub(super) async fn import_suppressions(
         )
     })?;
     let mut list = ListSource::open(&api, request, options).await?;
-    let mut import = Import::new(Subject::OptOuts, country, |_| false);
+    let mut import = Import::new(Subject::OptOuts(scope), country, |_| false);
     let mut group = Vec::new();
     while let Some(block) = list.next_block().await? {
         let rows = block.into_iter().filter_map(|row| import.read(row, Ok));
         group.extend(rows.map(|row| Suppression {
             recipient: row.recipient,
-            scope: scope.unwrap_or_default(),
+            scope,
             reason: reason.clone(),
             source: caller.source().to_owned(),
             created_at: api.now(),

@@ -224,13 +224,14 @@ async fn rows_of_a_service_batch_need_consent_for_marketing() {
     let server = TestServer::new().await;
     let mut service = batch("Hi");
     service["purpose"] = json!("service");
-    let list = "phone,Accepts Marketing\n+966501234560,yes\n+966501234561,no\n";
+    let list = "phone,Accepts Marketing\n+966501234560,yes\n+966501234561,no\n+966501234562,#N/A\n";
     let earlier = filled(&server, service, list).await;
 
     let id = create(&server, batch("Buy")).await;
     let copied = take(&server, id, rows_of(earlier, "all")).await.data();
 
     assert_eq!([&copied["taken"], &copied["left_out"]], [1, 1]);
+    assert_eq!(copied["refused"], 1);
 }
 
 #[tokio::test]

@@ -94,6 +94,17 @@ async fn import_obeys_consent_and_names_ignored_columns() {
 }
 
 #[tokio::test]
+async fn number_of_an_order_is_no_name() {
+    let server = server().await;
+    let list = "Phone,Name,Billing Name\n+966501110021,#1001,Jo Doe";
+
+    let done = import(&server, "?group_id=5", list).await.data();
+
+    assert_eq!(done["ignored_columns"], json!(["Name"]));
+    assert_eq!(names(&server, 5).await, ["Jo Doe"]);
+}
+
+#[tokio::test]
 async fn usual_headers_give_the_name() {
     let server = server().await;
     let cases = [

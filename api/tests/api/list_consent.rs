@@ -60,7 +60,24 @@ async fn cells_are_obeyed_refused_or_pointed_out() {
             "suppressed",
             false,
         ),
-        ("unsubscribed_at", "0000-00-00", "refused", false),
+        ("unsubscribed_at", "0000-00-00 00:00:00", "taken", false),
+        ("unsubscribed_at", "NULL", "taken", false),
+        ("unsubscribed_at", "3/1/24", "suppressed", false),
+        ("unsubscribed_at", "1709251200", "suppressed", false),
+        ("Opt-in", "1-Mar-24", "taken", false),
+        ("Opt-in", "\"March 1, 2024\"", "taken", false),
+        ("Opt-in", "1/1/70", "refused", false),
+        ("Opt out", "STOP", "suppressed", false),
+        ("AllowBroadcast,AllowSMS", "TRUE,FALSE", "taken", false),
+        ("WhatsApp Opt-out,AllowSMS", ",no", "suppressed", false),
+        (
+            "Marketing contact status",
+            "Non-marketing contact",
+            "suppressed",
+            false,
+        ),
+        ("Unsubscribe", "https://example.com/u", "taken", true),
+        ("$consent", "sms", "taken", true),
         ("Accepts SMS Marketing", "no", "suppressed", false),
         ("Accepts Email Marketing", "no", "taken", true),
         ("Consentimento", "NÃO", "suppressed", false),
@@ -142,6 +159,12 @@ async fn opt_outs_are_read_from_exports_of_gateways() {
             [2, 0, 0],
         ),
         ("966501110055@c.us\n", [1, 0, 0]),
+        ("phone,Opt-in\n+966501110058,2023-01-01\n", [1, 0, 0]),
+        (
+            "phone,status,opt_in\n+966501110059,blocked,yes\n",
+            [0, 0, 1],
+        ),
+        ("phone,Reason,opt_in\n+966501110059,STOP,yes\n", [0, 0, 1]),
         (
             "phone,status\n+966501110056,active\n+966501110057,subscribed\n",
             [0, 1, 1],
@@ -150,4 +173,31 @@ async fn opt_outs_are_read_from_exports_of_gateways() {
         assert_eq!(counts(&import(list).await.data()), expected, "{list}");
     }
     assert_eq!(import("").await.invalid_fields(), ["file"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refusal_of_marketing_warns_of_a_wider_scope() {
+    let server = TestServer::new().await;
+    let list = "phone,Accepts Marketing\n+966501110001,no\n";
+    for (query, warns) in [("?scope=marketing", false), ("", true)] {
+        let path = format!("/suppressions/import{query}");
+
+        let imported = send(&server, &path, "text/csv", list).await;
+
+        assert_eq!(imported.text.contains("--scope marketing"), warns);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refusal_covers_later_rows_and_warns_of_earlier_ones() {
+    let server = TestServer::new().await;
+    let path = batch(&server, "{{Opted For}}").await;
+    let list = "phone,opt_in,Opted For\n+966501110001,no,Tin\n+966501110001,yes,Iron\n\
+                +966501110002,yes,Gold\n+966501110002,no,Lead\n";
+
+    let uploaded = send(&server, &format!("{path}/recipients"), "text/csv", list).await;
+
+    assert_eq!(uploaded.data()["left_out"], 3);
+    assert!(uploaded.text.contains("the first is +966501110002"));
+    assert_eq!(texts(&server, &path).await, ["Gold"]);
 }

@@ -113,6 +113,11 @@ async fn zone_column_has_many_names() {
             "Asia/Dubai,7",
             json!("Asia/Riyadh"),
         ),
+        (
+            "Time Zone,IP Timezone",
+            "asia_slash_dubai,Asia/Tokyo",
+            json!("Asia/Dubai"),
+        ),
         ("tz,Fuso Horario", "Asia/Dubai,Asia/Tokyo", Value::Null),
     ] {
         let list = format!("phone,{columns}\n+966501110001,{cells}\n");
@@ -148,7 +153,12 @@ async fn amounts_follow_the_batch_or_else_the_account() {
         let own = json!({"name": "b", "instance": "my-instance", "content": "{{amount}}", "list_language": "de-CH"});
 
         upload(&server, &path, XLSX, list.clone()).await;
+        let shown = preview(&server, &in_germany(), &list).await;
 
+        assert_eq!(
+            shown.text.contains("--list-language de-DE"),
+            language.is_null()
+        );
         assert_eq!(texts(&server, &path).await, [text]);
         assert_eq!(
             preview(&server, &own, &list).await.data()["samples"][0]["text"],

@@ -1,6 +1,6 @@
 //! Names of columns that have the calling codes of the phone numbers.
 
-use zajil_model::column::is_among;
+use zajil_model::column::{is_among, mentions_country};
 
 #[rustfmt::skip]
 const CERTAIN: &[&str] = &[
@@ -29,13 +29,12 @@ const CERTAIN: &[&str] = &[
     "देश कोड", "দেশের কোড", "国家代码", "国家区号", "国际区号", "國碼", "国番号", "국가번호", "국가코드",
 ];
 
-/// These can also mean a coupon, a title, an area within a country, or a place of residence.
+/// These can also mean a coupon, a title, or an area within a country.
 #[rustfmt::skip]
 const POSSIBLE: &[&str] = &[
-    "country", "code", "cc", "prefix", "الدولة", "البلد", "المفتاح", "مفتاح", "الرمز", "الكود",
-    "ülke", "land", "vorwahl", "pays", "indicatif", "país", "código", "prefijo", "prefixo",
-    "indicativo", "lada", "paese", "prefisso", "negara", "страна", "区号", "mobile code",
-    "mobile prefix", "tel code", "whatsapp code",
+    "code", "cc", "prefix", "المفتاح", "مفتاح", "الرمز", "الكود", "vorwahl", "indicatif", "código",
+    "prefijo", "prefixo", "indicativo", "lada", "prefisso", "区号", "mobile code", "mobile prefix",
+    "tel code", "whatsapp code",
 ];
 
 /// How clearly the name of a column says that it has calling codes.
@@ -43,7 +42,7 @@ const POSSIBLE: &[&str] = &[
 pub enum CallingCodeName {
     /// Such as `Country Code`.
     Certain,
-    /// Such as `Prefix`.
+    /// Such as `Prefix` or `Billing Country`.
     Possible,
 }
 
@@ -55,6 +54,6 @@ impl CallingCodeName {
         if is_among(name, CERTAIN) {
             return Some(Self::Certain);
         }
-        is_among(name, POSSIBLE).then_some(Self::Possible)
+        (is_among(name, POSSIBLE) || mentions_country(name)).then_some(Self::Possible)
     }
 }

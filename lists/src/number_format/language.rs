@@ -37,6 +37,13 @@ impl Language {
         tag.and_then(Self::named).unwrap_or_default()
     }
 
+    /// Returns a language of a country such as `BR`, unless English is one of them.
+    pub(crate) fn other_than_english(country: &str) -> Option<Self> {
+        let ending = format!("-{}", country.to_ascii_lowercase());
+        let first = Self::all().find(|known| known.id.ends_with(ending.as_str()));
+        first.filter(|known| !known.id.starts_with("en-"))
+    }
+
     /// Shows a number that has no format.
     pub(crate) fn number(self, value: f64) -> String {
         let text = plain_number(value);

@@ -83,6 +83,14 @@ fn calling_codes_have_names_in_many_languages() {
     ] {
         assert_eq!(CallingCodeName::of(name), Some(CallingCodeName::Certain));
     }
-    assert_eq!(CallingCodeName::of("Code"), Some(CallingCodeName::Possible));
+    for name in [
+        "Code",
+        "Default Address Country Code",
+        "Country/Region",
+        "País de envío",
+    ] {
+        assert_eq!(CallingCodeName::of(name), Some(CallingCodeName::Possible));
+    }
+    assert_eq!(CallingCodeName::of("Landline"), None);
     assert_eq!(CallingCodeName::of("Postal code"), None);
 }

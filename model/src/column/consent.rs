@@ -1,9 +1,10 @@
 //! Columns that say whether a person wants messages, as the exports of other tools have them.
 
 use super::consent_words::{
-    ACTIVE, DECLINED, MARKETING, NO, OPT_IN, OPT_OUT, PERHAPS_OPT_IN, PERHAPS_OPT_OUT, QUALIFIERS,
-    STATUS, SUBSCRIBED, TIMES, YES,
+    ACTIVE, DECLINED, MARKETING, MEDIA, NO, OPT_IN, OPT_OUT, PERHAPS_OPT_IN, PERHAPS_OPT_OUT,
+    QUALIFIERS, STATUS, SUBSCRIBED, TIMES, WHATSAPP, YES,
 };
+use super::date::{is_date, is_null};
 use super::key;
 
 /// A longer name is no label or question of a form. Each JSON row can have new names to search.
@@ -14,6 +15,28 @@ pub struct ConsentColumn {
     kind: Kind,
     /// Whether the column says nothing about service messages.
     pub is_for_marketing: bool,
+    pub medium: Option<Medium>,
+}
+
+/// The kind of messages that the name of a column mentions.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Medium {
+    WhatsApp,
+    Sms,
+    Email,
+}
+
+impl Medium {
+    fn of(name: &str) -> Option<Self> {
+        let is_sms = name.contains("sms") || name.contains("text");
+        if is_sms && !name.contains("whatsapp") {
+            Some(Self::Sms)
+        } else if WHATSAPP.occurs_in(name) || name.starts_with("wa") {
+            Some(Self::WhatsApp)
+        } else {
+            name.contains("mail").then_some(Self::Email)
+        }
+    }
 }
 
 /// What a cell says. Of several in a row, the greatest counts.
@@ -21,6 +44,8 @@ pub struct ConsentColumn {
 pub enum Consent {
     /// The cell may be a refusal, or be about something else, such as emails.
     Doubted,
+    /// The date of an opt-in, which lists keep after the person has opted out.
+    Dated,
     /// A state such as `active`: no obstacle to a message, but no reason for an opt-out either.
     Probable,
     Given,
@@ -63,6 +88,7 @@ impl ConsentColumn {
         Some(Self {
             kind,
             is_for_marketing: MARKETING.occurs_in(&name),
+            medium: Medium::of(&name),
         })
     }
 
@@ -88,13 +114,24 @@ impl ConsentColumn {
                 let is_doubted = PERHAPS_OPT_OUT.has(&word) || OPT_OUT.occurs_in(&word);
                 return is_doubted.then_some(Consent::Doubted);
             }
+            Kind::OptIn if is_date(cell) => Consent::Dated,
             Kind::OptIn if answer == Some(true) || ACTIVE.has(&word) => Consent::Given,
             Kind::OptIn if answer == Some(false) || DECLINED.has(&word) => Consent::Denied,
+            Kind::OptIn if MEDIA.stands_among(&word, &[&MEDIA]) => {
+                if WHATSAPP.occurs_in(&word) {
+                    Consent::Given
+                } else {
+                    Consent::Doubted
+                }
+            }
             // An `x` is a tick or a cross, and an empty cell a refusal or a question never asked.
             Kind::OptIn => Consent::Unclear,
             // In a list of opt-outs, the time may only be unknown.
             Kind::OptOutTime if cell.is_empty() => Consent::Probable,
-            _ if answer == Some(true) || word == "x" => Consent::Denied,
+            _ if is_null(cell) => Consent::Probable,
+            _ if answer == Some(true) || word == "x" || PERHAPS_OPT_OUT.has(&word) => {
+                Consent::Denied
+            }
             _ if answer == Some(false) || cell.is_empty() => Consent::Given,
             Kind::OptOut | Kind::OptOutTime => Consent::Unclear,
         })
@@ -111,9 +148,8 @@ fn answer(cell: &str, word: &str) -> Option<bool> {
     }
 }
 
-/// Databases write the years 0, 1899 or 1970 in place of no date.
-fn is_date(cell: &str) -> bool {
-    let parts = cell.split(['-', '/', '.', ' ', 'T']);
-    let mut numbers = parts.take(3).map_while(|part| part.parse::<u16>().ok());
-    numbers.clone().count() == 3 && numbers.any(|year| (2000..2100).contains(&year))
+/// Returns whether a cell of any column, such as `Reason`, points to an opt-out.
+pub fn says_stop(cell: &str) -> bool {
+    let word = key(cell);
+    OPT_OUT.has(&word) || PERHAPS_OPT_OUT.has(&word)
 }

@@ -24,7 +24,8 @@ pub(super) static OPT_OUT: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "opt out, opted out, unsubscribe, unsubscribed, unsub, not subscribed, \
          non-subscribed, never subscribed, not opted in, no consent, consent withdrawn, \
-         consent revoked, no marketing, do not contact, don't contact, do not message, do not \
+         consent revoked, no marketing, non-marketing contact, \
+         do not contact, don't contact, do not message, do not \
          text, do not SMS, do not WhatsApp, do not send, do not disturb, DNC, DND, blacklist, \
          blacklisted, blocklist, blocklisted, suppressed, no contactar, no molestar, dado de \
          baja, desuscrito, lista negra, não contatar, não contactar, não perturbe, não \
@@ -53,6 +54,14 @@ pub(super) static MARKETING: LazyLock<Words> = LazyLock::new(|| {
          publicidad, Werbung, Werbe, pazarlama, рассылку, التسويق, التسويقية",
     )
 });
+
+/// Tools for WhatsApp call their batches broadcasts or campaigns.
+pub(super) static WHATSAPP: LazyLock<Words> =
+    LazyLock::new(|| Words::new("WhatsApp, واتساب, broadcast, allow campaign"));
+
+/// Some tools list in one cell what a person has agreed to.
+pub(super) static MEDIA: LazyLock<Words> =
+    LazyLock::new(|| Words::new("WhatsApp, SMS, email, web, mobile, push, direct mail"));
 
 /// As in `Unsubscribed at`.
 pub(super) static TIMES: LazyLock<Words> =
@@ -87,7 +96,7 @@ pub(super) static PERHAPS_OPT_OUT: LazyLock<Words> = LazyLock::new(|| {
 pub(super) static SUBSCRIBED: LazyLock<Words> = LazyLock::new(|| {
     Words::new(
         "subscribed, opt in, opted in, consented, suscrito, inscrito, iscritto, abonné, \
-         angemeldet, berlangganan, подписан, مشترك",
+         marketing contact, angemeldet, berlangganan, подписан, مشترك",
     )
 });
 

@@ -41,7 +41,9 @@ impl ContactColumn {
 pub fn person_name<'a>(cell: impl Fn(ContactColumn) -> Option<&'a str>) -> Option<String> {
     use ContactColumn::*;
     let (first, last) = (cell(FirstName).or(cell(Forename)), cell(LastName));
-    let name = cell(Name).or(cell(FullName));
+    // In the orders of a shop, `Name` is a number such as `#1001`.
+    let name = cell(Name).filter(|name| name.contains(char::is_alphabetic));
+    let name = name.or(cell(FullName)).or(cell(Name));
     let lacks = |part: Option<&str>| {
         name.zip(part)
             .is_some_and(|(name, part)| !has_words(name, part))

@@ -100,7 +100,7 @@ fn with_calling_code(digits: &str, home: Option<Phone>) -> Option<Phone> {
 }
 
 /// Chooses between two readings of digits: `whole` takes the first ones as a calling code.
-fn choose(digits: &str, home: Phone, whole: Phone) -> Option<Phone> {
+pub(super) fn choose(digits: &str, home: Phone, whole: Phone) -> Option<Phone> {
     let parts = Parts::of(home)?;
     let is_abroad = parts.code() != Parts::of(whole)?.code();
     match (is_mobile(home), is_mobile(whole), is_abroad) {

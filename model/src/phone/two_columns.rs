@@ -1,7 +1,7 @@
 //! Parser for phone numbers whose calling code is in a column of its own.
 
 use super::calling_code::Parts;
-use super::read::{international, is_assigned};
+use super::read::{choose, international, is_assigned};
 use super::written::{MAX_TEXT, Written};
 use super::{Country, Phone};
 
@@ -19,7 +19,7 @@ impl Phone {
 
     /// Parses a national number with a `code` such as `971`, `+971`, `UAE (+971)` or `AE`. The
     /// number may repeat the code. Returns `None` unless this gives exactly one number that is in
-    /// use.
+    /// use, or exactly one mobile number.
     pub fn read_with_code(text: &str, code: &str) -> Option<Self> {
         if code.len() > MAX_TEXT {
             return None;
@@ -42,7 +42,7 @@ impl Phone {
             (code.starts_with(&own_code) && is_assigned(phone)).then_some(phone)
         };
         match (read(&format!("{code}{digits}")), read(&digits)) {
-            (Some(joined), Some(whole)) if joined != whole => None,
+            (Some(joined), Some(whole)) if joined != whole => choose(&digits, joined, whole),
             (joined, whole) => joined.or(whole),
         }
     }
@@ -67,6 +67,7 @@ mod tests {
 
     #[test]
     fn national_number_may_begin_like_its_code() {
+        assert_eq!(read("4917612345601", "49"), Some(4_917_612_345_601));
         assert_eq!(read("9123456789", "91"), Some(919_123_456_789));
         assert_eq!(read("55991234567", "55"), Some(5_555_991_234_567));
         assert_eq!(read("1 202 555 0123", "1"), Some(12_025_550_123));

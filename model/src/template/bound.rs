@@ -120,6 +120,9 @@ mod tests {
                 "<first-name>",
             ),
             ("{{name}}", &["Name"], "<Name>"),
+            ("{{first_name|friend}}", &["First Name"], "<First Name>"),
+            ("{{a_b}}", &["a b", "A_B"], "<A_B>"),
+            ("{{#|none}}", &["%"], "none"),
             ("{{ FIRST name }}", &[" First Name "], "< First Name >"),
             ("{{name}}", &["Name", "name"], "<name>"),
             ("{{ÜBER}}", &["über"], "<über>"),
@@ -135,17 +138,17 @@ mod tests {
     #[test]
     fn placeholder_without_column_is_refused_by_name() {
         let error = filled(
-            "{{First  Name}} {{x}} {{x}} {{name}}",
+            "{{Last Name}} {{x}} {{x}} {{name}}",
             &["First Name", "name"],
         );
 
         let error = error.unwrap_err();
         assert_eq!(
             error,
-            BindError::Unfilled(vec!["First  Name".into(), "x".into()])
+            BindError::Unfilled(vec!["Last Name".into(), "x".into()])
         );
         assert!(
-            error.to_string().contains("{{First  Name|friend}}"),
+            error.to_string().contains("{{Last Name|friend}}"),
             "{error}"
         );
     }

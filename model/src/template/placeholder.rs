@@ -1,6 +1,7 @@
 //! Parser for placeholders in double braces, and the search for their columns.
 
 use super::{InvalidTemplate, MAX_PLACEHOLDER, excerpt};
+use crate::column::are_same;
 use crate::invisible::is_invisible;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,12 +80,22 @@ impl Placeholder {
     /// # Errors
     /// Several columns match equally well. The error contains their names.
     pub(super) fn find(&self, columns: &[impl AsRef<str>]) -> Result<Option<usize>, Vec<String>> {
-        for name in [&self.written, &self.name] {
+        for (name, is_loose) in [
+            (&self.written, false),
+            (&self.name, false),
+            (&self.name, true),
+        ] {
             let exact = columns.iter().position(|column| column.as_ref() == &**name);
             if exact.is_some() {
                 return Ok(exact);
             }
-            let mut alike = (0..columns.len()).filter(|at| is_alike(columns[*at].as_ref(), name));
+            // Names without letters or digits, such as `#` and `%`, would all be the same.
+            let fits: fn(&str, &str) -> bool = if is_loose && !are_same(name, "") {
+                are_same
+            } else {
+                is_alike
+            };
+            let mut alike = (0..columns.len()).filter(|at| fits(columns[*at].as_ref(), name));
             let Some(first) = alike.next() else { continue };
             let first_name = columns[first].as_ref();
             let others = alike

@@ -63,6 +63,8 @@ pub(super) struct RecipientFile {
     pub(super) hidden: u64,
     /// Known at the end of the list.
     warnings: Vec<String>,
+    /// Known at the end of the list.
+    pub(super) summary: Option<Summary>,
 }
 
 impl RecipientFile {
@@ -118,6 +120,7 @@ impl RecipientFile {
             stored_rows,
             hidden: 0,
             warnings: Vec::new(),
+            summary: None,
         })
     }
 
@@ -140,6 +143,7 @@ impl RecipientFile {
             let (rows, summary) =
                 result.map_err(|_| anyhow!("save the file again as `CSV UTF-8`"))??;
             (self.hidden, self.warnings) = (summary.hidden.left_out(), summary.warnings());
+            self.summary = Some(summary);
             ensure!(
                 rows >= self.stored_rows,
                 "the file has {rows} rows, but the node already has {}: use the same file as before",

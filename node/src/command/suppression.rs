@@ -47,7 +47,7 @@ pub enum SuppressionAction {
         #[command(flatten)]
         options: OptOut,
     },
-    /// Opt out all recipients of a list file. Exits with 1 if rows were refused.
+    /// Opt out all recipients of a list file. Exits with 1 if rows were refused, or all left out.
     Import {
         /// The list.
         #[command(flatten)]

@@ -128,3 +128,15 @@ fn interrupted_upload_with_blank_lines_sends_every_row_once() {
     let recipients = report.lines().skip(1).map(|line| line.split(',').nth(1));
     assert_eq!(recipients.collect::<BTreeSet<_>>().len(), 3_000);
 }
+
+#[test]
+fn import_of_opt_outs_fails_if_every_row_is_left_out() {
+    let folder = tempfile::tempdir().unwrap();
+    let _node = Running::start(folder.path());
+    let list: &[u8] = b"phone,opt_in\n+966501110001,yes\n";
+
+    let output = run_with(folder.path(), &["suppression", "import", "-"], list);
+
+    assert_eq!(output.status.code(), Some(1));
+    assert!(stderr(&output).contains("no opt-out was imported"));
+}

@@ -26,7 +26,7 @@ pub struct RuleOptions {
     /// Zone of these hours, such as Asia/Riyadh [default: recipient].
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<String>,
-    /// Zone of recipients whose own is not known [default: UTC].
+    /// Zone of recipients whose own is not known [default: the main one of the country, or UTC].
     #[arg(long, value_name = "ZONE")]
     pub fallback_time_zone: Option<String>,
     /// Local dates on which nothing is sent, such as 2027-03-10,2027-03-11, or `none`.

@@ -81,7 +81,11 @@ impl ListUpload {
         progress.finish();
         self.rows.print_warnings();
         let left_out = left_out_warning(left_out, &consent_columns);
-        for warning in warnings.into_texts().chain(left_out) {
+        let language = self.rows.summary.as_ref().and_then(|summary| {
+            let country = batch.country.as_deref()?.parse().ok();
+            summary.language_warning(batch.list_language.as_deref(), country)
+        });
+        for warning in warnings.into_texts().chain(left_out).chain(language) {
             output::warning(&warning);
         }
         for (column, count) in empty_values {

@@ -104,6 +104,11 @@ impl ImportFile {
             refused == 0,
             "rows that were not imported: {refused}. Correct them, and import the file again"
         );
+        ensure!(
+            total.contacts.is_some() || total.left_out < total.rows,
+            "no opt-out was imported, because every row says that the person wants messages. If \
+             they have opted out, remove the columns of consent"
+        );
         Ok(())
     }
 }

@@ -30,6 +30,9 @@ pub(crate) mod possible;
 const BY_RECIPIENT_ONLY: &str = "The recipient opted out themselves. Only they can lift that, by \
                                  replying START. An entry of yours, if there was one, is removed.";
 
+const ONLY_POSSIBLE: &str = "The recipient has only a possible opt-out. To end it, use `zajil \
+                             suppression dismiss` or POST /possible-opt-outs/dismiss.";
+
 pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(list_suppressions);
     router.serve(create_suppression);
@@ -153,7 +156,13 @@ async fn delete_suppression(
         .unsuppress(caller.account, &recipient, caller.source());
     match lifted.await? {
         Lifted::Yes => {}
-        Lifted::NotFound => return Err(ApiError::NotFound),
+        Lifted::NotFound => {
+            let found = possible::of_person(&api, &caller, &recipient).await?;
+            return Err(match found {
+                Some(_) => ApiError::WrongState(ONLY_POSSIBLE.into()),
+                None => ApiError::NotFound,
+            });
+        }
         Lifted::ByRecipientOnly => return Err(ApiError::WrongState(BY_RECIPIENT_ONLY.into())),
     }
     caller.audit(&api, recipient.masked(), None).await;

@@ -16,6 +16,7 @@ use sentence::Verdict;
 
 pub mod button;
 pub mod confirmation;
+mod demands;
 mod lexicon;
 mod phrases;
 mod sentence;
@@ -84,6 +85,9 @@ impl StopWords {
 
     fn read_phrase(&self, text: &str) -> Option<Wish> {
         let (reply, known) = (normalized(text)?, &*BUILT_IN);
+        if phrases::NOT_STOP.iter().any(|idiom| reply.contains(idiom)) && !self.added.has(&reply) {
+            return None;
+        }
         let stops = [&self.added, &known.stop];
         let is_stop = |phrase: &str| stops.iter().any(|list| list.has(phrase));
         let scope = without_polite_words(&reply).find_map(|phrase| {
@@ -107,8 +111,10 @@ impl StopWords {
 
     fn read_sentence(&self, text: &str) -> Option<Wish> {
         match sentence::read(text)? {
-            Verdict::Certain(scope) => Some(Wish::Stop(scope)),
-            Verdict::Possible => self.finds_possible.then_some(Wish::PossibleStop(None)),
+            Verdict::Plain(scope) if demands::is_demand(text) => Some(Wish::Stop(scope)),
+            Verdict::Plain(_) | Verdict::Possible => {
+                self.finds_possible.then_some(Wish::PossibleStop(None))
+            }
         }
     }
 
@@ -121,7 +127,7 @@ impl StopWords {
         let stops = [&self.added, &known.stop, &known.stop_marketing];
         let is_stop = |phrase| stops.iter().any(|list| list.has(phrase));
         let found = without_polite_words(&reply).any(is_stop)
-            || matches!(sentence::read(label), Some(Verdict::Certain(_)));
+            || matches!(sentence::read(label), Some(Verdict::Plain(_)));
         found.then_some(OptOutScope::Marketing)
     }
 }

@@ -9,16 +9,19 @@ use std::ops::Bound;
 use serde::{Deserialize, Serialize};
 
 use crate::address::Address;
+use crate::id::MessageId;
 use crate::message::Purpose;
 use crate::time::Timestamp;
 
 mod consent;
 mod decision;
 mod request;
+mod undecided;
 
 pub use consent::{Consent, Wishes};
 pub use decision::Decision;
 pub use request::{CHANNEL, OptOutRequest, REPLY, Wish};
+use undecided::Undecided;
 
 /// Proof that the recipient of `T` has not opted out.
 #[derive(Clone, Debug)]
@@ -73,7 +76,7 @@ pub struct Suppressions {
     opted_out: usize,
     last_erasure: Option<Timestamp>,
     /// The keys of `consents` with a possible opt-out, so that listing them reads no others.
-    undecided: BTreeSet<Address>,
+    undecided: Undecided,
     /// The account's choice whether these get marketing. `None` until it is known.
     pub sends_while_undecided: Option<bool>,
 }
@@ -94,13 +97,16 @@ impl Suppressions {
         }
         let known = self.consents.entry(recipient.opt_out_key()).or_default();
         self.opted_out -= usize::from(known.scope().is_some());
+        if known.undecided_since().is_some() {
+            self.undecided
+                .set(recipient.opt_out_key(), known.reply(), false);
+        }
         *known = known.merged(consent);
         self.last_erasure = self.last_erasure.max(consent.erased_at());
         self.opted_out += usize::from(known.scope().is_some());
         if known.undecided_since().is_some() {
-            self.undecided.insert(recipient.opt_out_key());
-        } else if !self.undecided.is_empty() {
-            self.undecided.remove(&recipient.opt_out_key());
+            self.undecided
+                .set(recipient.opt_out_key(), known.reply(), true);
         }
     }
 
@@ -109,13 +115,18 @@ impl Suppressions {
         self.has_opted_out(recipient, purpose)
             || (purpose == Purpose::Marketing
                 && self.sends_while_undecided != Some(true)
-                && !self.undecided.is_empty()
-                && self.undecided.contains(&recipient.opt_out_key()))
+                && !self.undecided.people.is_empty()
+                && self.consent(recipient).undecided_since().is_some())
     }
 
-    /// The addresses with a possible opt-out.
+    /// One address of each person with a possible opt-out: a phone number, if they have one.
     pub const fn undecided(&self) -> &BTreeSet<Address> {
-        &self.undecided
+        &self.undecided.people
+    }
+
+    /// Whether a reply is a possible opt-out that waits for a decision.
+    pub fn is_listed(&self, reply: MessageId) -> bool {
+        self.undecided.by_reply.contains_key(&reply.get())
     }
 
     /// Like [`Self::suppresses`], without possible opt-outs.
@@ -227,6 +238,27 @@ mod tests {
                 assert!(suppressions.suppresses(&person(recipient), Purpose::Service));
             }
         }
+    }
+
+    #[test]
+    fn possible_opt_out_is_listed_once_and_holds_for_all_addresses() {
+        let all = ["SA.1", "+966501234568", "+966501234567"].map(person);
+        let [first, second, others] =
+            ["1", "2", "3"].map(|id| serde_json::from_str::<MessageId>(id).unwrap());
+        let (mut set, other) = (Suppressions::new(), person("SA.2"));
+        set.merge(&other, wish(Wish::PossibleStop(Some(others)), 1));
+        for reply in [first, second, first] {
+            for address in &all {
+                set.merge(address, wish(Wish::PossibleStop(Some(reply)), 1));
+            }
+            assert_eq!(Vec::from_iter(set.undecided()), [&all[2], &other]);
+        }
+        assert!(all.iter().all(|to| set.suppresses(to, Purpose::Marketing)));
+        assert_eq!([first, second].map(|id| set.is_listed(id)), [false, true]);
+
+        // An address that a decision has not reached does not wait unseen.
+        set.merge(&all[2], wish(Wish::Dismiss, 2));
+        assert_eq!(Vec::from_iter(set.undecided()), [&all[1], &other]);
     }
 
     #[test]

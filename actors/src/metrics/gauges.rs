@@ -128,7 +128,7 @@ impl Gauges {
         describe_gauge!(
             POSSIBLE_OPT_OUTS,
             Unit::Count,
-            "addresses whose possible opt-out waits for a decision; take the maximum of the nodes"
+            "people whose possible opt-out waits for a decision; take the maximum of the nodes"
         );
         describe_gauge!(SHARDS, Unit::Count, "shards that this node owns");
         describe_gauge!(

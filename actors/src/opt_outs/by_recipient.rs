@@ -136,8 +136,8 @@ impl OptOuts {
     }
 }
 
-/// Returns an event for each address that a person has opted out, or possibly so, unless a later
-/// request replaces theirs.
+/// Returns an event for each address that a person has opted out, and one for each new possible
+/// opt-out, unless a later request replaces theirs.
 fn opted_out(set: &SuppressionSet, requests: &[OptOutRequest]) -> Vec<AccountEvent> {
     let mut consents: BTreeMap<Address, Consent> = BTreeMap::new();
     for request in requests {
@@ -156,16 +156,22 @@ fn opted_out(set: &SuppressionSet, requests: &[OptOutRequest]) -> Vec<AccountEve
     let stopped: BTreeSet<_> = stopped.collect();
     let event = |(recipient, scope)| AccountEvent::OptedOut { recipient, scope };
     let possible = requests.iter().filter_map(|request| {
-        let Wish::PossibleStop(message) = request.wish else {
+        let Wish::PossibleStop(Some(reply)) = request.wish else {
             return None;
         };
         let consent = consents.get(&request.recipient.opt_out_key())?;
-        consent
-            .is_undecided(request)
-            .then(|| (request.recipient.clone(), message))
+        let is_new = consent.is_undecided(request) && !set.is_listed(reply);
+        is_new.then(|| (reply, request.recipient.clone()))
     });
-    let possible = BTreeSet::from_iter(possible)
+    // Phone numbers come before user ids.
+    let mut possible = Vec::from_iter(possible);
+    possible.sort();
+    possible.dedup_by_key(|(reply, _)| *reply);
+    let possible = possible
         .into_iter()
-        .map(|(recipient, message)| AccountEvent::PossiblyOptedOut { recipient, message });
+        .map(|(reply, recipient)| AccountEvent::PossiblyOptedOut {
+            recipient,
+            message: Some(reply),
+        });
     stopped.into_iter().map(event).chain(possible).collect()
 }

@@ -4,6 +4,7 @@ use std::ops::Bound;
 
 use parking_lot::RwLock;
 use zajil_model::address::Address;
+use zajil_model::id::MessageId;
 use zajil_model::message::{Payload, Purpose};
 use zajil_model::suppression::{Cleared, Consent, OptOutRequest, Suppressions};
 use zajil_model::time::Timestamp;
@@ -87,7 +88,11 @@ impl SuppressionSet {
         self.merge(&request.recipient, Consent::of(request));
     }
 
-    /// Number of addresses with a possible opt-out.
+    pub(super) fn is_listed(&self, reply: MessageId) -> bool {
+        self.0.read().is_listed(reply)
+    }
+
+    /// Number of people with a possible opt-out.
     pub(super) fn undecided(&self) -> usize {
         self.0.read().undecided().len()
     }

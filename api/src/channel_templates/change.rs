@@ -12,7 +12,6 @@ use zajil_contract::route::AuditedRoute;
 use zajil_contract::route::Nothing;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::Instance;
-use zajil_model::opt_out::button::DeclaredButton;
 
 use super::lookup::{UNKNOWN_TEMPLATE, unknown_language};
 use super::{show_channel_template, stop_buttons};
@@ -84,7 +83,7 @@ pub(super) async fn apply(
     instance: &Arc<Instance>,
     command: TemplateCommand,
     files: Vec<ExampleFile>,
-    buttons: &[DeclaredButton],
+    buttons: &[stop_buttons::ChosenButton],
 ) -> Result<Option<ListedChannelTemplate>, ApiError> {
     if let Some(obstacle) = command.obstacle() {
         return Err(ApiError::WrongState(obstacle.into()));

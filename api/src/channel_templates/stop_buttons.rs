@@ -23,6 +23,14 @@ use crate::instances::lookup::find_in_field;
 use crate::request::WriteRequest;
 use crate::state::ApiState;
 
+/// A quick reply that a request declares.
+pub(super) struct ChosenButton {
+    template: Box<str>,
+    label: Box<str>,
+    /// Without one, an earlier declaration keeps its scope.
+    scope: Option<OptOutScope>,
+}
+
 /// Returns the stop buttons of a batch's template, and warns if it should have one.
 pub(crate) async fn of_batch(
     api: &ApiState,
@@ -85,7 +93,7 @@ pub(super) async fn declare_stop_button(
         scope: body.scope,
     };
     let button = find_button(&api, &languages, &choice, "label")?;
-    declare(&api, &caller, &button).await?;
+    let button = declare(&api, &caller, &button).await?;
     envelope::data(show_declared(button)).answer()
 }
 
@@ -120,7 +128,7 @@ pub(super) fn of_draft(
     api: &ApiState,
     draft: &TemplateDraft,
     choices: Option<Vec<StopButtonChoice>>,
-) -> Result<Vec<DeclaredButton>, ApiError> {
+) -> Result<Vec<ChosenButton>, ApiError> {
     let template = draft.submitted();
     let find = |(index, choice)| {
         let field = format!("stop_buttons.{index}.label");
@@ -137,17 +145,24 @@ pub(super) fn of_draft(
 pub(super) async fn declare(
     api: &ApiState,
     caller: &Caller,
-    button: &DeclaredButton,
-) -> Result<(), ApiError> {
+    chosen: &ChosenButton,
+) -> Result<DeclaredButton, ApiError> {
     let directory = api.engine.directory();
+    let rules = directory.button_rules(caller.account).await?;
+    let earlier = rules.declared_scope(&chosen.template, &chosen.label);
+    let button = DeclaredButton {
+        template: chosen.template.clone(),
+        label: chosen.label.clone(),
+        scope: chosen.scope.or(earlier).unwrap_or(OptOutScope::Marketing),
+    };
     directory
-        .declare_stop_button(caller.account, button)
+        .declare_stop_button(caller.account, &button)
         .await?;
     let detail = Some(format!("{} ({})", button.label, button.scope.label()));
     caller
         .audit_as(api, DeclareStopButton::ACTION, &button.template, detail)
         .await;
-    Ok(())
+    Ok(button)
 }
 
 /// `field` names the label in an error.
@@ -156,7 +171,7 @@ fn find_button(
     languages: &[ChannelTemplate],
     choice: &StopButtonChoice,
     field: &str,
-) -> Result<DeclaredButton, ApiError> {
+) -> Result<ChosenButton, ApiError> {
     api.require_upgraded("Stop buttons")?;
     let Some(template) = languages.first() else {
         return Err(ApiError::field("name", UNKNOWN_TEMPLATE));
@@ -174,10 +189,10 @@ fn find_button(
         let error = format!("must be a quick reply of the template, which has {all}.");
         return Err(ApiError::field(field, error));
     };
-    Ok(DeclaredButton {
+    Ok(ChosenButton {
         template: template.name.clone(),
         label: label.as_str().into(),
-        scope: choice.scope.unwrap_or(OptOutScope::Marketing),
+        scope: choice.scope,
     })
 }
 

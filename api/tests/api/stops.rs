@@ -111,12 +111,14 @@ async fn possible_opt_out_stops_marketing_until_it_is_dismissed() {
             .text
             .contains("confirm or dismiss")
     );
-    assert_eq!(
-        listed(&server).await,
-        json!([["SA.7", "wrong number"], [SARA, "wrong number"]])
-    );
+    assert_eq!(listed(&server).await, json!([[SARA, "wrong number"]]));
     let person = server.get(&format!("/people/{SARA}")).await.data();
-    let event = &changes(&server, "possibly_opted_out").await[0];
+    let removal = server.delete("/suppressions/SA.7").await;
+    assert_eq!(removal.status, 409);
+    assert!(removal.text.contains("suppression dismiss"));
+    let events = changes(&server, "possibly_opted_out").await;
+    assert_eq!(events.len(), 1);
+    let event = &events[0];
     assert_eq!(event["recipient"], SARA);
     assert_eq!(
         event["message_id"].as_u64().unwrap(),
@@ -180,7 +182,7 @@ async fn start_ends_a_possible_opt_out_and_erasure_only_its_text() {
     let server = TestServer::new().await;
     write(&server, SARA, "wrong number", 9).await;
     write(&server, OMAR, "wrong number", 9).await;
-    let first = server.get("/possible-opt-outs?per_page=3").await.data();
+    let first = server.get("/possible-opt-outs?per_page=1").await.data();
     let cursor = first["next_cursor"].as_str().unwrap();
     let rest = server
         .get(&format!("/possible-opt-outs?cursor={cursor}"))
@@ -188,13 +190,13 @@ async fn start_ends_a_possible_opt_out_and_erasure_only_its_text() {
         .data();
     assert_eq!(
         json!([first["total"], rest["data"][0]["phone_number"]]),
-        json!([4, SARA])
+        json!([2, SARA])
     );
 
     write(&server, OMAR, "START", 5).await;
     assert_eq!(server.delete(&format!("/people/{SARA}")).await.status, 200);
 
-    assert_eq!(listed(&server).await, json!([["SA.7", null], [SARA, null]]));
+    assert_eq!(listed(&server).await, json!([[SARA, null]]));
     assert_eq!(statuses(&server, SARA).await, [403, 201]);
     assert_eq!(
         changes(&server, "possibly_opted_out").await[0]["recipient"],
@@ -216,6 +218,11 @@ async fn declaration_outlasts_its_template_until_it_is_removed() {
         declare(&server, "not for me").await.data()["label"],
         "Not for me"
     );
+    let without_scope = json!({ "instance": "my-instance", "name": "sale", "label": "Not for me" });
+    let again = server
+        .post("/channel-templates/stop-buttons", without_scope)
+        .await;
+    assert_eq!(again.data()["scope"], "all");
     for change in ["sync", "edit", "delete"] {
         let path = format!("/channel-templates/{change}");
         assert_eq!(
@@ -247,7 +254,7 @@ async fn untraced_tap_with_two_meanings_is_a_possible_opt_out() {
 
     tap(&server, SARA, "No").await;
 
-    assert_eq!(listed(&server).await[1][0], SARA);
+    assert_eq!(listed(&server).await[0][0], SARA);
     assert_eq!(statuses(&server, SARA).await, [403, 201]);
 }
 

@@ -50,7 +50,7 @@ impl ButtonRules {
             .collect()
     }
 
-    fn declared_scope(&self, template: &str, label: &str) -> Option<OptOutScope> {
+    pub fn declared_scope(&self, template: &str, label: &str) -> Option<OptOutScope> {
         let mut own = self
             .declared
             .iter()

@@ -162,19 +162,22 @@ impl Lexicon {
             let stems = (1..=word.len()).filter_map(move |end| self.stems.get(word.get(..end)?));
             stems.chain(self.words.get(word)).flatten()
         });
-        let fits = |(choices, word): (&String, &&str)| {
-            choices
-                .split('|')
-                .any(|choice| match choice.strip_suffix('*') {
-                    Some(stem) => word.starts_with(stem),
-                    None => choice == *word,
-                })
-        };
+        let fits = |(choices, word): (&String, &&str)| fits(choices, word);
         let follows = |phrase: &&Phrase| {
             phrase.rest.len() < words.len() && phrase.rest.iter().zip(&words[1..]).all(fits)
         };
         candidates.filter(follows).collect()
     }
+}
+
+/// Whether a word is one of `a|b*`.
+pub(super) fn fits(choices: &str, word: &str) -> bool {
+    choices
+        .split('|')
+        .any(|choice| match choice.strip_suffix('*') {
+            Some(stem) => word.starts_with(stem),
+            None => choice == word,
+        })
 }
 
 /// "Don't" is one word, and "m'envoyer" is two.

@@ -99,6 +99,9 @@ pub(super) const STOP: &[&str] = &[
     "annulla l'iscrizione",
 ];
 
+/// With thanks, this stop word means "that is all I need".
+pub(super) const NOT_STOP: &[&str] = &["basta grazie", "grazie basta"];
+
 /// Labels of buttons that stop all messages. Meta's example has this one beside one for marketing.
 pub(super) const STOP_ALL_BUTTON: &[&str] = &["unsubscribe from all"];
 

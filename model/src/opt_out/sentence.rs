@@ -1,7 +1,7 @@
 //! Finds a request to stop in a sentence, by the [roles](super::lexicon) of its words.
 //!
-//! A request is certain only if every word of the reply is known and belongs to it, because only the
-//! person can lift the opt-out. Any other is possible, and the account decides.
+//! A request is plain if every word of the reply is known and belongs to it. That is enough for the
+//! label of a button. A typed reply must also be a [demand](super::demands) to be certain.
 
 use super::lexicon::{
     self, ASIDE, BREAK, GRIPE, HINT, LIST, LOOSE, MESSAGES, MORE, NOT, OFFERS, OTHER, PUNCTUATION,
@@ -28,7 +28,7 @@ const TOPIC: Roles = MESSAGES | OFFERS;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {
     Possible,
-    Certain(OptOutScope),
+    Plain(OptOutScope),
 }
 
 /// How clearly a word asks to stop, with those around it.
@@ -76,7 +76,7 @@ fn verdict(mut roles: Vec<Roles>, is_question: bool, is_short: bool) -> Option<V
     let is_on_topic = |words: &[Roles]| has(words, TOPIC | LIST) && !has(words, OTHER | ASIDE);
     let is_possible = match signs.iter().flatten().max()? {
         Sign::Clear if is_plain && signs.iter().all(|sign| *sign >= Some(Sign::Bare)) => {
-            return Some(Verdict::Certain(scope(&roles)));
+            return Some(Verdict::Plain(scope(&roles)));
         }
         Sign::Clear | Sign::Likely => true,
         // "Can you stop?", but not "No offers?"

@@ -20,6 +20,9 @@ pub struct Consent {
     /// The latest possible opt-out, or its dismissal.
     #[serde(default)]
     possible: Latest,
+    /// The id of its reply, or 0. An `Option` would double these bytes for every opt-out.
+    #[serde(default)]
+    reply: u64,
 }
 
 /// The latest wishes of one author.
@@ -41,6 +44,9 @@ impl Consent {
             consent.erased = Latest::new(request.at, true);
         } else if matches!(request.wish, Wish::PossibleStop(_) | Wish::Dismiss) {
             consent.possible = Latest::new(request.at, request.wish != Wish::Dismiss);
+            if let Wish::PossibleStop(Some(reply)) = request.wish {
+                consent.reply = reply.get();
+            }
         } else if request.is_by_person() {
             consent.person = wishes;
         } else {
@@ -56,11 +62,13 @@ impl Consent {
 
     #[must_use]
     pub fn merged(self, other: Self) -> Self {
+        let (possible, reply) = (self.possible, self.reply).max((other.possible, other.reply));
         Self {
             person: self.person.merged(other.person),
             account: self.account.merged(other.account),
             erased: self.erased.max(other.erased),
-            possible: self.possible.max(other.possible),
+            possible,
+            reply,
         }
     }
 
@@ -76,6 +84,10 @@ impl Consent {
         let is_open =
             self.possible.is_stop() && is_latest && self.scope() != Some(OptOutScope::All);
         is_open.then(|| self.possible.at())
+    }
+
+    pub(super) fn reply(self) -> Option<u64> {
+        (self.reply != 0).then_some(self.reply)
     }
 
     /// Whether a request is the possible opt-out that waits for a decision.

@@ -18,6 +18,7 @@ fn read(file: &str) -> impl Iterator<Item = (&str, Option<Wish>, &str)> {
     })
 }
 
+/// A "doubtful" reply may be a possible opt-out, but no certain one.
 /// A label with "misread" marks a known error of the rules. None of these is a certain opt-out.
 #[test]
 fn examples_for_the_rules_are_read_as_labelled() {
@@ -26,11 +27,15 @@ fn examples_for_the_rules_are_read_as_labelled() {
             reply,
             ("stop", Some(Wish::Stop(_)), _)
                 | (
-                    "stop" | "unsure" | "ordinary, misread",
+                    "stop" | "unsure" | "doubtful" | "ordinary, misread",
                     Some(Wish::PossibleStop(_)),
                     _
                 )
-                | ("ordinary" | "stop, misread" | "unsure, misread", None, _)
+                | (
+                    "ordinary" | "doubtful" | "stop, misread" | "unsure, misread",
+                    None,
+                    _
+                )
         )
     });
     assert_eq!(Vec::from_iter(wrong), []);
@@ -55,5 +60,5 @@ fn held_out_replies_have_the_stated_errors() {
         }
         [certain, possible, nothing]
     });
-    assert_eq!(counts, [[54, 159, 30], [0, 20, 21], [0, 17, 367]]);
+    assert_eq!(counts, [[8, 205, 30], [0, 20, 21], [0, 17, 367]]);
 }

@@ -106,13 +106,22 @@ pub async fn run(settings: &Settings, args: SharedArgs<PersonAction>) -> Result<
                 yes || json || !input::has_person() || input::confirm(&question)?,
                 "nothing was erased"
             );
+            let lookup = GetPerson::call(person.address.clone()).country(person.country.clone());
             let call = ErasePerson::call(person.address).country(person.country);
             let erasure = client.call(call).await?;
             output::print_record(&erasure, ERASED, json)?;
             if !erasure.data.opted_out && !json {
-                output::warning(
-                    "new messages reach this person, unless you run `zajil suppression add`",
-                );
+                // The erasure is done, also if the key may not look people up.
+                let found = client.call(lookup).await.ok();
+                let possible = found.and_then(|reply| reply.data.possible_opt_out);
+                let reaching = if possible.is_some_and(|possible| possible.stops_marketing) {
+                    "a possible opt-out stops marketing, but service messages"
+                } else {
+                    "new messages"
+                };
+                output::warning(&format!(
+                    "{reaching} reach this person, unless you run `zajil suppression add`"
+                ));
             }
         }
     }

@@ -20,7 +20,7 @@ async fn possible_opt_out_is_counted_listed_and_confirmed() -> Result<()> {
         .cloud_api
         .receive_text(&phone, "Wrong number")
         .await;
-    eventually(seconds(20), Some(2.0), gauge).await;
+    eventually(seconds(20), Some(1.0), gauge).await;
     assert!(run("suppression possible").await?.contains("Wrong number"));
     assert_eq!(stops().await, json!(true));
 

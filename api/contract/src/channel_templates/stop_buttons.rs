@@ -47,7 +47,7 @@ request_body! {
         /// Label of the quick reply.
         #[schema(value_type = String)]
         label: Text<1, MAX_LABEL>,
-        /// What a tap stops: `marketing` (default) or `all` messages.
+        /// What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
         #[schema(value_type = Option<String>, format = "OptOutScope")]
         scope: Option<OptOutScope>,
     }
@@ -69,7 +69,7 @@ request_body! {
         /// Label of the quick reply.
         #[schema(value_type = String)]
         label: Text<1, MAX_LABEL>,
-        /// What a tap stops: `marketing` (default) or `all` messages.
+        /// What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
         #[schema(value_type = Option<String>, format = "OptOutScope")]
         scope: Option<OptOutScope>,
     }

@@ -19,7 +19,7 @@ use crate::validate::values::WrittenAddress;
 routes! {
     /// Lists replies that probably ask to stop.
     ///
-    /// A person has an entry for each address: user ids first, then phone numbers in descending
+    /// A person has one entry, by number if known: user ids first, then phone numbers in descending
     /// order. An API key needs `manage_contacts` and `read_messages`.
     ListPossibleOptOuts {
         list_possible_opt_outs: GET "/possible-opt-outs",

@@ -33,9 +33,9 @@ pub(super) struct ContentArgs {
     #[arg(long = "button", value_name = "BUTTON")]
     buttons: Vec<String>,
     /// Quick reply that opts out: LABEL stops marketing, LABEL=all every message. It is added if the
-    /// template lacks it. Can be repeated.
+    /// template lacks it. Without a scope, a declared button keeps its own. Can be repeated.
     #[arg(long = "stop-button", value_name = "LABEL[=SCOPE]", value_parser = stop_button)]
-    stop_buttons: Vec<(String, String)>,
+    stop_buttons: Vec<(String, Option<String>)>,
     /// Example of a variable, such as name=Sara, header=May or button.0=4711. Can be repeated.
     #[arg(long = "example", value_name = "KEY=VALUE", value_parser = pair)]
     examples: Vec<(String, String)>,
@@ -112,9 +112,10 @@ impl ContentArgs {
         stop_buttons
             .iter()
             .for_each(|(label, _)| parts.ensure_quick_reply(label));
-        let choices = stop_buttons
-            .iter()
-            .map(|(label, scope)| json!({ "label": label, "scope": scope }));
+        let choices = stop_buttons.iter().map(|(label, scope)| match scope {
+            Some(scope) => json!({ "label": label, "scope": scope }),
+            None => json!({ "label": label }),
+        });
         Ok(Content {
             parts,
             examples,
@@ -168,11 +169,13 @@ fn button(option: &str) -> Value {
 }
 
 /// Returns the label and the scope.
-fn stop_button(option: &str) -> Result<(String, String)> {
-    let (label, scope) = option.rsplit_once('=').unwrap_or((option, "marketing"));
+fn stop_button(option: &str) -> Result<(String, Option<String>)> {
+    let Some((label, scope)) = option.rsplit_once('=') else {
+        return Ok((option.to_owned(), None));
+    };
     ensure!(
         OptOutScope::WORDS.contains(&scope),
         "the scope after = must be marketing or all"
     );
-    Ok((label.to_owned(), scope.to_owned()))
+    Ok((label.to_owned(), Some(scope.to_owned())))
 }

@@ -30,9 +30,9 @@ pub(super) enum StopButtonAction {
         /// Instance that has the template, by id or name.
         #[arg(long)]
         instance: String,
-        /// Messages that a tap stops.
-        #[arg(long, default_value = "marketing", value_parser = OptOutScope::WORDS.to_vec())]
-        scope: String,
+        /// Messages that a tap stops [default: as declared before, else marketing].
+        #[arg(long, value_parser = OptOutScope::WORDS.to_vec())]
+        scope: Option<String>,
     },
     /// Remove a declaration. A label that is a stop phrase still opts out.
     Remove {
@@ -78,7 +78,7 @@ pub(super) async fn run(client: &NodeClient, action: StopButtonAction, json: boo
                 .instance(instance)
                 .name(name)
                 .label(label)
-                .scope(scope);
+                .given(scope, |body, scope| body.scope(scope));
             let button = client.call(DeclareStopButton::call(body)).await?;
             output::print_record(&button, COLUMNS, json)?;
         }

@@ -34,7 +34,7 @@ const COLUMNS: &[Column<AccountDetail>] = &[
     ("max key limit", |account| shown(&account.max_rate_limit)),
 ];
 
-const OTHER_SETTINGS: [&str; 9] = [
+const OTHER_SETTINGS: [&str; 11] = [
     "max_key_limit",
     "RuleOptions",
     "currency",
@@ -44,6 +44,8 @@ const OTHER_SETTINGS: [&str; 9] = [
     "possible_opt_outs_stop",
     "opt_out_confirmation",
     "country",
+    "marketing_cap",
+    "list_language",
 ];
 
 /// Subcommands of `zajil account`.

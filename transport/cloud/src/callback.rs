@@ -16,6 +16,7 @@ mod inbound;
 mod post;
 mod preference;
 mod status;
+mod user_id;
 mod warning;
 
 /// Header of the signature, and prefix of its value.

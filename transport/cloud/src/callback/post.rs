@@ -14,6 +14,7 @@ use super::account::AccountChange;
 use super::inbound;
 use super::preference::PreferenceItem;
 use super::status::Status;
+use super::user_id::UserIdUpdate;
 use super::warning;
 use crate::contact::Contact;
 use crate::json::{Items, Lenient, Scalar};
@@ -57,6 +58,8 @@ struct NumberChange<'a> {
     statuses: Items<Status<'a>>,
     #[serde(borrow)]
     user_preferences: Items<PreferenceItem<'a>>,
+    #[serde(borrow)]
+    user_id_update: Items<UserIdUpdate<'a>>,
     /// Has the same content while another app or Meta's agent answers in the conversation.
     #[serde(borrow)]
     standby: Option<&'a RawValue>,
@@ -165,8 +168,17 @@ impl Read {
             .iter()
             .flatten()
             .for_each(|_| Skipped::Foreign.count());
-        let preferences = change.user_preferences.items();
-        events.extend(preferences.filter_map(|item| item.event(self.now)));
+        for preference in change.user_preferences.items() {
+            events.extend(preference.event(self.now));
+            events.extend(
+                preference
+                    .further_addresses(contacts)
+                    .map(TransportEvent::SamePerson),
+            );
+        }
+        for update in change.user_id_update.items() {
+            update.read(self.now, &mut events);
+        }
         self.add(account, Some(number), events);
     }
 

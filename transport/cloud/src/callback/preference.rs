@@ -1,12 +1,14 @@
 //! Parses opt-outs from marketing messages in Meta's callbacks.
 
 use serde::Deserialize;
+use zajil_model::address::Address;
 use zajil_model::time::Timestamp;
 use zajil_transport::TransportEvent;
 
 use super::inbound::person;
 use super::post::time;
-use crate::json::Scalar;
+use crate::contact::{Contact, addresses};
+use crate::json::{Items, Scalar};
 use crate::metrics::Skipped;
 
 #[derive(Debug, Default, Deserialize)]
@@ -17,6 +19,8 @@ pub(super) struct PreferenceItem<'a> {
     #[serde(borrow)]
     user_id: Scalar<'a>,
     #[serde(borrow)]
+    parent_user_id: Scalar<'a>,
+    #[serde(borrow)]
     category: Scalar<'a>,
     #[serde(borrow)]
     value: Scalar<'a>,
@@ -25,6 +29,22 @@ pub(super) struct PreferenceItem<'a> {
 }
 
 impl PreferenceItem<'_> {
+    /// Returns all addresses of the person, if the callback has some that the event lacks.
+    pub(super) fn further_addresses(&self, contacts: &Items<Contact<'_>>) -> Option<Vec<Address>> {
+        let mut all: Vec<_> =
+            addresses(&self.wa_id, [&self.user_id, &self.parent_user_id]).collect();
+        let contact = contacts
+            .items()
+            .find(|contact| contact.addresses().any(|address| all.contains(&address)));
+        if let Some(contact) = contact {
+            all.extend(contact.addresses());
+        }
+        all.sort();
+        all.dedup();
+        let in_event = person(&self.wa_id, &self.user_id, None).addresses().count();
+        (all.len() > in_event.max(1)).then_some(all)
+    }
+
     pub(super) fn event(&self, now: Timestamp) -> Option<TransportEvent> {
         let stop_marketing = match (self.category.text(), self.value.text()) {
             ("marketing_messages", "stop") => true,

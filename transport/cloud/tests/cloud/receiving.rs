@@ -156,7 +156,9 @@ fn statuses_refer_to_their_messages() {
             at,
         },
     ];
-    assert_eq!(number_events(json!({"statuses": statuses})), expected);
+    let mut events = number_events(json!({"statuses": statuses}));
+    events.retain(|event| !matches!(event, TransportEvent::Identified { .. }));
+    assert_eq!(events, expected);
 }
 
 #[test]
@@ -425,6 +427,30 @@ fn messaging_limits_are_reported() {
 }
 
 #[test]
+fn new_user_id_is_a_move() {
+    let update =
+        json!({"wa_id": "966501234567", "user_id": {"previous": "SA.1", "current": "SA.2"}});
+    let events = number_events(json!({"user_id_update": [update]}));
+    let [TransportEvent::Inbound(notice)] = &events[..] else {
+        panic!("{events:?}");
+    };
+    assert_eq!(notice.sender.user, Some("SA.1".parse().unwrap()));
+    assert_eq!(
+        notice.moved_to.as_ref().unwrap().user,
+        Some("SA.2".parse().unwrap())
+    );
+}
+
+#[test]
+fn preference_names_all_addresses_of_its_contact() {
+    let stop = json!({"wa_id": "966501234567", "category": "marketing_messages", "value": "stop"});
+    let contact = json!({"wa_id": "966501234567", "user_id": "SA.1"});
+    let events = number_events(json!({"user_preferences": [stop], "contacts": [contact]}));
+    let both = vec!["+966501234567".parse().unwrap(), "SA.1".parse().unwrap()];
+    assert_eq!(events[1..], [TransportEvent::SamePerson(both)]);
+}
+
+#[test]
 fn malformed_parts_are_skipped() {
     let metadata = json!({"phone_number_id": NUMBER.parse::<u64>().unwrap()});
     let statuses = json!([7, {"status": {}}, status(1, "read"), null]);
@@ -432,7 +458,8 @@ fn malformed_parts_are_skipped() {
     let changes = json!([{"value": 1}, {"field": "x"}, change]);
     let notices = read(&json!({"entry": [{"id": 7, "changes": changes}]}));
     assert_eq!(notices.len(), 1);
-    assert_eq!((&*notices[0].account, notices[0].events.len()), ("7", 1));
+    // The status, and whom it names.
+    assert_eq!((&*notices[0].account, notices[0].events.len()), ("7", 2));
 }
 
 /// A post with one object of each kind, as the base for damaged posts.

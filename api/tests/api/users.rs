@@ -106,7 +106,7 @@ fn documented_role(method: &str, path: &str) -> Role {
         ("GET", ..) => Role::Viewer,
         (_, _, "check-numbers" | "typing") => Role::Sender,
         (_, "account" | "instances" | "people", _)
-        | (_, "channel-templates", "delete")
+        | (_, "channel-templates", "delete" | "remove")
         | ("DELETE", "suppressions", _) => Role::Admin,
         _ => Role::Sender,
     }

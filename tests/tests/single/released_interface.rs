@@ -30,12 +30,14 @@ const INTENDED_CHANGES: [&str; 2] = [
 ];
 
 /// New words of enumerations. Released clients accept unknown words, but programs may not expect
-/// them. The first four come only on request. The others correct a reason that was wrong.
-const NEW_WORDS: [&str; 14] = [
+/// them. The first six come only on request. The others correct a reason that was wrong.
+const NEW_WORDS: [&str; 16] = [
     "sending_hours",
     "endpoint.gap",
     "instance.warned",
     "recipient.possibly_opted_out",
+    "audience",
+    "marketing_cap",
     "dropped",
     "invalid_token",
     "missing_permission",
@@ -164,8 +166,11 @@ fn adds_only_new_words(change: &str) -> bool {
     let types = change.split_once(": ").map(|(_, types)| types);
     let sides = types.and_then(|types| types.split_once(" → "));
     sides.is_some_and(|(old, new)| {
-        let is_old = |word: &&str| !NEW_WORDS.contains(&word.trim_matches('"'));
-        old.split(" | ").eq(new.split(" | ").filter(is_old))
+        let old: Vec<_> = old.split(" | ").collect();
+        let is_new =
+            |word: &&str| NEW_WORDS.contains(&word.trim_matches('"')) && !old.contains(word);
+        let kept = new.split(" | ").filter(|word| !is_new(word));
+        kept.eq(old.iter().copied())
     })
 }
 

@@ -134,7 +134,7 @@ export interface MessageFailure {
     /** Error code of the channel, if it gave one. */
     channel_code?: number | null;
     /** Stable code of the reason. */
-    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped";
+    code: "throttled" | "temporary" | "no_such_recipient" | "invalid_content" | "not_allowed" | "session" | "attempts_exhausted" | "poison" | "no_open_window" | "template_unavailable" | "restricted" | "invalid_token" | "missing_permission" | "payment_required" | "dropped" | "marketing_cap";
     /** The channel's own explanation. Only `GET /messages/{id}` has this and the following fields. */
     detail?: string | null;
     /** Reason as a sentence for people. */
@@ -294,4 +294,22 @@ export interface OptOutEvent {
     type: "recipient.opted_out";
 }
 
-export type Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | ReceivedEvent | StatusEvent;
+export interface PossibleOptOutEventData {
+    /** Value of `after` for `GET /messages/changes`, to read the later events. */
+    cursor?: string | null;
+    /** Id of the inbound message. */
+    message_id?: number | null;
+    /** Phone number or user id. Empty if the person was erased since. */
+    recipient: string;
+}
+
+export interface PossibleOptOutEvent {
+    /** A recipient whose reply probably asks to stop. */
+    data: PossibleOptOutEventData;
+    /** Time of the event. */
+    timestamp: string;
+    /** Type of the event. */
+    type: "recipient.possibly_opted_out";
+}
+
+export type Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | PossibleOptOutEvent | ReceivedEvent | StatusEvent;

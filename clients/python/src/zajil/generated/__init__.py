@@ -29,6 +29,7 @@ __all__ = [
     "ApiAttributeError",
     "ApiException",
     "Audience",
+    "AudiencePreviewRequest",
     "AutoPause",
     "Ban",
     "Batch",
@@ -63,6 +64,7 @@ __all__ = [
     "CheckedNumber",
     "CheckedNumberListResponse",
     "CloseReason",
+    "ConfirmedOptOut",
     "ConnectionStatus",
     "Contact",
     "ContactBody",
@@ -74,21 +76,29 @@ __all__ = [
     "ContactPage",
     "ContactPageResponse",
     "ContactResponse",
+    "ContactSelection",
     "Cost",
     "CostItem",
     "CurrentKey",
     "CurrentQuota",
+    "DeclaredStopButton",
+    "DeclaredStopButtonListResponse",
+    "DeclaredStopButtonResponse",
     "DeliveryAttempt",
     "DeliveryResult",
     "Direction",
     "DisabledReason",
+    "DismissedOptOut",
     "Done",
     "Duplicates",
+    "EarlierRows",
     "EditChannelTemplate",
     "Erasure",
     "ErasureResponse",
     "ErrorCode",
     "EventType",
+    "ExcludedRows",
+    "Exclusion",
     "FailedRows",
     "Failure",
     "FailureReason",
@@ -101,6 +111,7 @@ __all__ = [
     "Hold",
     "HoldScope",
     "Imported",
+    "ImportedContacts",
     "ImportedResponse",
     "Inbound",
     "InboundChoice",
@@ -126,6 +137,8 @@ __all__ = [
     "MediaChoice",
     "MediaKind",
     "MediaResponse",
+    "MembersChanged",
+    "MembersChangedResponse",
     "Message",
     "MessageDetail",
     "MessageDetailResponse",
@@ -142,16 +155,20 @@ __all__ = [
     "MessageStatusesResponse",
     "MessageType",
     "NamedChannelTemplate",
+    "NamedStopButton",
     "NewBatch",
     "NewChannelTemplate",
     "NewContact",
     "NewRetry",
+    "NewStopButton",
     "NewSuppression",
     "NewTemplate",
     "NewWebhook",
     "NumbersToCheck",
     "OnAmbiguous",
     "OnInvalid",
+    "OptOutDecision",
+    "OptOutDecisionResponse",
     "OptOutScope",
     "OptOutSource",
     "OptionVotes",
@@ -170,6 +187,9 @@ __all__ = [
     "PersonRow",
     "Poll",
     "Pong",
+    "PossibleOptOut",
+    "PossibleOptOutPage",
+    "PossibleOptOutPageResponse",
     "Preview",
     "PreviewCounts",
     "PreviewResponse",
@@ -185,6 +205,7 @@ __all__ = [
     "ReplyWindow",
     "RetryPreview",
     "RetryPreviewResponse",
+    "RowOutcome",
     "Sample",
     "SendBulk",
     "SendButtons",
@@ -211,6 +232,8 @@ __all__ = [
     "Status",
     "StatusEvents",
     "StatusStep",
+    "StopButton",
+    "StopButtonChoice",
     "Suppression",
     "SuppressionPage",
     "SuppressionPageResponse",
@@ -276,6 +299,7 @@ from zajil.generated.exceptions import ApiException as ApiException
 
 # import models into sdk package
 from zajil.generated.models.audience import Audience as Audience
+from zajil.generated.models.audience_preview_request import AudiencePreviewRequest as AudiencePreviewRequest
 from zajil.generated.models.auto_pause import AutoPause as AutoPause
 from zajil.generated.models.ban import Ban as Ban
 from zajil.generated.models.batch import Batch as Batch
@@ -310,6 +334,7 @@ from zajil.generated.models.chat_quota import ChatQuota as ChatQuota
 from zajil.generated.models.checked_number import CheckedNumber as CheckedNumber
 from zajil.generated.models.checked_number_list_response import CheckedNumberListResponse as CheckedNumberListResponse
 from zajil.generated.models.close_reason import CloseReason as CloseReason
+from zajil.generated.models.confirmed_opt_out import ConfirmedOptOut as ConfirmedOptOut
 from zajil.generated.models.connection_status import ConnectionStatus as ConnectionStatus
 from zajil.generated.models.contact import Contact as Contact
 from zajil.generated.models.contact_body import ContactBody as ContactBody
@@ -321,21 +346,29 @@ from zajil.generated.models.contact_group_response import ContactGroupResponse a
 from zajil.generated.models.contact_page import ContactPage as ContactPage
 from zajil.generated.models.contact_page_response import ContactPageResponse as ContactPageResponse
 from zajil.generated.models.contact_response import ContactResponse as ContactResponse
+from zajil.generated.models.contact_selection import ContactSelection as ContactSelection
 from zajil.generated.models.cost import Cost as Cost
 from zajil.generated.models.cost_item import CostItem as CostItem
 from zajil.generated.models.current_key import CurrentKey as CurrentKey
 from zajil.generated.models.current_quota import CurrentQuota as CurrentQuota
+from zajil.generated.models.declared_stop_button import DeclaredStopButton as DeclaredStopButton
+from zajil.generated.models.declared_stop_button_list_response import DeclaredStopButtonListResponse as DeclaredStopButtonListResponse
+from zajil.generated.models.declared_stop_button_response import DeclaredStopButtonResponse as DeclaredStopButtonResponse
 from zajil.generated.models.delivery_attempt import DeliveryAttempt as DeliveryAttempt
 from zajil.generated.models.delivery_result import DeliveryResult as DeliveryResult
 from zajil.generated.models.direction import Direction as Direction
 from zajil.generated.models.disabled_reason import DisabledReason as DisabledReason
+from zajil.generated.models.dismissed_opt_out import DismissedOptOut as DismissedOptOut
 from zajil.generated.models.done import Done as Done
 from zajil.generated.models.duplicates import Duplicates as Duplicates
+from zajil.generated.models.earlier_rows import EarlierRows as EarlierRows
 from zajil.generated.models.edit_channel_template import EditChannelTemplate as EditChannelTemplate
 from zajil.generated.models.erasure import Erasure as Erasure
 from zajil.generated.models.erasure_response import ErasureResponse as ErasureResponse
 from zajil.generated.models.error_code import ErrorCode as ErrorCode
 from zajil.generated.models.event_type import EventType as EventType
+from zajil.generated.models.excluded_rows import ExcludedRows as ExcludedRows
+from zajil.generated.models.exclusion import Exclusion as Exclusion
 from zajil.generated.models.failed_rows import FailedRows as FailedRows
 from zajil.generated.models.failure import Failure as Failure
 from zajil.generated.models.failure_reason import FailureReason as FailureReason
@@ -348,6 +381,7 @@ from zajil.generated.models.hidden_rows import HiddenRows as HiddenRows
 from zajil.generated.models.hold import Hold as Hold
 from zajil.generated.models.hold_scope import HoldScope as HoldScope
 from zajil.generated.models.imported import Imported as Imported
+from zajil.generated.models.imported_contacts import ImportedContacts as ImportedContacts
 from zajil.generated.models.imported_response import ImportedResponse as ImportedResponse
 from zajil.generated.models.inbound import Inbound as Inbound
 from zajil.generated.models.inbound_choice import InboundChoice as InboundChoice
@@ -373,6 +407,8 @@ from zajil.generated.models.media import Media as Media
 from zajil.generated.models.media_choice import MediaChoice as MediaChoice
 from zajil.generated.models.media_kind import MediaKind as MediaKind
 from zajil.generated.models.media_response import MediaResponse as MediaResponse
+from zajil.generated.models.members_changed import MembersChanged as MembersChanged
+from zajil.generated.models.members_changed_response import MembersChangedResponse as MembersChangedResponse
 from zajil.generated.models.message import Message as Message
 from zajil.generated.models.message_detail import MessageDetail as MessageDetail
 from zajil.generated.models.message_detail_response import MessageDetailResponse as MessageDetailResponse
@@ -389,16 +425,20 @@ from zajil.generated.models.message_statuses import MessageStatuses as MessageSt
 from zajil.generated.models.message_statuses_response import MessageStatusesResponse as MessageStatusesResponse
 from zajil.generated.models.message_type import MessageType as MessageType
 from zajil.generated.models.named_channel_template import NamedChannelTemplate as NamedChannelTemplate
+from zajil.generated.models.named_stop_button import NamedStopButton as NamedStopButton
 from zajil.generated.models.new_batch import NewBatch as NewBatch
 from zajil.generated.models.new_channel_template import NewChannelTemplate as NewChannelTemplate
 from zajil.generated.models.new_contact import NewContact as NewContact
 from zajil.generated.models.new_retry import NewRetry as NewRetry
+from zajil.generated.models.new_stop_button import NewStopButton as NewStopButton
 from zajil.generated.models.new_suppression import NewSuppression as NewSuppression
 from zajil.generated.models.new_template import NewTemplate as NewTemplate
 from zajil.generated.models.new_webhook import NewWebhook as NewWebhook
 from zajil.generated.models.numbers_to_check import NumbersToCheck as NumbersToCheck
 from zajil.generated.models.on_ambiguous import OnAmbiguous as OnAmbiguous
 from zajil.generated.models.on_invalid import OnInvalid as OnInvalid
+from zajil.generated.models.opt_out_decision import OptOutDecision as OptOutDecision
+from zajil.generated.models.opt_out_decision_response import OptOutDecisionResponse as OptOutDecisionResponse
 from zajil.generated.models.opt_out_scope import OptOutScope as OptOutScope
 from zajil.generated.models.opt_out_source import OptOutSource as OptOutSource
 from zajil.generated.models.option_votes import OptionVotes as OptionVotes
@@ -417,6 +457,9 @@ from zajil.generated.models.person_request import PersonRequest as PersonRequest
 from zajil.generated.models.person_row import PersonRow as PersonRow
 from zajil.generated.models.poll import Poll as Poll
 from zajil.generated.models.pong import Pong as Pong
+from zajil.generated.models.possible_opt_out import PossibleOptOut as PossibleOptOut
+from zajil.generated.models.possible_opt_out_page import PossibleOptOutPage as PossibleOptOutPage
+from zajil.generated.models.possible_opt_out_page_response import PossibleOptOutPageResponse as PossibleOptOutPageResponse
 from zajil.generated.models.preview import Preview as Preview
 from zajil.generated.models.preview_counts import PreviewCounts as PreviewCounts
 from zajil.generated.models.preview_response import PreviewResponse as PreviewResponse
@@ -432,6 +475,7 @@ from zajil.generated.models.refused_row import RefusedRow as RefusedRow
 from zajil.generated.models.reply_window import ReplyWindow as ReplyWindow
 from zajil.generated.models.retry_preview import RetryPreview as RetryPreview
 from zajil.generated.models.retry_preview_response import RetryPreviewResponse as RetryPreviewResponse
+from zajil.generated.models.row_outcome import RowOutcome as RowOutcome
 from zajil.generated.models.sample import Sample as Sample
 from zajil.generated.models.send_bulk import SendBulk as SendBulk
 from zajil.generated.models.send_buttons import SendButtons as SendButtons
@@ -458,6 +502,8 @@ from zajil.generated.models.stats_response import StatsResponse as StatsResponse
 from zajil.generated.models.status import Status as Status
 from zajil.generated.models.status_events import StatusEvents as StatusEvents
 from zajil.generated.models.status_step import StatusStep as StatusStep
+from zajil.generated.models.stop_button import StopButton as StopButton
+from zajil.generated.models.stop_button_choice import StopButtonChoice as StopButtonChoice
 from zajil.generated.models.suppression import Suppression as Suppression
 from zajil.generated.models.suppression_page import SuppressionPage as SuppressionPage
 from zajil.generated.models.suppression_page_response import SuppressionPageResponse as SuppressionPageResponse

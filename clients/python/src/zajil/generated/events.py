@@ -138,7 +138,7 @@ MessageFailure = TypedDict("MessageFailure", {
     # Error code of the channel, if it gave one.
     "channel_code": NotRequired[int | None],
     # Stable code of the reason.
-    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped"],
+    "code": Literal["throttled", "temporary", "no_such_recipient", "invalid_content", "not_allowed", "session", "attempts_exhausted", "poison", "no_open_window", "template_unavailable", "restricted", "invalid_token", "missing_permission", "payment_required", "dropped", "marketing_cap"],
     # The channel's own explanation. Only `GET /messages/{id}` has this and the following fields.
     "detail": NotRequired[str | None],
     # Reason as a sentence for people.
@@ -298,4 +298,22 @@ OptOutEvent = TypedDict("OptOutEvent", {
     "type": Literal["recipient.opted_out"],
 })
 
-Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | ReceivedEvent | StatusEvent
+PossibleOptOutEventData = TypedDict("PossibleOptOutEventData", {
+    # Value of `after` for `GET /messages/changes`, to read the later events.
+    "cursor": NotRequired[str | None],
+    # Id of the inbound message.
+    "message_id": NotRequired[int | None],
+    # Phone number or user id. Empty if the person was erased since.
+    "recipient": str,
+})
+
+PossibleOptOutEvent = TypedDict("PossibleOptOutEvent", {
+    # A recipient whose reply probably asks to stop.
+    "data": PossibleOptOutEventData,
+    # Time of the event.
+    "timestamp": str,
+    # Type of the event.
+    "type": Literal["recipient.possibly_opted_out"],
+})
+
+Event = BatchEvent | EndpointDisabledEvent | EndpointGapEvent | EndpointTestEvent | InstanceEvent | OptOutEvent | PossibleOptOutEvent | ReceivedEvent | StatusEvent

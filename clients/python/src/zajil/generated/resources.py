@@ -18,7 +18,9 @@ class BatchesResource(BatchesApi):
         self,
         id: int,
         *,
-        group_id: int,
+        batches: Optional[List[EarlierRows]] = ...,
+        group_id: Optional[int] = ...,
+        group_ids: Optional[List[int]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -26,7 +28,7 @@ class BatchesResource(BatchesApi):
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> UploadResultResponse:
-        'Adds the contacts of a group as rows.'
+        'Adds groups of contacts and rows of earlier batches as rows.'
 
     @overload
     def add_batch_audience(
@@ -40,10 +42,10 @@ class BatchesResource(BatchesApi):
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> UploadResultResponse:
-        'Adds the contacts of a group as rows.'
+        'Adds groups of contacts and rows of earlier batches as rows.'
 
     def add_batch_audience(self, *args: Any, **kwargs: Any) -> UploadResultResponse:
-        'Adds the contacts of a group as rows.'
+        'Adds groups of contacts and rows of earlier batches as rows.'
         return call_with_fields(super().add_batch_audience, Audience, args, kwargs)
 
     @overload
@@ -58,8 +60,10 @@ class BatchesResource(BatchesApi):
         deadline: Optional[datetime] = ...,
         duplicates: Optional[Union[Duplicates, Literal['skip', 'keep']]] = ...,
         end_at: Optional[datetime] = ...,
+        exclude: Optional[Audience] = ...,
         instance: Optional[str] = ...,
         instances: Optional[List[str]] = ...,
+        list_language: Optional[str] = ...,
         media: Optional[MediaChoice] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
@@ -110,6 +114,36 @@ class BatchesResource(BatchesApi):
     ) -> Iterator[Batch]:
         """Yields the entries of all pages of `list_batches`."""
         return entries(self.list_batches, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    def preview_batch_audience(
+        self,
+        *,
+        audience: Audience,
+        batch: NewBatch,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PreviewResponse:
+        'Shows what a batch would send to an audience.'
+
+    @overload
+    def preview_batch_audience(
+        self,
+        body: AudiencePreviewRequest,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PreviewResponse:
+        'Shows what a batch would send to an audience.'
+
+    def preview_batch_audience(self, *args: Any, **kwargs: Any) -> PreviewResponse:
+        'Shows what a batch would send to an audience.'
+        return call_with_fields(super().preview_batch_audience, AudiencePreviewRequest, args, kwargs)
 
     @overload
     def preview_batch_retry(
@@ -261,7 +295,9 @@ class AsyncBatchesResource:
         self,
         id: int,
         *,
-        group_id: int,
+        batches: Optional[List[EarlierRows]] = ...,
+        group_id: Optional[int] = ...,
+        group_ids: Optional[List[int]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -269,7 +305,7 @@ class AsyncBatchesResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> UploadResultResponse:
-        'Adds the contacts of a group as rows.'
+        'Adds groups of contacts and rows of earlier batches as rows.'
 
     @overload
     async def add_batch_audience(
@@ -283,10 +319,10 @@ class AsyncBatchesResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> UploadResultResponse:
-        'Adds the contacts of a group as rows.'
+        'Adds groups of contacts and rows of earlier batches as rows.'
 
     async def add_batch_audience(self, *args: Any, **kwargs: Any) -> UploadResultResponse:
-        'Adds the contacts of a group as rows.'
+        'Adds groups of contacts and rows of earlier batches as rows.'
         return await self._threads.wrap(self._resource.add_batch_audience)(*args, **kwargs)
 
     async def cancel_batch(
@@ -314,8 +350,10 @@ class AsyncBatchesResource:
         deadline: Optional[datetime] = ...,
         duplicates: Optional[Union[Duplicates, Literal['skip', 'keep']]] = ...,
         end_at: Optional[datetime] = ...,
+        exclude: Optional[Audience] = ...,
         instance: Optional[str] = ...,
         instances: Optional[List[str]] = ...,
+        list_language: Optional[str] = ...,
         media: Optional[MediaChoice] = ...,
         name: str,
         on_ambiguous: Optional[Union[OnAmbiguous, Literal['unknown', 'resend']]] = ...,
@@ -383,6 +421,9 @@ class AsyncBatchesResource:
         id: int,
         format: Optional[str] = None,
         status: Optional[Union[Status, Literal['scheduled', 'pending', 'processing', 'sent', 'delivered', 'read', 'failed', 'expired', 'cancelled', 'suppressed', 'unknown']]] = None,
+        order: Optional[str] = None,
+        columns: Optional[str] = None,
+        time_zone: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
@@ -390,7 +431,7 @@ class AsyncBatchesResource:
         _host_index: int = 0,
     ) -> str:
         'Downloads a report of a batch as CSV.'
-        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        return await self._threads.wrap(self._resource.get_batch_report)(id=id, format=format, status=status, order=order, columns=columns, time_zone=time_zone, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_batch_messages(
         self,
@@ -461,6 +502,36 @@ class AsyncBatchesResource:
     ) -> PreviewResponse:
         'Shows how a list is read, and what a batch would send to it.'
         return await self._threads.wrap(self._resource.preview_batch)(batch=batch, file=file, worksheet=worksheet, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def preview_batch_audience(
+        self,
+        *,
+        audience: Audience,
+        batch: NewBatch,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PreviewResponse:
+        'Shows what a batch would send to an audience.'
+
+    @overload
+    async def preview_batch_audience(
+        self,
+        body: AudiencePreviewRequest,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PreviewResponse:
+        'Shows what a batch would send to an audience.'
+
+    async def preview_batch_audience(self, *args: Any, **kwargs: Any) -> PreviewResponse:
+        'Shows what a batch would send to an audience.'
+        return await self._threads.wrap(self._resource.preview_batch_audience)(*args, **kwargs)
 
     @overload
     async def preview_batch_retry(
@@ -661,6 +732,39 @@ class AsyncBatchesResource:
 
 class ContactsResource(ContactsApi):
     @overload
+    def add_to_contact_group(
+        self,
+        id: int,
+        *,
+        contact_ids: Optional[List[int]] = ...,
+        country: Optional[str] = ...,
+        phone_numbers: Optional[List[str]] = ...,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Adds contacts to a group.'
+
+    @overload
+    def add_to_contact_group(
+        self,
+        id: int,
+        body: ContactSelection,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Adds contacts to a group.'
+
+    def add_to_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+        'Adds contacts to a group.'
+        return call_with_fields(super().add_to_contact_group, ContactSelection, args, kwargs)
+
+    @overload
     def create_contact(
         self,
         *,
@@ -774,6 +878,39 @@ class ContactsResource(ContactsApi):
         return call_with_fields(super().name_contact_group, ContactGroupName, args, kwargs)
 
     @overload
+    def remove_from_contact_group(
+        self,
+        id: int,
+        *,
+        contact_ids: Optional[List[int]] = ...,
+        country: Optional[str] = ...,
+        phone_numbers: Optional[List[str]] = ...,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Removes contacts from a group.'
+
+    @overload
+    def remove_from_contact_group(
+        self,
+        id: int,
+        body: ContactSelection,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Removes contacts from a group.'
+
+    def remove_from_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+        'Removes contacts from a group.'
+        return call_with_fields(super().remove_from_contact_group, ContactSelection, args, kwargs)
+
+    @overload
     def replace_contact(
         self,
         id: int,
@@ -848,6 +985,51 @@ class AsyncContactsResource:
     def __init__(self, resource: ContactsResource, threads: Threads) -> None:
         self._resource = resource
         self._threads = threads
+
+    @overload
+    async def add_to_contact_group(
+        self,
+        id: int,
+        *,
+        contact_ids: Optional[List[int]] = ...,
+        country: Optional[str] = ...,
+        phone_numbers: Optional[List[str]] = ...,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Adds contacts to a group.'
+
+    @overload
+    async def add_to_contact_group(
+        self,
+        id: int,
+        body: ContactSelection,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Adds contacts to a group.'
+
+    async def add_to_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+        'Adds contacts to a group.'
+        return await self._threads.wrap(self._resource.add_to_contact_group)(*args, **kwargs)
+
+    async def clear_contact_group(
+        self,
+        id: int,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Removes all contacts from a group.'
+        return await self._threads.wrap(self._resource.clear_contact_group)(id=id, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     @overload
     async def create_contact(
@@ -959,14 +1141,15 @@ class AsyncContactsResource:
         worksheet: Optional[str] = None,
         country: Optional[str] = None,
         hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
+        update_names: Optional[bool] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
         _content_type: Optional[str] = None,
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> ImportedResponse:
-        'Adds all people of a list as contacts.'
-        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+        'Adds all people of a list as contacts, and to a group.'
+        return await self._threads.wrap(self._resource.import_contacts)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_contact_groups(
         self,
@@ -976,7 +1159,7 @@ class AsyncContactsResource:
         _headers: Optional[Dict[str, Any]] = None,
         _host_index: int = 0,
     ) -> ContactGroupListResponse:
-        'Lists the named groups, in the order of their names.'
+        'Lists the named groups with their sizes, ordered by name.'
         return await self._threads.wrap(self._resource.list_contact_groups)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_contacts(
@@ -1041,6 +1224,57 @@ class AsyncContactsResource:
     async def name_contact_group(self, *args: Any, **kwargs: Any) -> ContactGroupResponse:
         'Renames a group, or names an id of your choice.'
         return await self._threads.wrap(self._resource.name_contact_group)(*args, **kwargs)
+
+    async def preview_contact_import(
+        self,
+        body: Union[bytes, str, Tuple[str, bytes]],
+        group_id: Optional[int] = None,
+        recipient_column: Optional[str] = None,
+        worksheet: Optional[str] = None,
+        country: Optional[str] = None,
+        hidden_rows: Optional[Union[HiddenRows, Literal['skip', 'include']]] = None,
+        update_names: Optional[bool] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> ImportedResponse:
+        'Shows what an import of contacts would do.'
+        return await self._threads.wrap(self._resource.preview_contact_import)(body=body, group_id=group_id, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, update_names=update_names, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def remove_from_contact_group(
+        self,
+        id: int,
+        *,
+        contact_ids: Optional[List[int]] = ...,
+        country: Optional[str] = ...,
+        phone_numbers: Optional[List[str]] = ...,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Removes contacts from a group.'
+
+    @overload
+    async def remove_from_contact_group(
+        self,
+        id: int,
+        body: ContactSelection,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> MembersChangedResponse:
+        'Removes contacts from a group.'
+
+    async def remove_from_contact_group(self, *args: Any, **kwargs: Any) -> MembersChangedResponse:
+        'Removes contacts from a group.'
+        return await self._threads.wrap(self._resource.remove_from_contact_group)(*args, **kwargs)
 
     @overload
     async def replace_contact(
@@ -2736,6 +2970,39 @@ class AsyncPeopleResource:
 
 class SuppressionsResource(SuppressionsApi):
     @overload
+    def confirm_possible_opt_out(
+        self,
+        *,
+        country: Optional[str] = ...,
+        phone_number: str,
+        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Confirms a possible opt-out.'
+
+    @overload
+    def confirm_possible_opt_out(
+        self,
+        body: ConfirmedOptOut,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Confirms a possible opt-out.'
+
+    def confirm_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+        'Confirms a possible opt-out.'
+        return call_with_fields(super().confirm_possible_opt_out, ConfirmedOptOut, args, kwargs)
+
+    @overload
     def create_suppression(
         self,
         *,
@@ -2769,6 +3036,52 @@ class SuppressionsResource(SuppressionsApi):
         'Opts a recipient out.'
         return call_with_fields(super().create_suppression, NewSuppression, args, kwargs)
 
+    @overload
+    def dismiss_possible_opt_out(
+        self,
+        *,
+        country: Optional[str] = ...,
+        phone_number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Dismisses a possible opt-out.'
+
+    @overload
+    def dismiss_possible_opt_out(
+        self,
+        body: DismissedOptOut,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Dismisses a possible opt-out.'
+
+    def dismiss_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+        'Dismisses a possible opt-out.'
+        return call_with_fields(super().dismiss_possible_opt_out, DismissedOptOut, args, kwargs)
+
+    def iter_possible_opt_outs(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Iterator[PossibleOptOut]:
+        """Yields the entries of all pages of `list_possible_opt_outs`."""
+        return entries(self.list_possible_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
     def iter_suppressions(
         self,
         *,
@@ -2788,6 +3101,39 @@ class AsyncSuppressionsResource:
     def __init__(self, resource: SuppressionsResource, threads: Threads) -> None:
         self._resource = resource
         self._threads = threads
+
+    @overload
+    async def confirm_possible_opt_out(
+        self,
+        *,
+        country: Optional[str] = ...,
+        phone_number: str,
+        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Confirms a possible opt-out.'
+
+    @overload
+    async def confirm_possible_opt_out(
+        self,
+        body: ConfirmedOptOut,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Confirms a possible opt-out.'
+
+    async def confirm_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+        'Confirms a possible opt-out.'
+        return await self._threads.wrap(self._resource.confirm_possible_opt_out)(*args, **kwargs)
 
     @overload
     async def create_suppression(
@@ -2836,6 +3182,38 @@ class AsyncSuppressionsResource:
         'Removes an opt-out.'
         return await self._threads.wrap(self._resource.delete_suppression)(phone=phone, country=country, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    @overload
+    async def dismiss_possible_opt_out(
+        self,
+        *,
+        country: Optional[str] = ...,
+        phone_number: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Dismisses a possible opt-out.'
+
+    @overload
+    async def dismiss_possible_opt_out(
+        self,
+        body: DismissedOptOut,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> OptOutDecisionResponse:
+        'Dismisses a possible opt-out.'
+
+    async def dismiss_possible_opt_out(self, *args: Any, **kwargs: Any) -> OptOutDecisionResponse:
+        'Dismisses a possible opt-out.'
+        return await self._threads.wrap(self._resource.dismiss_possible_opt_out)(*args, **kwargs)
+
     async def import_suppressions(
         self,
         body: Union[bytes, str, Tuple[str, bytes]],
@@ -2853,6 +3231,34 @@ class AsyncSuppressionsResource:
     ) -> ImportedResponse:
         'Opts out all recipients of a list.'
         return await self._threads.wrap(self._resource.import_suppressions)(body=body, scope=scope, reason=reason, recipient_column=recipient_column, worksheet=worksheet, country=country, hidden_rows=hidden_rows, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    async def list_possible_opt_outs(
+        self,
+        page: Optional[int] = None,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> PossibleOptOutPageResponse:
+        'Lists replies that probably ask to stop.'
+        return await self._threads.wrap(self._resource.list_possible_opt_outs)(page=page, per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    def iter_possible_opt_outs(
+        self,
+        *,
+        per_page: Optional[int] = None,
+        cursor: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> AsyncIterator[PossibleOptOut]:
+        """Yields the entries of all pages of `list_possible_opt_outs`."""
+        return entries_async(self.list_possible_opt_outs, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
     async def list_suppressions(
         self,
@@ -2894,6 +3300,7 @@ class TemplatesResource(TemplatesApi):
         instance: str,
         language: str,
         name: str,
+        stop_buttons: Optional[List[StopButtonChoice]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -2954,6 +3361,38 @@ class TemplatesResource(TemplatesApi):
         return call_with_fields(super().create_template, NewTemplate, args, kwargs)
 
     @overload
+    def declare_stop_button(
+        self,
+        *,
+        instance: str,
+        label: str,
+        name: str,
+        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+
+    @overload
+    def declare_stop_button(
+        self,
+        body: NewStopButton,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+
+    def declare_stop_button(self, *args: Any, **kwargs: Any) -> DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+        return call_with_fields(super().declare_stop_button, NewStopButton, args, kwargs)
+
+    @overload
     def delete_channel_template(
         self,
         *,
@@ -2996,6 +3435,7 @@ class TemplatesResource(TemplatesApi):
         instance: str,
         language: Optional[str] = ...,
         name: str,
+        stop_buttons: Optional[List[StopButtonChoice]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -3035,6 +3475,38 @@ class TemplatesResource(TemplatesApi):
     ) -> Iterator[Template]:
         """Yields the entries of all pages of `list_templates`."""
         return entries(self.list_templates, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    def remove_stop_button(
+        self,
+        *,
+        label: str,
+        name: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Done:
+        'Removes the declaration of a stop button.'
+
+    @overload
+    def remove_stop_button(
+        self,
+        body: NamedStopButton,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Done:
+        'Removes the declaration of a stop button.'
+
+    def remove_stop_button(self, *args: Any, **kwargs: Any) -> Done:
+        'Removes the declaration of a stop button.'
+        return call_with_fields(super().remove_stop_button, NamedStopButton, args, kwargs)
 
     @overload
     def sync_channel_templates(
@@ -3114,6 +3586,7 @@ class AsyncTemplatesResource:
         instance: str,
         language: str,
         name: str,
+        stop_buttons: Optional[List[StopButtonChoice]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -3174,6 +3647,38 @@ class AsyncTemplatesResource:
         return await self._threads.wrap(self._resource.create_template)(*args, **kwargs)
 
     @overload
+    async def declare_stop_button(
+        self,
+        *,
+        instance: str,
+        label: str,
+        name: str,
+        scope: Optional[Union[OptOutScope, Literal['all', 'marketing']]] = ...,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+
+    @overload
+    async def declare_stop_button(
+        self,
+        body: NewStopButton,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+
+    async def declare_stop_button(self, *args: Any, **kwargs: Any) -> DeclaredStopButtonResponse:
+        'Declares that a quick reply of a template opts out.'
+        return await self._threads.wrap(self._resource.declare_stop_button)(*args, **kwargs)
+
+    @overload
     async def delete_channel_template(
         self,
         *,
@@ -3216,6 +3721,7 @@ class AsyncTemplatesResource:
         instance: str,
         language: Optional[str] = ...,
         name: str,
+        stop_buttons: Optional[List[StopButtonChoice]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -3266,6 +3772,17 @@ class AsyncTemplatesResource:
         'Lists the templates of the channels, with their status.'
         return await self._threads.wrap(self._resource.list_channel_templates)(instance=instance, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
 
+    async def list_stop_buttons(
+        self,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> DeclaredStopButtonListResponse:
+        'Lists the declared stop buttons.'
+        return await self._threads.wrap(self._resource.list_stop_buttons)(_request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
     async def list_templates(
         self,
         page: Optional[int] = None,
@@ -3293,6 +3810,38 @@ class AsyncTemplatesResource:
     ) -> AsyncIterator[Template]:
         """Yields the entries of all pages of `list_templates`."""
         return entries_async(self.list_templates, 'data', per_page=per_page, cursor=cursor, _request_timeout=_request_timeout, _request_auth=_request_auth, _content_type=_content_type, _headers=_headers, _host_index=_host_index)
+
+    @overload
+    async def remove_stop_button(
+        self,
+        *,
+        label: str,
+        name: str,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Done:
+        'Removes the declaration of a stop button.'
+
+    @overload
+    async def remove_stop_button(
+        self,
+        body: NamedStopButton,
+        idempotency_key: Optional[str] = None,
+        _request_timeout: Union[None, float, Tuple[float, float]] = None,
+        _request_auth: Optional[Dict[str, Any]] = None,
+        _content_type: Optional[str] = None,
+        _headers: Optional[Dict[str, Any]] = None,
+        _host_index: int = 0,
+    ) -> Done:
+        'Removes the declaration of a stop button.'
+
+    async def remove_stop_button(self, *args: Any, **kwargs: Any) -> Done:
+        'Removes the declaration of a stop button.'
+        return await self._threads.wrap(self._resource.remove_stop_button)(*args, **kwargs)
 
     @overload
     async def sync_channel_templates(
@@ -3364,7 +3913,7 @@ class WebhooksResource(WebhooksApi):
         *,
         accept_redirects: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
+        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
@@ -3465,7 +4014,7 @@ class WebhooksResource(WebhooksApi):
         self,
         id: int,
         *,
-        event: Optional[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]] = ...,
+        event: Optional[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -3500,7 +4049,7 @@ class WebhooksResource(WebhooksApi):
         *,
         accept_redirects: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
+        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
@@ -3543,7 +4092,7 @@ class AsyncWebhooksResource:
         *,
         accept_redirects: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
+        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,
@@ -3711,7 +4260,7 @@ class AsyncWebhooksResource:
         self,
         id: int,
         *,
-        event: Optional[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]] = ...,
+        event: Optional[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]] = ...,
         idempotency_key: Optional[str] = None,
         _request_timeout: Union[None, float, Tuple[float, float]] = None,
         _request_auth: Optional[Dict[str, Any]] = None,
@@ -3746,7 +4295,7 @@ class AsyncWebhooksResource:
         *,
         accept_redirects: Optional[bool] = ...,
         enabled: Optional[bool] = ...,
-        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
+        events: Optional[List[Union[EventType, Literal['message.sent', 'message.delivered', 'message.read', 'message.failed', 'message.expired', 'message.cancelled', 'message.suppressed', 'message.unknown', 'message.received', 'instance.connected', 'instance.disconnected', 'instance.restricted', 'instance.warned', 'batch.started', 'batch.progress', 'batch.finished', 'recipient.opted_out', 'recipient.possibly_opted_out', 'endpoint.test', 'endpoint.disabled', 'endpoint.gap']]]] = ...,
         events_per_post: Optional[int] = ...,
         headers: Optional[Dict[str, str]] = ...,
         instances: Optional[List[str]] = ...,

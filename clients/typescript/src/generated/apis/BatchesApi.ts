@@ -5,6 +5,7 @@
 import * as runtime from '../runtime.js';
 import type {
     Audience,
+    AudiencePreviewRequest,
     BatchChange,
     BatchDetailResponse,
     BatchPageResponse,
@@ -89,6 +90,18 @@ export interface GetBatchReportRequest {
      * Only messages with this status
      */
     status?: Status;
+    /**
+     * `list` for the order of the list. Default: newest first
+     */
+    order?: string;
+    /**
+     * `list` to add the columns of the list, and to use its order
+     */
+    columns?: string;
+    /**
+     * An IANA zone, for local times that spreadsheets understand
+     */
+    time_zone?: string;
 }
 
 export interface ListBatchMessagesRequest {
@@ -149,6 +162,13 @@ export interface PreviewBatchRequest {
      * What happens to hidden and filtered rows of a workbook. Default: skip.
      */
     hidden_rows?: HiddenRows | null;
+}
+
+export interface PreviewBatchAudienceRequest {
+    /**
+     * 
+     */
+    body: AudiencePreviewRequest;
 }
 
 export interface PreviewBatchRetryRequest {
@@ -322,8 +342,8 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The rows have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
-     * Adds the contacts of a group as rows.
+     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * Adds groups of contacts and rows of earlier batches as rows.
      */
     async addBatchAudienceRaw(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<UploadResultResponse>> {
         const requestOptions = await this.addBatchAudienceRequestOpts(requestParameters);
@@ -333,8 +353,8 @@ export class BatchesApi extends runtime.BaseAPI {
     }
 
     /**
-     * The rows have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
-     * Adds the contacts of a group as rows.
+     * Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+     * Adds groups of contacts and rows of earlier batches as rows.
      */
     async addBatchAudience(requestParameters: AddBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<UploadResultResponse> {
         const response = await this.addBatchAudienceRaw(requestParameters, initOverrides);
@@ -580,6 +600,18 @@ export class BatchesApi extends runtime.BaseAPI {
 
         if (requestParameters['status'] != null) {
             queryParameters['status'] = requestParameters['status'];
+        }
+
+        if (requestParameters['order'] != null) {
+            queryParameters['order'] = requestParameters['order'];
+        }
+
+        if (requestParameters['columns'] != null) {
+            queryParameters['columns'] = requestParameters['columns'];
+        }
+
+        if (requestParameters['time_zone'] != null) {
+            queryParameters['time_zone'] = requestParameters['time_zone'];
         }
 
         const headerParameters: runtime.HTTPHeaders = {};
@@ -877,6 +909,59 @@ export class BatchesApi extends runtime.BaseAPI {
      */
     async previewBatch(requestParameters: PreviewBatchRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<PreviewResponse> {
         const response = await this.previewBatchRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for previewBatchAudience without sending the request
+     */
+    async previewBatchAudienceRequestOpts(requestParameters: PreviewBatchAudienceRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling previewBatchAudience().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/batches/audience/preview`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * It also needs the permission `manage_contacts`. Nothing is stored or sent.
+     * Shows what a batch would send to an audience.
+     */
+    async previewBatchAudienceRaw(requestParameters: PreviewBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<PreviewResponse>> {
+        const requestOptions = await this.previewBatchAudienceRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * It also needs the permission `manage_contacts`. Nothing is stored or sent.
+     * Shows what a batch would send to an audience.
+     */
+    async previewBatchAudience(requestParameters: PreviewBatchAudienceRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<PreviewResponse> {
+        const response = await this.previewBatchAudienceRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

@@ -10,12 +10,32 @@ import type {
     ContactGroupResponse,
     ContactPageResponse,
     ContactResponse,
+    ContactSelection,
     Done,
     Failure,
     HiddenRows,
     ImportedResponse,
+    MembersChangedResponse,
     NewContact,
 } from '../models/index.js';
+
+export interface AddToContactGroupRequest {
+    /**
+     * The id of the group
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: ContactSelection;
+}
+
+export interface ClearContactGroupRequest {
+    /**
+     * The id of the group
+     */
+    id: number;
+}
 
 export interface CreateContactRequest {
     /**
@@ -85,6 +105,10 @@ export interface ImportContactsRequest {
      * What happens to hidden and filtered rows of a workbook. Default: skip
      */
     hidden_rows?: HiddenRows;
+    /**
+     * Whether existing contacts get the names of the list. Default: false
+     */
+    update_names?: boolean;
 }
 
 export interface ListContactsRequest {
@@ -105,7 +129,7 @@ export interface ListContactsRequest {
      */
     search?: string;
     /**
-     * Only contacts with this group_id
+     * Only contacts in this group
      */
     group_id?: number;
 }
@@ -119,6 +143,48 @@ export interface NameContactGroupRequest {
      * 
      */
     body: ContactGroupName;
+}
+
+export interface PreviewContactImportRequest {
+    /**
+     * 
+     */
+    body: Blob;
+    /**
+     * Group of the rows that name none
+     */
+    group_id?: number;
+    /**
+     * Column with the phone numbers. Default: the only one with a usual name
+     */
+    recipient_column?: string;
+    /**
+     * Name of the worksheet, if several have phone numbers
+     */
+    worksheet?: string;
+    /**
+     * Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+     */
+    country?: string;
+    /**
+     * What happens to hidden and filtered rows of a workbook. Default: skip
+     */
+    hidden_rows?: HiddenRows;
+    /**
+     * Whether existing contacts get the names of the list. Default: false
+     */
+    update_names?: boolean;
+}
+
+export interface RemoveFromContactGroupRequest {
+    /**
+     * The id of the group
+     */
+    id: number;
+    /**
+     * 
+     */
+    body: ContactSelection;
 }
 
 export interface ReplaceContactRequest {
@@ -147,6 +213,118 @@ export interface UpdateContactRequest {
  * 
  */
 export class ContactsApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for addToContactGroup without sending the request
+     */
+    async addToContactGroupRequestOpts(requestParameters: AddToContactGroupRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling addToContactGroup().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling addToContactGroup().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups/{id}/add`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * They stay in their other groups. A contact can be in 100.
+     * Adds contacts to a group.
+     */
+    async addToContactGroupRaw(requestParameters: AddToContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<MembersChangedResponse>> {
+        const requestOptions = await this.addToContactGroupRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * They stay in their other groups. A contact can be in 100.
+     * Adds contacts to a group.
+     */
+    async addToContactGroup(requestParameters: AddToContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<MembersChangedResponse> {
+        const response = await this.addToContactGroupRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for clearContactGroup without sending the request
+     */
+    async clearContactGroupRequestOpts(requestParameters: ClearContactGroupRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling clearContactGroup().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups/{id}/clear`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * They stay contacts, and the group keeps its name. Repeat an interrupted request.
+     * Removes all contacts from a group.
+     */
+    async clearContactGroupRaw(requestParameters: ClearContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<MembersChangedResponse>> {
+        const requestOptions = await this.clearContactGroupRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * They stay contacts, and the group keeps its name. Repeat an interrupted request.
+     * Removes all contacts from a group.
+     */
+    async clearContactGroup(requestParameters: ClearContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<MembersChangedResponse> {
+        const response = await this.clearContactGroupRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for createContact without sending the request
@@ -343,7 +521,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Its contacts stay, and keep their `group_id`.
+     * Its contacts stay in it. To remove them, clear the group first.
      * Deletes the name of a group.
      */
     async deleteContactGroupRaw(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
@@ -354,7 +532,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Its contacts stay, and keep their `group_id`.
+     * Its contacts stay in it. To remove them, clear the group first.
      * Deletes the name of a group.
      */
     async deleteContactGroup(requestParameters: DeleteContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
@@ -444,6 +622,10 @@ export class ContactsApi extends runtime.BaseAPI {
             queryParameters['hidden_rows'] = requestParameters['hidden_rows'];
         }
 
+        if (requestParameters['update_names'] != null) {
+            queryParameters['update_names'] = requestParameters['update_names'];
+        }
+
         const headerParameters: runtime.HTTPHeaders = {};
 
         headerParameters['Content-Type'] = 'text/csv';
@@ -465,8 +647,8 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and `group_id` are used, and others are ignored. A phone number that has a contact keeps it unchanged, so an interrupted import can be repeated.
-     * Adds all people of a list as contacts.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+     * Adds all people of a list as contacts, and to a group.
      */
     async importContactsRaw(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
         const requestOptions = await this.importContactsRequestOpts(requestParameters);
@@ -476,8 +658,8 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and `group_id` are used, and others are ignored. A phone number that has a contact keeps it unchanged, so an interrupted import can be repeated.
-     * Adds all people of a list as contacts.
+     * The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
+     * Adds all people of a list as contacts, and to a group.
      */
     async importContacts(requestParameters: ImportContactsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
         const response = await this.importContactsRaw(requestParameters, initOverrides);
@@ -508,7 +690,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Lists the named groups, in the order of their names.
+     * Lists the named groups with their sizes, ordered by name.
      */
     async listContactGroupsRaw(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ContactGroupListResponse>> {
         const requestOptions = await this.listContactGroupsRequestOpts();
@@ -518,7 +700,7 @@ export class ContactsApi extends runtime.BaseAPI {
     }
 
     /**
-     * Lists the named groups, in the order of their names.
+     * Lists the named groups with their sizes, ordered by name.
      */
     async listContactGroups(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactGroupListResponse> {
         const response = await this.listContactGroupsRaw(initOverrides);
@@ -642,6 +824,144 @@ export class ContactsApi extends runtime.BaseAPI {
      */
     async nameContactGroup(requestParameters: NameContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ContactGroupResponse> {
         const response = await this.nameContactGroupRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for previewContactImport without sending the request
+     */
+    async previewContactImportRequestOpts(requestParameters: PreviewContactImportRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling previewContactImport().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        if (requestParameters['group_id'] != null) {
+            queryParameters['group_id'] = requestParameters['group_id'];
+        }
+
+        if (requestParameters['recipient_column'] != null) {
+            queryParameters['recipient_column'] = requestParameters['recipient_column'];
+        }
+
+        if (requestParameters['worksheet'] != null) {
+            queryParameters['worksheet'] = requestParameters['worksheet'];
+        }
+
+        if (requestParameters['country'] != null) {
+            queryParameters['country'] = requestParameters['country'];
+        }
+
+        if (requestParameters['hidden_rows'] != null) {
+            queryParameters['hidden_rows'] = requestParameters['hidden_rows'];
+        }
+
+        if (requestParameters['update_names'] != null) {
+            queryParameters['update_names'] = requestParameters['update_names'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'text/csv';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contacts/import/preview`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'] as any,
+        };
+    }
+
+    /**
+     * It changes nothing.
+     * Shows what an import of contacts would do.
+     */
+    async previewContactImportRaw(requestParameters: PreviewContactImportRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<ImportedResponse>> {
+        const requestOptions = await this.previewContactImportRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * It changes nothing.
+     * Shows what an import of contacts would do.
+     */
+    async previewContactImport(requestParameters: PreviewContactImportRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
+        const response = await this.previewContactImportRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for removeFromContactGroup without sending the request
+     */
+    async removeFromContactGroupRequestOpts(requestParameters: RemoveFromContactGroupRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['id'] == null) {
+            throw new runtime.RequiredError(
+                'id',
+                'Required parameter "id" was null or undefined when calling removeFromContactGroup().'
+            );
+        }
+
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling removeFromContactGroup().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/contact-groups/{id}/remove`;
+        urlPath = urlPath.replace('{id}', encodeURIComponent(String(requestParameters['id'])));
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * They stay contacts, and stay in their other groups.
+     * Removes contacts from a group.
+     */
+    async removeFromContactGroupRaw(requestParameters: RemoveFromContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<MembersChangedResponse>> {
+        const requestOptions = await this.removeFromContactGroupRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * They stay contacts, and stay in their other groups.
+     * Removes contacts from a group.
+     */
+    async removeFromContactGroup(requestParameters: RemoveFromContactGroupRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<MembersChangedResponse> {
+        const response = await this.removeFromContactGroupRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

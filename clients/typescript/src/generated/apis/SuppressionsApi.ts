@@ -4,15 +4,30 @@
 
 import * as runtime from '../runtime.js';
 import type {
+    ConfirmedOptOut,
+    DismissedOptOut,
     Done,
     Failure,
     HiddenRows,
     ImportedResponse,
     NewSuppression,
+    OptOutDecisionResponse,
     OptOutScope,
+    PossibleOptOutPageResponse,
     SuppressionPageResponse,
     SuppressionResponse,
 } from '../models/index.js';
+
+export interface ConfirmPossibleOptOutRequest {
+    /**
+     * 
+     */
+    body: ConfirmedOptOut;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
+}
 
 export interface CreateSuppressionRequest {
     /**
@@ -34,6 +49,17 @@ export interface DeleteSuppressionRequest {
      * Country (ISO 3166) of a phone number without a country code. Default: the account's country
      */
     country?: string;
+}
+
+export interface DismissPossibleOptOutRequest {
+    /**
+     * 
+     */
+    body: DismissedOptOut;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
 }
 
 export interface ImportSuppressionsRequest {
@@ -67,6 +93,21 @@ export interface ImportSuppressionsRequest {
     hidden_rows?: HiddenRows;
 }
 
+export interface ListPossibleOptOutsRequest {
+    /**
+     * Page number, from 1
+     */
+    page?: number;
+    /**
+     * Entries on a page: 50 by default, at most 200
+     */
+    per_page?: number;
+    /**
+     * The next_cursor of the previous page
+     */
+    cursor?: string;
+}
+
 export interface ListSuppressionsRequest {
     /**
      * Page number, from 1
@@ -86,6 +127,63 @@ export interface ListSuppressionsRequest {
  * 
  */
 export class SuppressionsApi extends runtime.BaseAPI {
+
+    /**
+     * Creates request options for confirmPossibleOptOut without sending the request
+     */
+    async confirmPossibleOptOutRequestOpts(requestParameters: ConfirmPossibleOptOutRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling confirmPossibleOptOut().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/possible-opt-outs/confirm`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * It becomes the person\'s own opt-out, under all their addresses. Only they can lift it. The response is 409 if nothing waits for a decision.
+     * Confirms a possible opt-out.
+     */
+    async confirmPossibleOptOutRaw(requestParameters: ConfirmPossibleOptOutRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<OptOutDecisionResponse>> {
+        const requestOptions = await this.confirmPossibleOptOutRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * It becomes the person\'s own opt-out, under all their addresses. Only they can lift it. The response is 409 if nothing waits for a decision.
+     * Confirms a possible opt-out.
+     */
+    async confirmPossibleOptOut(requestParameters: ConfirmPossibleOptOutRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<OptOutDecisionResponse> {
+        const response = await this.confirmPossibleOptOutRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
 
     /**
      * Creates request options for createSuppression without sending the request
@@ -200,6 +298,63 @@ export class SuppressionsApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for dismissPossibleOptOut without sending the request
+     */
+    async dismissPossibleOptOutRequestOpts(requestParameters: DismissPossibleOptOutRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling dismissPossibleOptOut().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/possible-opt-outs/dismiss`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * It stops nothing any more, under any address of the person. The response is 409 if nothing waits for a decision.
+     * Dismisses a possible opt-out.
+     */
+    async dismissPossibleOptOutRaw(requestParameters: DismissPossibleOptOutRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<OptOutDecisionResponse>> {
+        const requestOptions = await this.dismissPossibleOptOutRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * It stops nothing any more, under any address of the person. The response is 409 if nothing waits for a decision.
+     * Dismisses a possible opt-out.
+     */
+    async dismissPossibleOptOut(requestParameters: DismissPossibleOptOutRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<OptOutDecisionResponse> {
+        const response = await this.dismissPossibleOptOutRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for importSuppressions without sending the request
      */
     async importSuppressionsRequestOpts(requestParameters: ImportSuppressionsRequest): Promise<runtime.RequestOpts> {
@@ -273,6 +428,61 @@ export class SuppressionsApi extends runtime.BaseAPI {
      */
     async importSuppressions(requestParameters: ImportSuppressionsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<ImportedResponse> {
         const response = await this.importSuppressionsRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for listPossibleOptOuts without sending the request
+     */
+    async listPossibleOptOutsRequestOpts(requestParameters: ListPossibleOptOutsRequest): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        if (requestParameters['page'] != null) {
+            queryParameters['page'] = requestParameters['page'];
+        }
+
+        if (requestParameters['per_page'] != null) {
+            queryParameters['per_page'] = requestParameters['per_page'];
+        }
+
+        if (requestParameters['cursor'] != null) {
+            queryParameters['cursor'] = requestParameters['cursor'];
+        }
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/possible-opt-outs`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * A person has one entry, by number if known: user ids first, then phone numbers in descending order. An API key needs `manage_contacts` and `read_messages`.
+     * Lists replies that probably ask to stop.
+     */
+    async listPossibleOptOutsRaw(requestParameters: ListPossibleOptOutsRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<PossibleOptOutPageResponse>> {
+        const requestOptions = await this.listPossibleOptOutsRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * A person has one entry, by number if known: user ids first, then phone numbers in descending order. An API key needs `manage_contacts` and `read_messages`.
+     * Lists replies that probably ask to stop.
+     */
+    async listPossibleOptOuts(requestParameters: ListPossibleOptOutsRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<PossibleOptOutPageResponse> {
+        const response = await this.listPossibleOptOutsRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

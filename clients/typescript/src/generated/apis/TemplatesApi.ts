@@ -6,11 +6,15 @@ import * as runtime from '../runtime.js';
 import type {
     ChannelTemplateListResponse,
     ChannelTemplateResponse,
+    DeclaredStopButtonListResponse,
+    DeclaredStopButtonResponse,
     Done,
     EditChannelTemplate,
     Failure,
     NamedChannelTemplate,
+    NamedStopButton,
     NewChannelTemplate,
+    NewStopButton,
     NewTemplate,
     SyncTemplates,
     TemplatePageResponse,
@@ -37,6 +41,13 @@ export interface CreateTemplateRequest {
      * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
      */
     idempotencyKey?: string;
+}
+
+export interface DeclareStopButtonRequest {
+    /**
+     * 
+     */
+    body: NewStopButton;
 }
 
 export interface DeleteChannelTemplateRequest {
@@ -88,6 +99,17 @@ export interface ListTemplatesRequest {
      * The next_cursor of the previous page
      */
     cursor?: string;
+}
+
+export interface RemoveStopButtonRequest {
+    /**
+     * 
+     */
+    body: NamedStopButton;
+    /**
+     * If the response is lost or has status 503, repeat the request with the same key and body: it is carried out only once. Use a new key for each new request.
+     */
+    idempotencyKey?: string;
 }
 
 export interface SyncChannelTemplatesRequest {
@@ -222,6 +244,59 @@ export class TemplatesApi extends runtime.BaseAPI {
      */
     async createTemplate(requestParameters: CreateTemplateRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<TemplateResponse> {
         const response = await this.createTemplateRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for declareStopButton without sending the request
+     */
+    async declareStopButtonRequestOpts(requestParameters: DeclareStopButtonRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling declareStopButton().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/channel-templates/stop-buttons`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and later taps in messages that are already sent.
+     * Declares that a quick reply of a template opts out.
+     */
+    async declareStopButtonRaw(requestParameters: DeclareStopButtonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<DeclaredStopButtonResponse>> {
+        const requestOptions = await this.declareStopButtonRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Nothing changes at Meta. It holds for all instances of the account, all languages of the template that have the label, and later taps in messages that are already sent.
+     * Declares that a quick reply of a template opts out.
+     */
+    async declareStopButton(requestParameters: DeclareStopButtonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<DeclaredStopButtonResponse> {
+        const response = await this.declareStopButtonRaw(requestParameters, initOverrides);
         return await response.value();
     }
 
@@ -436,6 +511,49 @@ export class TemplatesApi extends runtime.BaseAPI {
     }
 
     /**
+     * Creates request options for listStopButtons without sending the request
+     */
+    async listStopButtonsRequestOpts(): Promise<runtime.RequestOpts> {
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/channel-templates/stop-buttons`;
+
+        return {
+            path: urlPath,
+            method: 'GET',
+            headers: headerParameters,
+            query: queryParameters,
+        };
+    }
+
+    /**
+     * Those of edited and deleted templates stay, because people still tap old messages.
+     * Lists the declared stop buttons.
+     */
+    async listStopButtonsRaw(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<DeclaredStopButtonListResponse>> {
+        const requestOptions = await this.listStopButtonsRequestOpts();
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * Those of edited and deleted templates stay, because people still tap old messages.
+     * Lists the declared stop buttons.
+     */
+    async listStopButtons(initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<DeclaredStopButtonListResponse> {
+        const response = await this.listStopButtonsRaw(initOverrides);
+        return await response.value();
+    }
+
+    /**
      * Creates request options for listTemplates without sending the request
      */
     async listTemplatesRequestOpts(requestParameters: ListTemplatesRequest): Promise<runtime.RequestOpts> {
@@ -485,6 +603,63 @@ export class TemplatesApi extends runtime.BaseAPI {
      */
     async listTemplates(requestParameters: ListTemplatesRequest = {}, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<TemplatePageResponse> {
         const response = await this.listTemplatesRaw(requestParameters, initOverrides);
+        return await response.value();
+    }
+
+    /**
+     * Creates request options for removeStopButton without sending the request
+     */
+    async removeStopButtonRequestOpts(requestParameters: RemoveStopButtonRequest): Promise<runtime.RequestOpts> {
+        if (requestParameters['body'] == null) {
+            throw new runtime.RequiredError(
+                'body',
+                'Required parameter "body" was null or undefined when calling removeStopButton().'
+            );
+        }
+
+        const queryParameters: any = {};
+
+        const headerParameters: runtime.HTTPHeaders = {};
+
+        headerParameters['Content-Type'] = 'application/json';
+
+        if (requestParameters['idempotencyKey'] != null) {
+            headerParameters['Idempotency-Key'] = String(requestParameters['idempotencyKey']);
+        }
+
+        if (this.configuration && this.configuration.apiKey) {
+            headerParameters["X-API-Key"] = await this.configuration.apiKey("X-API-Key"); // api_key authentication
+        }
+
+
+        let urlPath = `/channel-templates/stop-buttons/remove`;
+
+        return {
+            path: urlPath,
+            method: 'POST',
+            headers: headerParameters,
+            query: queryParameters,
+            body: requestParameters['body'],
+        };
+    }
+
+    /**
+     * People who have tapped it stay opted out. A label that is a stop phrase still counts.
+     * Removes the declaration of a stop button.
+     */
+    async removeStopButtonRaw(requestParameters: RemoveStopButtonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<runtime.ApiResponse<Done>> {
+        const requestOptions = await this.removeStopButtonRequestOpts(requestParameters);
+        const response = await this.request(requestOptions, initOverrides);
+
+        return new runtime.JSONApiResponse(response);
+    }
+
+    /**
+     * People who have tapped it stay opted out. A label that is a stop phrase still counts.
+     * Removes the declaration of a stop button.
+     */
+    async removeStopButton(requestParameters: RemoveStopButtonRequest, initOverrides?: RequestInit | runtime.InitOverrideFunction): Promise<Done> {
+        const response = await this.removeStopButtonRaw(requestParameters, initOverrides);
         return await response.value();
     }
 

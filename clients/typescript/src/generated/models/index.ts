@@ -1,15 +1,38 @@
 /* tslint:disable */
 /* eslint-disable */
 /**
- * The contacts that become rows.
+ * Everybody who is in at least one of these groups and batches.
  * @export
  * @interface Audience
  */
 export interface Audience {
     /**
-     * Id of their group.
+     * Rows of 1 to 20 earlier batches.
      */
-    group_id: number;
+    batches?: Array<EarlierRows> | null;
+    /**
+     * Id of a group of contacts. For several, use `group_ids`.
+     */
+    group_id?: number | null;
+    /**
+     * Ids of up to 20 groups.
+     */
+    group_ids?: Array<number> | null;
+}
+/**
+ * A batch, and the audience that it would take.
+ * @export
+ * @interface AudiencePreviewRequest
+ */
+export interface AudiencePreviewRequest {
+    /**
+     * As in `POST /batches/{id}/audience`.
+     */
+    audience: Audience;
+    /**
+     * As in `POST /batches`.
+     */
+    batch: NewBatch;
 }
 /**
  * Rules that pause a batch until you resume it. One rule needs no setting: every batch pauses when
@@ -99,6 +122,10 @@ export interface Batch {
      */
     ended_at?: string | null;
     /**
+     * People whose rows are skipped.
+     */
+    exclude?: Exclusion | null;
+    /**
      * Id of the batch.
      */
     id: number;
@@ -106,6 +133,10 @@ export interface Batch {
      * Instances that send the messages.
      */
     instances: Array<InstanceName>;
+    /**
+     * Language of amounts and dates in workbooks whose formats name none.
+     */
+    list_language?: string | null;
     /**
      * Name of the batch.
      */
@@ -228,6 +259,10 @@ export interface BatchDetail {
      */
     ended_at?: string | null;
     /**
+     * People whose rows are skipped.
+     */
+    exclude?: Exclusion | null;
+    /**
      * Id of the batch.
      */
     id: number;
@@ -235,6 +270,10 @@ export interface BatchDetail {
      * Instances that send the messages.
      */
     instances: Array<InstanceName>;
+    /**
+     * Language of amounts and dates in workbooks whose formats name none.
+     */
+    list_language?: string | null;
     /**
      * Name of the batch.
      */
@@ -305,6 +344,10 @@ export interface BatchDetail {
      * end is not known.
      */
     eta?: string | null;
+    /**
+     * Rows whose recipient the batch excludes.
+     */
+    excluded?: number;
     /**
      * When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.
      */
@@ -855,8 +898,8 @@ export interface Change {
      */
     status?: ChangeStatus | null;
     /**
-     * `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status` or
-     * `recipient.opted_out`.
+     * `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`,
+     * `recipient.opted_out` or `recipient.possibly_opted_out`.
      */
     type: ChangeType;
     /**
@@ -881,6 +924,7 @@ export const ChangeReason = {
     InvalidToken: 'invalid_token',
     LoggedOut: 'logged_out',
     LoginRefused: 'login_refused',
+    MarketingCap: 'marketing_cap',
     MissingPermission: 'missing_permission',
     NoOpenWindow: 'no_open_window',
     NoSuchRecipient: 'no_such_recipient',
@@ -955,6 +999,7 @@ export const ChangeType = {
     InstanceWarned: 'instance.warned',
     BatchStatus: 'batch.status',
     RecipientOptedOut: 'recipient.opted_out',
+    RecipientPossiblyOptedOut: 'recipient.possibly_opted_out',
 } as const;
 export type ChangeType = typeof ChangeType[keyof typeof ChangeType];
 
@@ -1042,6 +1087,10 @@ export interface ChannelTemplate {
      * `approved`, `pending`, `rejected`, `paused` or `disabled`.
      */
     status: TemplateStatus;
+    /**
+     * The quick replies that opt a person out.
+     */
+    stop_buttons?: Array<StopButton> | null;
 }
 
 
@@ -1196,6 +1245,28 @@ export const CloseReason = {
 } as const;
 export type CloseReason = typeof CloseReason[keyof typeof CloseReason];
 
+/**
+ * A person whose reply does ask to stop.
+ * @export
+ * @interface ConfirmedOptOut
+ */
+export interface ConfirmedOptOut {
+    /**
+     * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
+     * country.
+     */
+    country?: string | null;
+    /**
+     * Phone number or user id.
+     */
+    phone_number: string;
+    /**
+     * What the person opts out of: `all` messages (default) or `marketing` only.
+     */
+    scope?: OptOutScope | null;
+}
+
+
 
 /**
  * 
@@ -1219,9 +1290,13 @@ export interface Contact {
      */
     created_at: string;
     /**
-     * Your own number for a group of contacts.
+     * The first of `group_ids`.
      */
     group_id?: number | null;
+    /**
+     * All groups of the contact.
+     */
+    group_ids?: Array<number>;
     /**
      * Id of the contact.
      */
@@ -1274,7 +1349,7 @@ export interface ContactChange {
      */
     country?: string | null;
     /**
-     * Your own number for a group of contacts.
+     * Replaces the first group of the contact, and keeps its others. `null` removes it from all.
      */
     group_id?: number | null;
     /**
@@ -1297,13 +1372,17 @@ export interface ContactChange {
  */
 export interface ContactGroup {
     /**
-     * The `group_id` of its contacts.
+     * Its contacts have it among their `group_ids`.
      */
     id: number;
     /**
      * Unique in the account.
      */
     name: string;
+    /**
+     * Number of its contacts. Null in a large account until an upgrade from 0.3 has counted them.
+     */
+    size?: number | null;
 }
 /**
  * A successful response.
@@ -1476,6 +1555,26 @@ export interface ContactResponse {
     warnings?: Array<string> | null;
 }
 /**
+ * Contacts, by their ids or phone numbers.
+ * @export
+ * @interface ContactSelection
+ */
+export interface ContactSelection {
+    /**
+     * At most 1,000 ids.
+     */
+    contact_ids?: Array<number> | null;
+    /**
+     * Country (ISO 3166) of phone numbers without a country code. Default: the account's
+     * country.
+     */
+    country?: string | null;
+    /**
+     * At most 1,000 phone numbers.
+     */
+    phone_numbers?: Array<string> | null;
+}
+/**
  * Billable messages, with an estimate by the prices of the account. Meta's invoice decides.
  * @export
  * @interface Cost
@@ -1574,6 +1673,73 @@ export interface CurrentQuota {
     reset: number;
 }
 /**
+ * The declaration that a quick reply opts a person out.
+ * @export
+ * @interface DeclaredStopButton
+ */
+export interface DeclaredStopButton {
+    /**
+     * Label of the quick reply.
+     */
+    label: string;
+    /**
+     * Name of the template.
+     */
+    name: string;
+    /**
+     * What a tap stops: `marketing` or `all` messages.
+     */
+    scope: OptOutScope;
+}
+
+
+/**
+ * A successful response.
+ * @export
+ * @interface DeclaredStopButtonListResponse
+ */
+export interface DeclaredStopButtonListResponse {
+    /**
+     * 
+     */
+    data: Array<DeclaredStopButton>;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface DeclaredStopButtonResponse
+ */
+export interface DeclaredStopButtonResponse {
+    /**
+     * 
+     */
+    data: DeclaredStopButton;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
  * An attempt to post an event.
  * @export
  * @interface DeliveryAttempt
@@ -1641,6 +1807,22 @@ export const DisabledReason = {
 export type DisabledReason = typeof DisabledReason[keyof typeof DisabledReason];
 
 /**
+ * A person whose reply does not ask to stop.
+ * @export
+ * @interface DismissedOptOut
+ */
+export interface DismissedOptOut {
+    /**
+     * Country (ISO 3166) of a `phone_number` without a country code. Default: the account's
+     * country.
+     */
+    country?: string | null;
+    /**
+     * Phone number or user id.
+     */
+    phone_number: string;
+}
+/**
  * A successful response without data.
  * @export
  * @interface Done
@@ -1665,6 +1847,27 @@ export const Duplicates = {
     Keep: 'keep',
 } as const;
 export type Duplicates = typeof Duplicates[keyof typeof Duplicates];
+
+/**
+ * Rows of an earlier batch.
+ * @export
+ * @interface EarlierRows
+ */
+export interface EarlierRows {
+    /**
+     * Id of the batch.
+     */
+    batch_id: number;
+    /**
+     * With `tapped`: the label of the button. Default: any button.
+     */
+    button?: string | null;
+    /**
+     * `all`, `delivered`, `read`, `not_read`, `replied`, `tapped` or `cancelled`.
+     */
+    outcome: RowOutcome;
+}
+
 
 /**
  * The new content of a template.
@@ -1696,6 +1899,10 @@ export interface EditChannelTemplate {
      * Name of the template.
      */
     name: string;
+    /**
+     * Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
+     */
+    stop_buttons?: Array<StopButtonChoice> | null;
 }
 
 
@@ -1813,12 +2020,49 @@ export const EventType = {
     BatchProgress: 'batch.progress',
     BatchFinished: 'batch.finished',
     RecipientOptedOut: 'recipient.opted_out',
+    RecipientPossiblyOptedOut: 'recipient.possibly_opted_out',
     EndpointTest: 'endpoint.test',
     EndpointDisabled: 'endpoint.disabled',
     EndpointGap: 'endpoint.gap',
 } as const;
 export type EventType = typeof EventType[keyof typeof EventType];
 
+/**
+ * Rows of an earlier batch whose people are skipped.
+ * @export
+ * @interface ExcludedRows
+ */
+export interface ExcludedRows {
+    /**
+     * Id of the batch.
+     */
+    batch_id: number;
+    /**
+     * With `tapped`: the label of the button.
+     */
+    button?: string | null;
+    /**
+     * Which of its rows.
+     */
+    outcome: RowOutcome;
+}
+
+
+/**
+ * The people whose rows a batch skips.
+ * @export
+ * @interface Exclusion
+ */
+export interface Exclusion {
+    /**
+     * Rows of earlier batches.
+     */
+    batches: Array<ExcludedRows>;
+    /**
+     * Ids of groups of contacts.
+     */
+    group_ids: Array<number>;
+}
 /**
  * Rows that have failed with one reason and error code.
  * @export
@@ -1910,6 +2154,7 @@ export const FailureReason = {
     MissingPermission: 'missing_permission',
     PaymentRequired: 'payment_required',
     Dropped: 'dropped',
+    MarketingCap: 'marketing_cap',
 } as const;
 export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
 
@@ -2100,6 +2345,14 @@ export interface Imported {
      */
     added: number;
     /**
+     * Columns that were read as consent.
+     */
+    consent_columns?: Array<string>;
+    /**
+     * Only in an import of contacts.
+     */
+    contacts?: ImportedContacts | null;
+    /**
      * Rows whose entry existed already.
      */
     existing: number;
@@ -2112,6 +2365,14 @@ export interface Imported {
      */
     hidden?: number;
     /**
+     * Columns for which the import has no use, at most 200.
+     */
+    ignored_columns?: Array<string>;
+    /**
+     * Rows that a column of consent left out: contacts without consent, or opt-outs with it.
+     */
+    left_out?: number;
+    /**
      * With status 202: the instances and nodes that have not confirmed the import yet.
      */
     missing?: Array<string>;
@@ -2123,6 +2384,33 @@ export interface Imported {
      * Rows of the list.
      */
     rows: number;
+}
+/**
+ * What an import of contacts did about groups and names.
+ * @export
+ * @interface ImportedContacts
+ */
+export interface ImportedContacts {
+    /**
+     * Rows that put an existing contact into a group.
+     */
+    joined: number;
+    /**
+     * Rows whose contact cannot be in a further group.
+     */
+    not_joined: number;
+    /**
+     * Rows that would have changed a name with `update_names`.
+     */
+    not_renamed: number;
+    /**
+     * Rows that name another group than the parameter `group_id`, and follow their own.
+     */
+    other_group: number;
+    /**
+     * Rows that changed the name of an existing contact.
+     */
+    renamed: number;
 }
 /**
  * A successful response.
@@ -2716,6 +3004,7 @@ export const ListFormat = {
     Xlsx: 'xlsx',
     Xls: 'xls',
     Ods: 'ods',
+    Audience: 'audience',
 } as const;
 export type ListFormat = typeof ListFormat[keyof typeof ListFormat];
 
@@ -2877,6 +3166,48 @@ export interface MediaResponse {
      * 
      */
     data: Media;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
+ * Result of adding contacts to a group, or of removing them.
+ * @export
+ * @interface MembersChanged
+ */
+export interface MembersChanged {
+    /**
+     * Contacts that joined or left the group.
+     */
+    changed: number;
+    /**
+     * The given ids and phone numbers that no contact has.
+     */
+    not_found: Array<string>;
+    /**
+     * Number of contacts that the group has now, like `size` of a group.
+     */
+    size?: number | null;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface MembersChangedResponse
+ */
+export interface MembersChangedResponse {
+    /**
+     * 
+     */
+    data: MembersChanged;
     /**
      * Result as a sentence for people.
      */
@@ -3414,6 +3745,21 @@ export interface NamedChannelTemplate {
     name: string;
 }
 /**
+ * A declared stop button.
+ * @export
+ * @interface NamedStopButton
+ */
+export interface NamedStopButton {
+    /**
+     * Label of the quick reply.
+     */
+    label: string;
+    /**
+     * Name of the template.
+     */
+    name: string;
+}
+/**
  * A batch: messages for all rows of the lists that are uploaded to it.
  * @export
  * @interface NewBatch
@@ -3453,6 +3799,11 @@ export interface NewBatch {
      */
     end_at?: string | null;
     /**
+     * People whose rows are skipped, in all lists and audiences of the batch. Groups need the
+     * permission `manage_contacts`.
+     */
+    exclude?: Audience | null;
+    /**
      * Id or name of the instance that sends the messages. For several, use `instances`.
      */
     instance?: string | null;
@@ -3460,6 +3811,11 @@ export interface NewBatch {
      * Ids or names of 1 to 100 instances that share the recipients.
      */
     instances?: Array<string> | null;
+    /**
+     * Language of amounts and dates in workbooks whose formats name none.
+     * Default: the account's, or else English.
+     */
+    list_language?: string | null;
     /**
      * A file for all messages. The text becomes its caption, and may be left out. With
      * `channel_template`, the file fills its header.
@@ -3544,6 +3900,10 @@ export interface NewChannelTemplate {
      * Name of the template: lower-case letters, digits and `_`.
      */
     name: string;
+    /**
+     * Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
+     */
+    stop_buttons?: Array<StopButtonChoice> | null;
 }
 
 
@@ -3591,6 +3951,31 @@ export interface NewRetry {
      */
     start_at?: string | null;
 }
+/**
+ * A quick reply of an existing template that opts out.
+ * @export
+ * @interface NewStopButton
+ */
+export interface NewStopButton {
+    /**
+     * Id or name of an instance that has the template.
+     */
+    instance: string;
+    /**
+     * Label of the quick reply.
+     */
+    label: string;
+    /**
+     * Name of the template.
+     */
+    name: string;
+    /**
+     * What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
+     */
+    scope?: OptOutScope | null;
+}
+
+
 /**
  * A recipient who opts out.
  * @export
@@ -3719,6 +4104,44 @@ export const OnInvalid = {
 } as const;
 export type OnInvalid = typeof OnInvalid[keyof typeof OnInvalid];
 
+/**
+ * A stored decision about a possible opt-out.
+ * @export
+ * @interface OptOutDecision
+ */
+export interface OptOutDecision {
+    /**
+     * With status 202: the instances and nodes that have not confirmed the decision yet.
+     */
+    missing?: Array<string>;
+    /**
+     * Phone number or user id.
+     */
+    phone_number: string;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface OptOutDecisionResponse
+ */
+export interface OptOutDecisionResponse {
+    /**
+     * 
+     */
+    data: OptOutDecision;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
 
 /**
  * 
@@ -3887,6 +4310,10 @@ export interface PersonDetail {
      */
     addresses: Array<string>;
     /**
+     * Whether the marketing cap of the account would skip a message now.
+     */
+    capped?: boolean;
+    /**
      * Messages to and from the person, newest first.
      */
     messages: Array<PersonMessage>;
@@ -3898,6 +4325,10 @@ export interface PersonDetail {
      * Opt-outs that are in force. The person's and yours are separate entries.
      */
     opt_outs: Array<Suppression>;
+    /**
+     * A reply that probably asks to stop, and waits for your decision.
+     */
+    possible_opt_out?: PossibleOptOut | null;
     /**
      * Instances that may send the person free-form messages now, because the person wrote lately.
      */
@@ -3944,6 +4375,10 @@ export interface PersonExport {
      * Messages from the person, newest first. Their files are at `media.url`.
      */
     inbound: Array<Inbound>;
+    /**
+     * Rows of lists that became messages.
+     */
+    list_rows?: Array<PersonRow>;
     /**
      * Messages to each address, newest first.
      */
@@ -4044,7 +4479,7 @@ export interface PersonRequest {
      */
     at: string;
     /**
-     * `opt_out`, `opt_in` or `erasure`.
+     * `opt_out`, `opt_in`, `erasure`, `possible_opt_out`, or your `dismissal` of one.
      */
     kind: string;
     /**
@@ -4063,7 +4498,7 @@ export interface PersonRequest {
 
 
 /**
- * A refused row of a list.
+ * A row of a list.
  * @export
  * @interface PersonRow
  */
@@ -4116,15 +4551,140 @@ export interface Pong {
     timestamp: string;
 }
 /**
+ * A reply that probably asks to stop.
+ * @export
+ * @interface PossibleOptOut
+ */
+export interface PossibleOptOut {
+    /**
+     * Id of the inbound message. `null` if it is deleted, or you may not use its instance.
+     */
+    message_id?: number | null;
+    /**
+     * Phone number or user id.
+     */
+    phone_number: string;
+    /**
+     * Whether the person gets no marketing at present.
+     */
+    stops_marketing: boolean;
+    /**
+     * What the person wrote or tapped. `null` like `message_id`.
+     */
+    text?: string | null;
+    /**
+     * Time of the reply.
+     */
+    written_at: string;
+}
+/**
+ * A page of a list, in the format of Laravel's paginator.
+ * @export
+ * @interface PossibleOptOutPage
+ */
+export interface PossibleOptOutPage {
+    /**
+     * Number of this page.
+     */
+    current_page: number;
+    /**
+     * Entries of this page.
+     */
+    data: Array<PossibleOptOut>;
+    /**
+     * URL of the first page.
+     */
+    first_page_url: string;
+    /**
+     * Position of the first entry of this page in the whole list, from 1.
+     */
+    from?: number | null;
+    /**
+     * Number of the last page.
+     */
+    last_page: number;
+    /**
+     * URL of the last page.
+     */
+    last_page_url: string;
+    /**
+     * Links to other pages, for display.
+     */
+    links: Array<PageLink>;
+    /**
+     * Pass this as `cursor` to get the next page. Cost does not grow with the page number.
+     */
+    next_cursor?: string | null;
+    /**
+     * URL of the next page.
+     */
+    next_page_url?: string | null;
+    /**
+     * URL of the list, without a query.
+     */
+    path: string;
+    /**
+     * Maximum number of entries on a page.
+     */
+    per_page: number;
+    /**
+     * URL of the previous page.
+     */
+    prev_page_url?: string | null;
+    /**
+     * Position of the last entry of this page in the whole list.
+     */
+    to?: number | null;
+    /**
+     * Number of entries on all pages.
+     */
+    total: number;
+    /**
+     * `true` if more entries match than `total` says.
+     */
+    total_capped?: boolean | null;
+}
+/**
+ * A successful response.
+ * @export
+ * @interface PossibleOptOutPageResponse
+ */
+export interface PossibleOptOutPageResponse {
+    /**
+     * 
+     */
+    data: PossibleOptOutPage;
+    /**
+     * Result as a sentence for people.
+     */
+    message?: string | null;
+    /**
+     * Always `true`.
+     */
+    success: boolean;
+    /**
+     * Fields that were ignored, and other warnings.
+     */
+    warnings?: Array<string> | null;
+}
+/**
  * What a batch would send to a list.
  * @export
  * @interface Preview
  */
 export interface Preview {
     /**
+     * Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.
+     */
+    capped?: number;
+    /**
      * Names of the columns, in their order.
      */
     columns: Array<string>;
+    /**
+     * Columns that were read as consent.
+     */
+    consent_columns?: Array<string>;
     /**
      * What Meta would charge if it delivered every template.
      */
@@ -4142,13 +4702,17 @@ export interface Preview {
      */
     encoding?: string | null;
     /**
-     * Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls` or `ods`.
+     * Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls`, `ods` or `audience`.
      */
     format: ListFormat;
     /**
      * Hidden or filtered rows that would be left out. They are not among `rows`.
      */
     hidden?: number;
+    /**
+     * Rows that a column of consent would leave out. They are among `counts.suppressed`.
+     */
+    left_out?: number;
     /**
      * Name of the column with the phone numbers.
      */
@@ -4169,6 +4733,10 @@ export interface Preview {
      * The first messages that would be sent, at most 10.
      */
     samples: Array<Sample>;
+    /**
+     * The quick replies that opt a person out, if the batch sends a channel template.
+     */
+    stop_buttons?: Array<StopButton> | null;
     /**
      * Messages by time zone, if the batch has sending hours.
      */
@@ -4191,11 +4759,15 @@ export interface PreviewCounts {
      */
     duplicates: number;
     /**
+     * Rows whose recipient the batch excludes.
+     */
+    excluded?: number;
+    /**
      * Rows that would be refused.
      */
     refused: number;
     /**
-     * Rows whose recipient opted out.
+     * Rows whose recipient opted out, or has not consented according to the list.
      */
     suppressed: number;
     /**
@@ -4443,6 +5015,22 @@ export interface RetryPreviewResponse {
      */
     warnings?: Array<string> | null;
 }
+
+/**
+ * 
+ * @export
+ */
+export const RowOutcome = {
+    All: 'all',
+    Delivered: 'delivered',
+    Read: 'read',
+    NotRead: 'not_read',
+    Replied: 'replied',
+    Tapped: 'tapped',
+    Cancelled: 'cancelled',
+} as const;
+export type RowOutcome = typeof RowOutcome[keyof typeof RowOutcome];
+
 /**
  * A message that a batch would send.
  * @export
@@ -5171,7 +5759,8 @@ export interface SendingHours {
      */
     except_dates?: Array<string> | null;
     /**
-     * With `recipient`: the zone of rows that have none, such as user ids. Default: UTC.
+     * With `recipient`: the zone of rows that have none, such as user ids. Default: the main
+     * zone of the batch's or account's country, or else UTC.
      */
     fallback_time_zone?: string | null;
     /**
@@ -5495,6 +6084,44 @@ export interface StatusStep {
      * The status.
      */
     status: Status;
+}
+
+
+/**
+ * A quick reply that opts a person out.
+ * @export
+ * @interface StopButton
+ */
+export interface StopButton {
+    /**
+     * Whether you have declared it. Otherwise, its label is a stop phrase.
+     */
+    declared: boolean;
+    /**
+     * Label of the quick reply.
+     */
+    label: string;
+    /**
+     * What a tap stops: `marketing` or `all` messages.
+     */
+    scope: OptOutScope;
+}
+
+
+/**
+ * A quick reply of the submitted template that opts out.
+ * @export
+ * @interface StopButtonChoice
+ */
+export interface StopButtonChoice {
+    /**
+     * Label of the quick reply.
+     */
+    label: string;
+    /**
+     * What a tap stops: `marketing` or `all` messages. Default: as before, else `marketing`.
+     */
+    scope?: OptOutScope | null;
 }
 
 
@@ -5974,6 +6601,10 @@ export type TypingState = typeof TypingState[keyof typeof TypingState];
  */
 export interface UploadResult {
     /**
+     * Columns that were read as consent.
+     */
+    consent_columns?: Array<string>;
+    /**
      * Rows that were skipped because their recipient has an earlier row.
      */
     duplicates: number;
@@ -5981,6 +6612,10 @@ export interface UploadResult {
      * Rows of this upload in which a placeholder gets an empty value, by column.
      */
     empty_values?: { [key: string]: number; };
+    /**
+     * Rows whose recipient the batch excludes.
+     */
+    excluded?: number;
     /**
      * The first rows that this upload refused, at most 100.
      */
@@ -5990,6 +6625,10 @@ export interface UploadResult {
      */
     hidden?: number;
     /**
+     * Rows of this upload that a column of consent left out. They are among `suppressed`.
+     */
+    left_out?: number;
+    /**
      * Rows that were refused because of errors.
      */
     refused: number;
@@ -5998,7 +6637,7 @@ export interface UploadResult {
      */
     rows_received: number;
     /**
-     * Rows whose recipient opted out.
+     * Rows whose recipient opted out, or has not consented according to the list.
      */
     suppressed: number;
     /**

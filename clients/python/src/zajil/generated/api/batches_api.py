@@ -10,6 +10,7 @@ from pydantic import Field, StrictBytes, StrictStr
 from typing import Any, Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.audience import Audience
+from zajil.generated.models.audience_preview_request import AudiencePreviewRequest
 from zajil.generated.models.batch_change import BatchChange
 from zajil.generated.models.batch_detail_response import BatchDetailResponse
 from zajil.generated.models.batch_page_response import BatchPageResponse
@@ -61,9 +62,9 @@ class BatchesApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> UploadResultResponse:
-        """Adds the contacts of a group as rows.
+        """Adds groups of contacts and rows of earlier batches as rows.
 
-        The rows have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -147,9 +148,9 @@ class BatchesApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ApiResponse[UploadResultResponse]:
-        """Adds the contacts of a group as rows.
+        """Adds groups of contacts and rows of earlier batches as rows.
 
-        The rows have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -233,9 +234,9 @@ class BatchesApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> RESTResponseType:
-        """Adds the contacts of a group as rows.
+        """Adds groups of contacts and rows of earlier batches as rows.
 
-        The rows have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes of the group do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
+        Rows of batches bring their columns. Contacts have the columns `name` and `label`.  It also needs the permission `manage_contacts`. Later changes do not reach the batch. If the request is interrupted, repeat it: people who have a row count as duplicates.
 
         :param id: The id of the batch (required)
         :type id: int
@@ -1595,6 +1596,9 @@ class BatchesApi:
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
         status: Annotated[Optional[Status], Field(description="Only messages with this status")] = None,
+        order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
+        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
+        time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1618,6 +1622,12 @@ class BatchesApi:
         :type format: str
         :param status: Only messages with this status
         :type status: Status
+        :param order: `list` for the order of the list. Default: newest first
+        :type order: str
+        :param columns: `list` to add the columns of the list, and to use its order
+        :type columns: str
+        :param time_zone: An IANA zone, for local times that spreadsheets understand
+        :type time_zone: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1644,6 +1654,9 @@ class BatchesApi:
             id=id,
             format=format,
             status=status,
+            order=order,
+            columns=columns,
+            time_zone=time_zone,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1678,6 +1691,9 @@ class BatchesApi:
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
         status: Annotated[Optional[Status], Field(description="Only messages with this status")] = None,
+        order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
+        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
+        time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1701,6 +1717,12 @@ class BatchesApi:
         :type format: str
         :param status: Only messages with this status
         :type status: Status
+        :param order: `list` for the order of the list. Default: newest first
+        :type order: str
+        :param columns: `list` to add the columns of the list, and to use its order
+        :type columns: str
+        :param time_zone: An IANA zone, for local times that spreadsheets understand
+        :type time_zone: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1727,6 +1749,9 @@ class BatchesApi:
             id=id,
             format=format,
             status=status,
+            order=order,
+            columns=columns,
+            time_zone=time_zone,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1761,6 +1786,9 @@ class BatchesApi:
         id: Annotated[int, Field(strict=True, ge=0, description="The id of the batch")],
         format: Annotated[Optional[StrictStr], Field(description="`excel` for a file that spreadsheets show correctly")] = None,
         status: Annotated[Optional[Status], Field(description="Only messages with this status")] = None,
+        order: Annotated[Optional[StrictStr], Field(description="`list` for the order of the list. Default: newest first")] = None,
+        columns: Annotated[Optional[StrictStr], Field(description="`list` to add the columns of the list, and to use its order")] = None,
+        time_zone: Annotated[Optional[StrictStr], Field(description="An IANA zone, for local times that spreadsheets understand")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1784,6 +1812,12 @@ class BatchesApi:
         :type format: str
         :param status: Only messages with this status
         :type status: Status
+        :param order: `list` for the order of the list. Default: newest first
+        :type order: str
+        :param columns: `list` to add the columns of the list, and to use its order
+        :type columns: str
+        :param time_zone: An IANA zone, for local times that spreadsheets understand
+        :type time_zone: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1810,6 +1844,9 @@ class BatchesApi:
             id=id,
             format=format,
             status=status,
+            order=order,
+            columns=columns,
+            time_zone=time_zone,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1839,6 +1876,9 @@ class BatchesApi:
         id,
         format,
         status,
+        order,
+        columns,
+        time_zone,
         _request_auth,
         _content_type,
         _headers,
@@ -1870,6 +1910,18 @@ class BatchesApi:
         if status is not None:
             
             _query_params.append(('status', status.value))
+            
+        if order is not None:
+            
+            _query_params.append(('order', order))
+            
+        if columns is not None:
+            
+            _query_params.append(('columns', columns))
+            
+        if time_zone is not None:
+            
+            _query_params.append(('time_zone', time_zone))
             
         # process the header parameters
         # process the form parameters
@@ -3183,6 +3235,313 @@ class BatchesApi:
         return self.api_client.param_serialize(
             method='POST',
             resource_path='/batches/preview',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def preview_batch_audience(
+        self,
+        body: AudiencePreviewRequest,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> PreviewResponse:
+        """Shows what a batch would send to an audience.
+
+        It also needs the permission `manage_contacts`. Nothing is stored or sent.
+
+        :param body: (required)
+        :type body: AudiencePreviewRequest
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_batch_audience_serialize(
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "PreviewResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def preview_batch_audience_with_http_info(
+        self,
+        body: AudiencePreviewRequest,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[PreviewResponse]:
+        """Shows what a batch would send to an audience.
+
+        It also needs the permission `manage_contacts`. Nothing is stored or sent.
+
+        :param body: (required)
+        :type body: AudiencePreviewRequest
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_batch_audience_serialize(
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "PreviewResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def preview_batch_audience_without_preload_content(
+        self,
+        body: AudiencePreviewRequest,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Shows what a batch would send to an audience.
+
+        It also needs the permission `manage_contacts`. Nothing is stored or sent.
+
+        :param body: (required)
+        :type body: AudiencePreviewRequest
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_batch_audience_serialize(
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "PreviewResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _preview_batch_audience_serialize(
+        self,
+        body,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/batches/audience/preview',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,

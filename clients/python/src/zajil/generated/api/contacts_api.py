@@ -6,7 +6,7 @@ from pydantic import validate_call, Field, StrictFloat, StrictStr, StrictInt
 from typing import Any, Dict, List, Optional, Tuple, Union
 from typing_extensions import Annotated
 
-from pydantic import Field, StrictBytes, StrictInt, StrictStr
+from pydantic import Field, StrictBool, StrictBytes, StrictInt, StrictStr
 from typing import Optional, Tuple, Union
 from typing_extensions import Annotated
 from zajil.generated.models.contact_change import ContactChange
@@ -15,9 +15,11 @@ from zajil.generated.models.contact_group_name import ContactGroupName
 from zajil.generated.models.contact_group_response import ContactGroupResponse
 from zajil.generated.models.contact_page_response import ContactPageResponse
 from zajil.generated.models.contact_response import ContactResponse
+from zajil.generated.models.contact_selection import ContactSelection
 from zajil.generated.models.done import Done
 from zajil.generated.models.hidden_rows import HiddenRows
 from zajil.generated.models.imported_response import ImportedResponse
+from zajil.generated.models.members_changed_response import MembersChangedResponse
 from zajil.generated.models.new_contact import NewContact
 
 from zajil.generated.api_client import ApiClient, RequestSerialized
@@ -36,6 +38,613 @@ class ContactsApi:
         if api_client is None:
             api_client = ApiClient.get_default()
         self.api_client = api_client
+
+
+    @validate_call
+    def add_to_contact_group(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: ContactSelection,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> MembersChangedResponse:
+        """Adds contacts to a group.
+
+        They stay in their other groups. A contact can be in 100.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: ContactSelection
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._add_to_contact_group_serialize(
+            id=id,
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def add_to_contact_group_with_http_info(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: ContactSelection,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[MembersChangedResponse]:
+        """Adds contacts to a group.
+
+        They stay in their other groups. A contact can be in 100.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: ContactSelection
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._add_to_contact_group_serialize(
+            id=id,
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def add_to_contact_group_without_preload_content(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: ContactSelection,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Adds contacts to a group.
+
+        They stay in their other groups. A contact can be in 100.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: ContactSelection
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._add_to_contact_group_serialize(
+            id=id,
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _add_to_contact_group_serialize(
+        self,
+        id,
+        body,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contact-groups/{id}/add',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def clear_contact_group(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> MembersChangedResponse:
+        """Removes all contacts from a group.
+
+        They stay contacts, and the group keeps its name. Repeat an interrupted request.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._clear_contact_group_serialize(
+            id=id,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def clear_contact_group_with_http_info(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[MembersChangedResponse]:
+        """Removes all contacts from a group.
+
+        They stay contacts, and the group keeps its name. Repeat an interrupted request.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._clear_contact_group_serialize(
+            id=id,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def clear_contact_group_without_preload_content(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Removes all contacts from a group.
+
+        They stay contacts, and the group keeps its name. Repeat an interrupted request.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._clear_contact_group_serialize(
+            id=id,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '409': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _clear_contact_group_serialize(
+        self,
+        id,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contact-groups/{id}/clear',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
 
 
     @validate_call
@@ -983,7 +1592,7 @@ class ContactsApi:
     ) -> Done:
         """Deletes the name of a group.
 
-        Its contacts stay, and keep their `group_id`.
+        Its contacts stay in it. To remove them, clear the group first.
 
         :param id: The id of the group (required)
         :type id: int
@@ -1058,7 +1667,7 @@ class ContactsApi:
     ) -> ApiResponse[Done]:
         """Deletes the name of a group.
 
-        Its contacts stay, and keep their `group_id`.
+        Its contacts stay in it. To remove them, clear the group first.
 
         :param id: The id of the group (required)
         :type id: int
@@ -1133,7 +1742,7 @@ class ContactsApi:
     ) -> RESTResponseType:
         """Deletes the name of a group.
 
-        Its contacts stay, and keep their `group_id`.
+        Its contacts stay in it. To remove them, clear the group first.
 
         :param id: The id of the group (required)
         :type id: int
@@ -1540,6 +2149,7 @@ class ContactsApi:
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
+        update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1553,9 +2163,9 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ImportedResponse:
-        """Adds all people of a list as contacts.
+        """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and `group_id` are used, and others are ignored. A phone number that has a contact keeps it unchanged, so an interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -1569,6 +2179,8 @@ class ContactsApi:
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
         :type hidden_rows: HiddenRows
+        :param update_names: Whether existing contacts get the names of the list. Default: false
+        :type update_names: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1598,6 +2210,7 @@ class ContactsApi:
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            update_names=update_names,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1638,6 +2251,7 @@ class ContactsApi:
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
+        update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1651,9 +2265,9 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ApiResponse[ImportedResponse]:
-        """Adds all people of a list as contacts.
+        """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and `group_id` are used, and others are ignored. A phone number that has a contact keeps it unchanged, so an interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -1667,6 +2281,8 @@ class ContactsApi:
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
         :type hidden_rows: HiddenRows
+        :param update_names: Whether existing contacts get the names of the list. Default: false
+        :type update_names: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1696,6 +2312,7 @@ class ContactsApi:
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            update_names=update_names,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1736,6 +2353,7 @@ class ContactsApi:
         worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
         country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
         hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
+        update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -1749,9 +2367,9 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> RESTResponseType:
-        """Adds all people of a list as contacts.
+        """Adds all people of a list as contacts, and to a group.
 
-        The list is read like that of a batch, and may have 64 MiB. The columns `name`, `label` and `group_id` are used, and others are ignored. A phone number that has a contact keeps it unchanged, so an interrupted import can be repeated.
+        The list is read like that of a batch, and may have 64 MiB. Columns of names and of consent are used, and `label` and `group_id`. The response names the others. An existing contact joins the group, and stays in its others. An interrupted import can be repeated.
 
         :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
         :type body: bytes
@@ -1765,6 +2383,8 @@ class ContactsApi:
         :type country: str
         :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
         :type hidden_rows: HiddenRows
+        :param update_names: Whether existing contacts get the names of the list. Default: false
+        :type update_names: bool
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
                                  timeout. It can also be a pair (tuple) of
@@ -1794,6 +2414,7 @@ class ContactsApi:
             worksheet=worksheet,
             country=country,
             hidden_rows=hidden_rows,
+            update_names=update_names,
             _request_auth=_request_auth,
             _content_type=_content_type,
             _headers=_headers,
@@ -1829,6 +2450,7 @@ class ContactsApi:
         worksheet,
         country,
         hidden_rows,
+        update_names,
         _request_auth,
         _content_type,
         _headers,
@@ -1870,6 +2492,10 @@ class ContactsApi:
         if hidden_rows is not None:
             
             _query_params.append(('hidden_rows', hidden_rows.value))
+            
+        if update_names is not None:
+            
+            _query_params.append(('update_names', update_names))
             
         # process the header parameters
         # process the form parameters
@@ -1949,7 +2575,7 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ContactGroupListResponse:
-        """Lists the named groups, in the order of their names.
+        """Lists the named groups with their sizes, ordered by name.
 
 
         :param _request_timeout: timeout setting for this request. If one
@@ -2019,7 +2645,7 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> ApiResponse[ContactGroupListResponse]:
-        """Lists the named groups, in the order of their names.
+        """Lists the named groups with their sizes, ordered by name.
 
 
         :param _request_timeout: timeout setting for this request. If one
@@ -2089,7 +2715,7 @@ class ContactsApi:
         _headers: Optional[Dict[StrictStr, Any]] = None,
         _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
     ) -> RESTResponseType:
-        """Lists the named groups, in the order of their names.
+        """Lists the named groups with their sizes, ordered by name.
 
 
         :param _request_timeout: timeout setting for this request. If one
@@ -2207,7 +2833,7 @@ class ContactsApi:
         per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
         cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
         search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
-        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts with this group_id")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2232,7 +2858,7 @@ class ContactsApi:
         :type cursor: str
         :param search: Only contacts with this text in their name, phone number or label
         :type search: str
-        :param group_id: Only contacts with this group_id
+        :param group_id: Only contacts in this group
         :type group_id: int
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2297,7 +2923,7 @@ class ContactsApi:
         per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
         cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
         search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
-        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts with this group_id")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2322,7 +2948,7 @@ class ContactsApi:
         :type cursor: str
         :param search: Only contacts with this text in their name, phone number or label
         :type search: str
-        :param group_id: Only contacts with this group_id
+        :param group_id: Only contacts in this group
         :type group_id: int
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2387,7 +3013,7 @@ class ContactsApi:
         per_page: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Entries on a page: 50 by default, at most 200")] = None,
         cursor: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous page")] = None,
         search: Annotated[Optional[StrictStr], Field(description="Only contacts with this text in their name, phone number or label")] = None,
-        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts with this group_id")] = None,
+        group_id: Annotated[Optional[StrictInt], Field(description="Only contacts in this group")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2412,7 +3038,7 @@ class ContactsApi:
         :type cursor: str
         :param search: Only contacts with this text in their name, phone number or label
         :type search: str
-        :param group_id: Only contacts with this group_id
+        :param group_id: Only contacts in this group
         :type group_id: int
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2856,6 +3482,747 @@ class ContactsApi:
         return self.api_client.param_serialize(
             method='PUT',
             resource_path='/contact-groups/{id}',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def preview_contact_import(
+        self,
+        body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
+        group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
+        recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
+        update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ImportedResponse:
+        """Shows what an import of contacts would do.
+
+        It changes nothing.
+
+        :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
+        :type body: bytes
+        :param group_id: Group of the rows that name none
+        :type group_id: int
+        :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
+        :type recipient_column: str
+        :param worksheet: Name of the worksheet, if several have phone numbers
+        :type worksheet: str
+        :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+        :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
+        :param update_names: Whether existing contacts get the names of the list. Default: false
+        :type update_names: bool
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_contact_import_serialize(
+            body=body,
+            group_id=group_id,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            hidden_rows=hidden_rows,
+            update_names=update_names,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ImportedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def preview_contact_import_with_http_info(
+        self,
+        body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
+        group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
+        recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
+        update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[ImportedResponse]:
+        """Shows what an import of contacts would do.
+
+        It changes nothing.
+
+        :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
+        :type body: bytes
+        :param group_id: Group of the rows that name none
+        :type group_id: int
+        :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
+        :type recipient_column: str
+        :param worksheet: Name of the worksheet, if several have phone numbers
+        :type worksheet: str
+        :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+        :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
+        :param update_names: Whether existing contacts get the names of the list. Default: false
+        :type update_names: bool
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_contact_import_serialize(
+            body=body,
+            group_id=group_id,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            hidden_rows=hidden_rows,
+            update_names=update_names,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ImportedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def preview_contact_import_without_preload_content(
+        self,
+        body: Annotated[Union[StrictBytes, StrictStr, Tuple[StrictStr, StrictBytes]], Field(description="Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods)")],
+        group_id: Annotated[Optional[StrictInt], Field(description="Group of the rows that name none")] = None,
+        recipient_column: Annotated[Optional[StrictStr], Field(description="Column with the phone numbers. Default: the only one with a usual name")] = None,
+        worksheet: Annotated[Optional[StrictStr], Field(description="Name of the worksheet, if several have phone numbers")] = None,
+        country: Annotated[Optional[StrictStr], Field(description="Country (ISO 3166) of phone numbers without a country code. Default: the account's country")] = None,
+        hidden_rows: Annotated[Optional[HiddenRows], Field(description="What happens to hidden and filtered rows of a workbook. Default: skip")] = None,
+        update_names: Annotated[Optional[StrictBool], Field(description="Whether existing contacts get the names of the list. Default: false")] = None,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Shows what an import of contacts would do.
+
+        It changes nothing.
+
+        :param body: Rows as JSON objects (one per line), as CSV with a header row, or as a workbook (.xlsx, .xls, .ods) (required)
+        :type body: bytes
+        :param group_id: Group of the rows that name none
+        :type group_id: int
+        :param recipient_column: Column with the phone numbers. Default: the only one with a usual name
+        :type recipient_column: str
+        :param worksheet: Name of the worksheet, if several have phone numbers
+        :type worksheet: str
+        :param country: Country (ISO 3166) of phone numbers without a country code. Default: the account's country
+        :type country: str
+        :param hidden_rows: What happens to hidden and filtered rows of a workbook. Default: skip
+        :type hidden_rows: HiddenRows
+        :param update_names: Whether existing contacts get the names of the list. Default: false
+        :type update_names: bool
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._preview_contact_import_serialize(
+            body=body,
+            group_id=group_id,
+            recipient_column=recipient_column,
+            worksheet=worksheet,
+            country=country,
+            hidden_rows=hidden_rows,
+            update_names=update_names,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "ImportedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _preview_contact_import_serialize(
+        self,
+        body,
+        group_id,
+        recipient_column,
+        worksheet,
+        country,
+        hidden_rows,
+        update_names,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        # process the query parameters
+        if group_id is not None:
+            
+            _query_params.append(('group_id', group_id))
+            
+        if recipient_column is not None:
+            
+            _query_params.append(('recipient_column', recipient_column))
+            
+        if worksheet is not None:
+            
+            _query_params.append(('worksheet', worksheet))
+            
+        if country is not None:
+            
+            _query_params.append(('country', country))
+            
+        if hidden_rows is not None:
+            
+            _query_params.append(('hidden_rows', hidden_rows.value))
+            
+        if update_names is not None:
+            
+            _query_params.append(('update_names', update_names))
+            
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            # convert to byte array if the input is a file name (str)
+            if isinstance(body, str):
+                with open(body, "rb") as _fp:
+                    _body_params = _fp.read()
+            elif isinstance(body, tuple):
+                # drop the filename from the tuple
+                _body_params = body[1]
+            else:
+                _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'text/csv', 
+                        'application/vnd.openxmlformats-officedocument.spreadsheetml.sheet', 
+                        'application/x-ndjson'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contacts/import/preview',
+            path_params=_path_params,
+            query_params=_query_params,
+            header_params=_header_params,
+            body=_body_params,
+            post_params=_form_params,
+            files=_files,
+            auth_settings=_auth_settings,
+            collection_formats=_collection_formats,
+            _host=_host,
+            _request_auth=_request_auth
+        )
+
+
+
+
+    @validate_call
+    def remove_from_contact_group(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: ContactSelection,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> MembersChangedResponse:
+        """Removes contacts from a group.
+
+        They stay contacts, and stay in their other groups.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: ContactSelection
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._remove_from_contact_group_serialize(
+            id=id,
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        ).data
+
+
+    @validate_call
+    def remove_from_contact_group_with_http_info(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: ContactSelection,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> ApiResponse[MembersChangedResponse]:
+        """Removes contacts from a group.
+
+        They stay contacts, and stay in their other groups.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: ContactSelection
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._remove_from_contact_group_serialize(
+            id=id,
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        response_data.read()
+        return self.api_client.response_deserialize(
+            response_data=response_data,
+            response_types_map=_response_types_map,
+        )
+
+
+    @validate_call
+    def remove_from_contact_group_without_preload_content(
+        self,
+        id: Annotated[StrictInt, Field(description="The id of the group")],
+        body: ContactSelection,
+        _request_timeout: Union[
+            None,
+            Annotated[StrictFloat, Field(gt=0)],
+            Tuple[
+                Annotated[StrictFloat, Field(gt=0)],
+                Annotated[StrictFloat, Field(gt=0)]
+            ]
+        ] = None,
+        _request_auth: Optional[Dict[StrictStr, Any]] = None,
+        _content_type: Optional[StrictStr] = None,
+        _headers: Optional[Dict[StrictStr, Any]] = None,
+        _host_index: Annotated[StrictInt, Field(ge=0, le=0)] = 0,
+    ) -> RESTResponseType:
+        """Removes contacts from a group.
+
+        They stay contacts, and stay in their other groups.
+
+        :param id: The id of the group (required)
+        :type id: int
+        :param body: (required)
+        :type body: ContactSelection
+        :param _request_timeout: timeout setting for this request. If one
+                                 number provided, it will be total request
+                                 timeout. It can also be a pair (tuple) of
+                                 (connection, read) timeouts.
+        :type _request_timeout: int, tuple(int, int), optional
+        :param _request_auth: set to override the auth_settings for an a single
+                              request; this effectively ignores the
+                              authentication in the spec for a single request.
+        :type _request_auth: dict, optional
+        :param _content_type: force content-type for the request.
+        :type _content_type: str, Optional
+        :param _headers: set to override the headers for a single
+                         request; this effectively ignores the headers
+                         in the spec for a single request.
+        :type _headers: dict, optional
+        :param _host_index: set to override the host_index for a single
+                            request; this effectively ignores the host_index
+                            in the spec for a single request.
+        :type _host_index: int, optional
+        :return: Returns the result object.
+        """ # noqa: E501
+
+        _param = self._remove_from_contact_group_serialize(
+            id=id,
+            body=body,
+            _request_auth=_request_auth,
+            _content_type=_content_type,
+            _headers=_headers,
+            _host_index=_host_index
+        )
+
+        _response_types_map: Dict[str, Optional[str]] = {
+            '200': "MembersChangedResponse",
+            '400': "Failure",
+            '401': "Failure",
+            '403': "Failure",
+            '404': "Failure",
+            '408': "Failure",
+            '409': "Failure",
+            '413': "Failure",
+            '415': "Failure",
+            '422': "Failure",
+            '429': "Failure",
+            '503': "Failure",
+        }
+        response_data = self.api_client.call_api(
+            *_param,
+            _request_timeout=_request_timeout
+        )
+        return response_data.response
+
+
+    def _remove_from_contact_group_serialize(
+        self,
+        id,
+        body,
+        _request_auth,
+        _content_type,
+        _headers,
+        _host_index,
+    ) -> RequestSerialized:
+
+        _host = None
+
+        _collection_formats: Dict[str, str] = {
+        }
+
+        _path_params: Dict[str, str] = {}
+        _query_params: List[Tuple[str, str]] = []
+        _header_params: Dict[str, Optional[str]] = _headers or {}
+        _form_params: List[Tuple[str, str]] = []
+        _files: Dict[
+            str, Union[str, bytes, List[str], List[bytes], List[Tuple[str, bytes]]]
+        ] = {}
+        _body_params: Optional[bytes] = None
+
+        # process the path parameters
+        if id is not None:
+            _path_params['id'] = id
+        # process the query parameters
+        # process the header parameters
+        # process the form parameters
+        # process the body parameter
+        if body is not None:
+            _body_params = body
+
+
+        # set the HTTP header `Accept`
+        if 'Accept' not in _header_params:
+            _header_params['Accept'] = self.api_client.select_header_accept(
+                [
+                    'application/json'
+                ]
+            )
+
+        # set the HTTP header `Content-Type`
+        if _content_type:
+            _header_params['Content-Type'] = _content_type
+        else:
+            _default_content_type = (
+                self.api_client.select_header_content_type(
+                    [
+                        'application/json'
+                    ]
+                )
+            )
+            if _default_content_type is not None:
+                _header_params['Content-Type'] = _default_content_type
+
+        # authentication setting
+        _auth_settings: List[str] = [
+            'api_key'
+        ]
+
+        return self.api_client.param_serialize(
+            method='POST',
+            resource_path='/contact-groups/{id}/remove',
             path_params=_path_params,
             query_params=_query_params,
             header_params=_header_params,

@@ -9,18 +9,22 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictInt
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
+from typing_extensions import Annotated
+from zajil.generated.models.earlier_rows import EarlierRows
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
 
 class Audience(BaseModel):
     """
-    The contacts that become rows.
+    Everybody who is in at least one of these groups and batches.
     """ # noqa: E501
-    group_id: StrictInt = Field(description="Id of their group.")
+    batches: Optional[Annotated[List[EarlierRows], Field(max_length=20)]] = Field(default=None, description="Rows of 1 to 20 earlier batches.")
+    group_id: Optional[StrictInt] = Field(default=None, description="Id of a group of contacts. For several, use `group_ids`.")
+    group_ids: Optional[Annotated[List[StrictInt], Field(max_length=20)]] = Field(default=None, description="Ids of up to 20 groups.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["group_id"]
+    __properties: ClassVar[List[str]] = ["batches", "group_id", "group_ids"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -64,10 +68,31 @@ class Audience(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of each item in batches (list)
+        _items = []
+        if self.batches:
+            for _item_batches in self.batches:
+                _items.append(_item_batches.to_dict() if _item_batches is not None else None)
+            _dict['batches'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if batches (nullable) is None
+        # and model_fields_set contains the field
+        if self.batches is None and "batches" in self.model_fields_set:
+            _dict['batches'] = None
+
+        # set to None if group_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.group_id is None and "group_id" in self.model_fields_set:
+            _dict['group_id'] = None
+
+        # set to None if group_ids (nullable) is None
+        # and model_fields_set contains the field
+        if self.group_ids is None and "group_ids" in self.model_fields_set:
+            _dict['group_ids'] = None
 
         return _dict
 
@@ -81,7 +106,9 @@ class Audience(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
-            "group_id": obj.get("group_id")
+            "batches": [EarlierRows.from_dict(_item) for _item in obj["batches"]] if obj.get("batches") is not None else None,
+            "group_id": obj.get("group_id"),
+            "group_ids": obj.get("group_ids")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -15,6 +15,7 @@ from typing_extensions import Annotated
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_state import BatchState
 from zajil.generated.models.duplicates import Duplicates
+from zajil.generated.models.exclusion import Exclusion
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.on_ambiguous import OnAmbiguous
 from zajil.generated.models.rate import Rate
@@ -34,8 +35,10 @@ class Batch(BaseModel):
     duplicates: Duplicates = Field(description="What happens to rows whose recipient has an earlier row: `skip` or `keep`.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire.")
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
+    exclude: Optional[Exclusion] = Field(default=None, description="People whose rows are skipped.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
+    list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
@@ -49,7 +52,7 @@ class Batch(BaseModel):
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -96,6 +99,9 @@ class Batch(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of exclude
+        if self.exclude:
+            _dict['exclude'] = self.exclude.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in instances (list)
         _items = []
         if self.instances:
@@ -137,6 +143,16 @@ class Batch(BaseModel):
         # and model_fields_set contains the field
         if self.ended_at is None and "ended_at" in self.model_fields_set:
             _dict['ended_at'] = None
+
+        # set to None if exclude (nullable) is None
+        # and model_fields_set contains the field
+        if self.exclude is None and "exclude" in self.model_fields_set:
+            _dict['exclude'] = None
+
+        # set to None if list_language (nullable) is None
+        # and model_fields_set contains the field
+        if self.list_language is None and "list_language" in self.model_fields_set:
+            _dict['list_language'] = None
 
         # set to None if not_before (nullable) is None
         # and model_fields_set contains the field
@@ -192,8 +208,10 @@ class Batch(BaseModel):
             "duplicates": obj.get("duplicates"),
             "end_at": obj.get("end_at"),
             "ended_at": obj.get("ended_at"),
+            "exclude": Exclusion.from_dict(obj["exclude"]) if obj.get("exclude") is not None else None,
             "id": obj.get("id"),
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
+            "list_language": obj.get("list_language"),
             "name": obj.get("name"),
             "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),

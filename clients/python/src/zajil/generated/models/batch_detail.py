@@ -19,6 +19,7 @@ from zajil.generated.models.batch_wait import BatchWait
 from zajil.generated.models.button_taps import ButtonTaps
 from zajil.generated.models.cost import Cost
 from zajil.generated.models.duplicates import Duplicates
+from zajil.generated.models.exclusion import Exclusion
 from zajil.generated.models.failed_rows import FailedRows
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.instance_stats import InstanceStats
@@ -41,8 +42,10 @@ class BatchDetail(BaseModel):
     duplicates: Duplicates = Field(description="What happens to rows whose recipient has an earlier row: `skip` or `keep`.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire.")
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
+    exclude: Optional[Exclusion] = Field(default=None, description="People whose rows are skipped.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
+    list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
     name: StrictStr = Field(description="Name of the batch.")
     not_before: Optional[datetime] = Field(default=None, description="Earliest start of a retry, if WhatsApp asks for a wait.")
     on_ambiguous: OnAmbiguous = Field(description="What happens when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate.")
@@ -60,6 +63,7 @@ class BatchDetail(BaseModel):
     cost: Optional[Cost] = Field(default=None, description="What Meta charges for the rows that are delivered so far.")
     duplicate_rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were skipped because their recipient has an earlier row.")
     eta: Optional[datetime] = Field(default=None, description="Estimated completion time. `null` while the batch is paused, or rows wait for something whose end is not known.")
+    excluded: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient the batch excludes.")
     expires_at: Optional[datetime] = Field(default=None, description="When unsent rows expire, by `ttl` or `end_at`. If `eta` is later, some will not be sent.")
     failures: Optional[List[FailedRows]] = Field(default=None, description="Failed rows by reason and error code, the most frequent first.")
     held_back: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are `sent`, but that WhatsApp holds back to see how earlier recipients react.")
@@ -77,7 +81,7 @@ class BatchDetail(BaseModel):
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "id", "instances", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "button_taps", "by_status", "cost", "duplicate_rows", "eta", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "button_taps", "by_status", "cost", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -124,6 +128,9 @@ class BatchDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of auto_pause
         if self.auto_pause:
             _dict['auto_pause'] = self.auto_pause.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of exclude
+        if self.exclude:
+            _dict['exclude'] = self.exclude.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in instances (list)
         _items = []
         if self.instances:
@@ -202,6 +209,16 @@ class BatchDetail(BaseModel):
         if self.ended_at is None and "ended_at" in self.model_fields_set:
             _dict['ended_at'] = None
 
+        # set to None if exclude (nullable) is None
+        # and model_fields_set contains the field
+        if self.exclude is None and "exclude" in self.model_fields_set:
+            _dict['exclude'] = None
+
+        # set to None if list_language (nullable) is None
+        # and model_fields_set contains the field
+        if self.list_language is None and "list_language" in self.model_fields_set:
+            _dict['list_language'] = None
+
         # set to None if not_before (nullable) is None
         # and model_fields_set contains the field
         if self.not_before is None and "not_before" in self.model_fields_set:
@@ -276,8 +293,10 @@ class BatchDetail(BaseModel):
             "duplicates": obj.get("duplicates"),
             "end_at": obj.get("end_at"),
             "ended_at": obj.get("ended_at"),
+            "exclude": Exclusion.from_dict(obj["exclude"]) if obj.get("exclude") is not None else None,
             "id": obj.get("id"),
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
+            "list_language": obj.get("list_language"),
             "name": obj.get("name"),
             "not_before": obj.get("not_before"),
             "on_ambiguous": obj.get("on_ambiguous"),
@@ -295,6 +314,7 @@ class BatchDetail(BaseModel):
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "duplicate_rows": obj.get("duplicate_rows"),
             "eta": obj.get("eta"),
+            "excluded": obj.get("excluded"),
             "expires_at": obj.get("expires_at"),
             "failures": [FailedRows.from_dict(_item) for _item in obj["failures"]] if obj.get("failures") is not None else None,
             "held_back": obj.get("held_back"),

@@ -33,7 +33,7 @@ class Change(BaseModel):
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id of the recipient who opted out, unless they were erased since.")
     scope: Optional[ChangeScope] = Field(default=None, description="What the recipient opted out of: `all` messages or `marketing` only. For a restricted instance, the messages that it cannot send, as in `holds` of the instance.")
     status: Optional[ChangeStatus] = Field(default=None, description="New status of the message or batch. An instance is `connected`, `disconnected` or `restricted`. A batch may appear again with the same status, when it has made progress.")
-    type: ChangeType = Field(description="`message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status` or `recipient.opted_out`.")
+    type: ChangeType = Field(description="`message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`, `recipient.opted_out` or `recipient.possibly_opted_out`.")
     warning: Optional[ChannelWarning] = Field(default=None, description="The warning of the channel.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["at", "batch_id", "instance_id", "message_id", "reason", "recipient", "scope", "status", "type", "warning"]

@@ -19,6 +19,7 @@ class ChangeReason(str, Enum):
     INVALID_TOKEN = 'invalid_token'
     LOGGED_OUT = 'logged_out'
     LOGIN_REFUSED = 'login_refused'
+    MARKETING_CAP = 'marketing_cap'
     MISSING_PERMISSION = 'missing_permission'
     NO_OPEN_WINDOW = 'no_open_window'
     NO_SUCH_RECIPIENT = 'no_such_recipient'

@@ -16,6 +16,7 @@ class ChangeType(str, Enum):
     INSTANCE_DOT_WARNED = 'instance.warned'
     BATCH_DOT_STATUS = 'batch.status'
     RECIPIENT_DOT_OPTED_OUT = 'recipient.opted_out'
+    RECIPIENT_DOT_POSSIBLY_OPTED_OUT = 'recipient.possibly_opted_out'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -11,6 +11,7 @@ import json
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.instance_name import InstanceName
+from zajil.generated.models.stop_button import StopButton
 from zajil.generated.models.template_category import TemplateCategory
 from zajil.generated.models.template_status import TemplateStatus
 from typing import Optional, Set
@@ -31,8 +32,9 @@ class ChannelTemplate(BaseModel):
     rejection_reason: Optional[StrictStr] = Field(default=None, description="Why the channel rejected the template, such as `incorrect_category`.")
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do if the template cannot be sent, or its quality is low.")
     status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused` or `disabled`.")
+    stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "parameters", "quality", "rejection_reason", "remedy", "status"]
+    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "parameters", "quality", "rejection_reason", "remedy", "status", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -79,6 +81,12 @@ class ChannelTemplate(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of instance
         if self.instance:
             _dict['instance'] = self.instance.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in stop_buttons (list)
+        _items = []
+        if self.stop_buttons:
+            for _item_stop_buttons in self.stop_buttons:
+                _items.append(_item_stop_buttons.to_dict() if _item_stop_buttons is not None else None)
+            _dict['stop_buttons'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -98,6 +106,11 @@ class ChannelTemplate(BaseModel):
         # and model_fields_set contains the field
         if self.remedy is None and "remedy" in self.model_fields_set:
             _dict['remedy'] = None
+
+        # set to None if stop_buttons (nullable) is None
+        # and model_fields_set contains the field
+        if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
+            _dict['stop_buttons'] = None
 
         return _dict
 
@@ -120,7 +133,8 @@ class ChannelTemplate(BaseModel):
             "quality": obj.get("quality"),
             "rejection_reason": obj.get("rejection_reason"),
             "remedy": obj.get("remedy"),
-            "status": obj.get("status")
+            "status": obj.get("status"),
+            "stop_buttons": [StopButton.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -21,13 +21,14 @@ class Contact(BaseModel):
     A contact.
     """ # noqa: E501
     created_at: datetime = Field(description="Time at which the contact was created.")
-    group_id: Optional[StrictInt] = Field(default=None, description="Your own number for a group of contacts.")
+    group_id: Optional[StrictInt] = Field(default=None, description="The first of `group_ids`.")
+    group_ids: Optional[List[StrictInt]] = Field(default=None, description="All groups of the contact.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the contact.")
     label: Optional[StrictStr] = Field(default=None, description="Free-text label.")
     name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
     phone_number: StrictStr = Field(description="Phone number in E.164 format.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["created_at", "group_id", "id", "label", "name", "phone_number"]
+    __properties: ClassVar[List[str]] = ["created_at", "group_id", "group_ids", "id", "label", "name", "phone_number"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -105,6 +106,7 @@ class Contact(BaseModel):
         _obj = cls.model_validate({
             "created_at": obj.get("created_at"),
             "group_id": obj.get("group_id"),
+            "group_ids": obj.get("group_ids"),
             "id": obj.get("id"),
             "label": obj.get("label"),
             "name": obj.get("name"),

@@ -19,7 +19,7 @@ class ContactChange(BaseModel):
     Fields of a contact to change. `null` clears `name`, `label` or `group_id`.
     """ # noqa: E501
     country: Optional[StrictStr] = Field(default=None, description="Country (ISO 3166) of a `phone_number` without a country code. Default: the account's country.", json_schema_extra={"examples": ["SA"]})
-    group_id: Optional[StrictInt] = Field(default=None, description="Your own number for a group of contacts.")
+    group_id: Optional[StrictInt] = Field(default=None, description="Replaces the first group of the contact, and keeps its others. `null` removes it from all.")
     label: Optional[StrictStr] = Field(default=None, description="Free-text label.")
     name: Optional[StrictStr] = Field(default=None, description="Name of the person.")
     phone_number: Optional[StrictStr] = Field(default=None, description="Phone number. Unique in the account.")

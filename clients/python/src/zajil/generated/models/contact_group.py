@@ -9,7 +9,8 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
+from typing_extensions import Annotated
 from typing import Optional, Set
 from typing_extensions import Self
 from pydantic_core import to_jsonable_python
@@ -18,10 +19,11 @@ class ContactGroup(BaseModel):
     """
     A group of contacts that has a name.
     """ # noqa: E501
-    id: StrictInt = Field(description="The `group_id` of its contacts.")
+    id: StrictInt = Field(description="Its contacts have it among their `group_ids`.")
     name: StrictStr = Field(description="Unique in the account.")
+    size: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Number of its contacts. Null in a large account until an upgrade from 0.3 has counted them.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["id", "name"]
+    __properties: ClassVar[List[str]] = ["id", "name", "size"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -70,6 +72,11 @@ class ContactGroup(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if size (nullable) is None
+        # and model_fields_set contains the field
+        if self.size is None and "size" in self.model_fields_set:
+            _dict['size'] = None
+
         return _dict
 
     @classmethod
@@ -83,7 +90,8 @@ class ContactGroup(BaseModel):
 
         _obj = cls.model_validate({
             "id": obj.get("id"),
-            "name": obj.get("name")
+            "name": obj.get("name"),
+            "size": obj.get("size")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

@@ -10,6 +10,7 @@ import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
+from zajil.generated.models.stop_button_choice import StopButtonChoice
 from zajil.generated.models.template_category import TemplateCategory
 from typing import Optional, Set
 from typing_extensions import Self
@@ -25,8 +26,9 @@ class EditChannelTemplate(BaseModel):
     instance: StrictStr = Field(description="Id or name of an instance of the business account.", json_schema_extra={"examples": ["my-instance"]})
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.")
     name: StrictStr = Field(description="Name of the template.")
+    stop_buttons: Optional[List[StopButtonChoice]] = Field(default=None, description="Up to 20 quick replies of `components` that opt out. Earlier declarations stay.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "examples", "instance", "language", "name"]
+    __properties: ClassVar[List[str]] = ["category", "components", "examples", "instance", "language", "name", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -70,6 +72,12 @@ class EditChannelTemplate(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of each item in stop_buttons (list)
+        _items = []
+        if self.stop_buttons:
+            for _item_stop_buttons in self.stop_buttons:
+                _items.append(_item_stop_buttons.to_dict() if _item_stop_buttons is not None else None)
+            _dict['stop_buttons'] = _items
         # puts key-value pairs in additional_properties in the top level
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
@@ -90,6 +98,11 @@ class EditChannelTemplate(BaseModel):
         if self.language is None and "language" in self.model_fields_set:
             _dict['language'] = None
 
+        # set to None if stop_buttons (nullable) is None
+        # and model_fields_set contains the field
+        if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
+            _dict['stop_buttons'] = None
+
         return _dict
 
     @classmethod
@@ -107,7 +120,8 @@ class EditChannelTemplate(BaseModel):
             "examples": obj.get("examples"),
             "instance": obj.get("instance"),
             "language": obj.get("language"),
-            "name": obj.get("name")
+            "name": obj.get("name"),
+            "stop_buttons": [StopButtonChoice.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

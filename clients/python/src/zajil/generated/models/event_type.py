@@ -27,6 +27,7 @@ class EventType(str, Enum):
     BATCH_DOT_PROGRESS = 'batch.progress'
     BATCH_DOT_FINISHED = 'batch.finished'
     RECIPIENT_DOT_OPTED_OUT = 'recipient.opted_out'
+    RECIPIENT_DOT_POSSIBLY_OPTED_OUT = 'recipient.possibly_opted_out'
     ENDPOINT_DOT_TEST = 'endpoint.test'
     ENDPOINT_DOT_DISABLED = 'endpoint.disabled'
     ENDPOINT_DOT_GAP = 'endpoint.gap'

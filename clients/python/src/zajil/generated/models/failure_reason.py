@@ -25,6 +25,7 @@ class FailureReason(str, Enum):
     MISSING_PERMISSION = 'missing_permission'
     PAYMENT_REQUIRED = 'payment_required'
     DROPPED = 'dropped'
+    MARKETING_CAP = 'marketing_cap'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -11,6 +11,7 @@ import json
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.imported_contacts import ImportedContacts
 from zajil.generated.models.refused_row import RefusedRow
 from typing import Optional, Set
 from typing_extensions import Self
@@ -21,14 +22,18 @@ class Imported(BaseModel):
     Result of an import.
     """ # noqa: E501
     added: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that added an entry.")
+    consent_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns that were read as consent.")
+    contacts: Optional[ImportedContacts] = Field(default=None, description="Only in an import of contacts.")
     existing: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose entry existed already.")
     first_refusals: List[RefusedRow] = Field(description="The first refused rows, at most 100.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that were left out. They are not among `rows`.")
+    ignored_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns for which the import has no use, at most 200.")
+    left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that a column of consent left out: contacts without consent, or opt-outs with it.")
     missing: Optional[List[StrictStr]] = Field(default=None, description="With status 202: the instances and nodes that have not confirmed the import yet.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows of the list.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["added", "existing", "first_refusals", "hidden", "missing", "refused", "rows"]
+    __properties: ClassVar[List[str]] = ["added", "consent_columns", "contacts", "existing", "first_refusals", "hidden", "ignored_columns", "left_out", "missing", "refused", "rows"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -72,6 +77,9 @@ class Imported(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
+        # override the default output from pydantic by calling `to_dict()` of contacts
+        if self.contacts:
+            _dict['contacts'] = self.contacts.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in first_refusals (list)
         _items = []
         if self.first_refusals:
@@ -82,6 +90,11 @@ class Imported(BaseModel):
         if self.additional_properties is not None:
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
+
+        # set to None if contacts (nullable) is None
+        # and model_fields_set contains the field
+        if self.contacts is None and "contacts" in self.model_fields_set:
+            _dict['contacts'] = None
 
         return _dict
 
@@ -96,9 +109,13 @@ class Imported(BaseModel):
 
         _obj = cls.model_validate({
             "added": obj.get("added"),
+            "consent_columns": obj.get("consent_columns"),
+            "contacts": ImportedContacts.from_dict(obj["contacts"]) if obj.get("contacts") is not None else None,
             "existing": obj.get("existing"),
             "first_refusals": [RefusedRow.from_dict(_item) for _item in obj["first_refusals"]] if obj.get("first_refusals") is not None else None,
             "hidden": obj.get("hidden"),
+            "ignored_columns": obj.get("ignored_columns"),
+            "left_out": obj.get("left_out"),
             "missing": obj.get("missing"),
             "refused": obj.get("refused"),
             "rows": obj.get("rows")

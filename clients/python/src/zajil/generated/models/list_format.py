@@ -16,6 +16,7 @@ class ListFormat(str, Enum):
     XLSX = 'xlsx'
     XLS = 'xls'
     ODS = 'ods'
+    AUDIENCE = 'audience'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

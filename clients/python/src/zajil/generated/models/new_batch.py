@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.audience import Audience
 from zajil.generated.models.auto_pause import AutoPause
 from zajil.generated.models.batch_template import BatchTemplate
 from zajil.generated.models.duplicates import Duplicates
@@ -36,8 +37,10 @@ class NewBatch(BaseModel):
     deadline: Optional[datetime] = Field(default=None, description="Target completion time. If the estimate is later, the response contains a warning; sending continues.")
     duplicates: Optional[Duplicates] = Field(default=None, description="What to do with rows whose recipient has an earlier row: `skip` (default) or `keep`.")
     end_at: Optional[datetime] = Field(default=None, description="Time at which unsent rows expire, even during a pause.")
+    exclude: Optional[Audience] = Field(default=None, description="People whose rows are skipped, in all lists and audiences of the batch. Groups need the permission `manage_contacts`.")
     instance: Optional[StrictStr] = Field(default=None, description="Id or name of the instance that sends the messages. For several, use `instances`.")
     instances: Optional[Annotated[List[StrictStr], Field(max_length=100)]] = Field(default=None, description="Ids or names of 1 to 100 instances that share the recipients.")
+    list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none. Default: the account's, or else English.", json_schema_extra={"examples": ["pt-BR"]})
     media: Optional[MediaChoice] = Field(default=None, description="A file for all messages. The text becomes its caption, and may be left out. With `channel_template`, the file fills its header.")
     name: StrictStr = Field(description="Name for your reference.")
     on_ambiguous: Optional[OnAmbiguous] = Field(default=None, description="What to do when the outcome of a send is unknown: `unknown` stops, `resend` sends again and may duplicate. Default: the account's setting.")
@@ -50,7 +53,7 @@ class NewBatch(BaseModel):
     template_variables: Optional[Dict[str, StrictStr]] = Field(default=None, description="Default values for the template variables. A row can override them.")
     ttl: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Time to live of each message in seconds, counted from the start of the batch. 60 to 604,800 (default).")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["account_rules", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "instance", "instances", "media", "name", "on_ambiguous", "purpose", "rate", "recipient_column", "sending_hours", "start_at", "template_id", "template_variables", "ttl"]
+    __properties: ClassVar[List[str]] = ["account_rules", "auto_pause", "channel_template", "content", "country", "deadline", "duplicates", "end_at", "exclude", "instance", "instances", "list_language", "media", "name", "on_ambiguous", "purpose", "rate", "recipient_column", "sending_hours", "start_at", "template_id", "template_variables", "ttl"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -100,6 +103,9 @@ class NewBatch(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of channel_template
         if self.channel_template:
             _dict['channel_template'] = self.channel_template.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of exclude
+        if self.exclude:
+            _dict['exclude'] = self.exclude.to_dict()
         # override the default output from pydantic by calling `to_dict()` of media
         if self.media:
             _dict['media'] = self.media.to_dict()
@@ -154,6 +160,11 @@ class NewBatch(BaseModel):
         if self.end_at is None and "end_at" in self.model_fields_set:
             _dict['end_at'] = None
 
+        # set to None if exclude (nullable) is None
+        # and model_fields_set contains the field
+        if self.exclude is None and "exclude" in self.model_fields_set:
+            _dict['exclude'] = None
+
         # set to None if instance (nullable) is None
         # and model_fields_set contains the field
         if self.instance is None and "instance" in self.model_fields_set:
@@ -163,6 +174,11 @@ class NewBatch(BaseModel):
         # and model_fields_set contains the field
         if self.instances is None and "instances" in self.model_fields_set:
             _dict['instances'] = None
+
+        # set to None if list_language (nullable) is None
+        # and model_fields_set contains the field
+        if self.list_language is None and "list_language" in self.model_fields_set:
+            _dict['list_language'] = None
 
         # set to None if media (nullable) is None
         # and model_fields_set contains the field
@@ -234,8 +250,10 @@ class NewBatch(BaseModel):
             "deadline": obj.get("deadline"),
             "duplicates": obj.get("duplicates"),
             "end_at": obj.get("end_at"),
+            "exclude": Audience.from_dict(obj["exclude"]) if obj.get("exclude") is not None else None,
             "instance": obj.get("instance"),
             "instances": obj.get("instances"),
+            "list_language": obj.get("list_language"),
             "media": MediaChoice.from_dict(obj["media"]) if obj.get("media") is not None else None,
             "name": obj.get("name"),
             "on_ambiguous": obj.get("on_ambiguous"),

@@ -8,9 +8,10 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.person_message import PersonMessage
+from zajil.generated.models.possible_opt_out import PossibleOptOut
 from zajil.generated.models.reply_window import ReplyWindow
 from zajil.generated.models.suppression import Suppression
 from typing import Optional, Set
@@ -22,12 +23,14 @@ class PersonDetail(BaseModel):
     A person, under all their addresses.
     """ # noqa: E501
     addresses: List[StrictStr] = Field(description="The address that you asked for, then the phone numbers and user ids that WhatsApp has reported together with it.")
+    capped: Optional[StrictBool] = Field(default=None, description="Whether the marketing cap of the account would skip a message now.")
     messages: List[PersonMessage] = Field(description="Messages to and from the person, newest first.")
     next_cursor: Optional[StrictStr] = Field(default=None, description="Pass this as `cursor` to get older messages.")
     opt_outs: List[Suppression] = Field(description="Opt-outs that are in force. The person's and yours are separate entries.")
+    possible_opt_out: Optional[PossibleOptOut] = Field(default=None, description="A reply that probably asks to stop, and waits for your decision.")
     windows: List[ReplyWindow] = Field(description="Instances that may send the person free-form messages now, because the person wrote lately.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "messages", "next_cursor", "opt_outs", "windows"]
+    __properties: ClassVar[List[str]] = ["addresses", "capped", "messages", "next_cursor", "opt_outs", "possible_opt_out", "windows"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -83,6 +86,9 @@ class PersonDetail(BaseModel):
             for _item_opt_outs in self.opt_outs:
                 _items.append(_item_opt_outs.to_dict() if _item_opt_outs is not None else None)
             _dict['opt_outs'] = _items
+        # override the default output from pydantic by calling `to_dict()` of possible_opt_out
+        if self.possible_opt_out:
+            _dict['possible_opt_out'] = self.possible_opt_out.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in windows (list)
         _items = []
         if self.windows:
@@ -99,6 +105,11 @@ class PersonDetail(BaseModel):
         if self.next_cursor is None and "next_cursor" in self.model_fields_set:
             _dict['next_cursor'] = None
 
+        # set to None if possible_opt_out (nullable) is None
+        # and model_fields_set contains the field
+        if self.possible_opt_out is None and "possible_opt_out" in self.model_fields_set:
+            _dict['possible_opt_out'] = None
+
         return _dict
 
     @classmethod
@@ -112,9 +123,11 @@ class PersonDetail(BaseModel):
 
         _obj = cls.model_validate({
             "addresses": obj.get("addresses"),
+            "capped": obj.get("capped"),
             "messages": [PersonMessage.from_dict(_item) for _item in obj["messages"]] if obj.get("messages") is not None else None,
             "next_cursor": obj.get("next_cursor"),
             "opt_outs": [Suppression.from_dict(_item) for _item in obj["opt_outs"]] if obj.get("opt_outs") is not None else None,
+            "possible_opt_out": PossibleOptOut.from_dict(obj["possible_opt_out"]) if obj.get("possible_opt_out") is not None else None,
             "windows": [ReplyWindow.from_dict(_item) for _item in obj["windows"]] if obj.get("windows") is not None else None
         })
         # store additional fields in additional_properties

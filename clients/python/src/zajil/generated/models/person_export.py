@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.contact import Contact
 from zajil.generated.models.inbound import Inbound
 from zajil.generated.models.message_detail import MessageDetail
@@ -26,11 +26,12 @@ class PersonExport(BaseModel):
     addresses: List[StrictStr] = Field(description="The address that you asked for, and those that WhatsApp has reported together with it.")
     contacts: List[Contact] = Field(description="Contacts with their phone number.")
     inbound: List[Inbound] = Field(description="Messages from the person, newest first. Their files are at `media.url`.")
+    list_rows: Optional[List[PersonRow]] = Field(default=None, description="Rows of lists that became messages.")
     outbound: List[MessageDetail] = Field(description="Messages to each address, newest first.")
     refused_rows: List[PersonRow] = Field(description="Rows of lists that became no message.")
     requests: List[PersonRequest] = Field(description="Opt-outs, opt-ins and erasures.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["addresses", "contacts", "inbound", "outbound", "refused_rows", "requests"]
+    __properties: ClassVar[List[str]] = ["addresses", "contacts", "inbound", "list_rows", "outbound", "refused_rows", "requests"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -86,6 +87,12 @@ class PersonExport(BaseModel):
             for _item_inbound in self.inbound:
                 _items.append(_item_inbound.to_dict() if _item_inbound is not None else None)
             _dict['inbound'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in list_rows (list)
+        _items = []
+        if self.list_rows:
+            for _item_list_rows in self.list_rows:
+                _items.append(_item_list_rows.to_dict() if _item_list_rows is not None else None)
+            _dict['list_rows'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in outbound (list)
         _items = []
         if self.outbound:
@@ -124,6 +131,7 @@ class PersonExport(BaseModel):
             "addresses": obj.get("addresses"),
             "contacts": [Contact.from_dict(_item) for _item in obj["contacts"]] if obj.get("contacts") is not None else None,
             "inbound": [Inbound.from_dict(_item) for _item in obj["inbound"]] if obj.get("inbound") is not None else None,
+            "list_rows": [PersonRow.from_dict(_item) for _item in obj["list_rows"]] if obj.get("list_rows") is not None else None,
             "outbound": [MessageDetail.from_dict(_item) for _item in obj["outbound"]] if obj.get("outbound") is not None else None,
             "refused_rows": [PersonRow.from_dict(_item) for _item in obj["refused_rows"]] if obj.get("refused_rows") is not None else None,
             "requests": [PersonRequest.from_dict(_item) for _item in obj["requests"]] if obj.get("requests") is not None else None

@@ -23,7 +23,7 @@ class PersonRequest(BaseModel):
     """ # noqa: E501
     address: StrictStr = Field(description="Phone number or user id.")
     at: datetime = Field(description="Time of the request.")
-    kind: StrictStr = Field(description="`opt_out`, `opt_in` or `erasure`.")
+    kind: StrictStr = Field(description="`opt_out`, `opt_in`, `erasure`, `possible_opt_out`, or your `dismissal` of one.")
     reason: Optional[StrictStr] = Field(default=None, description="The reason that you gave.")
     scope: Optional[OptOutScope] = Field(default=None, description="The messages that it concerns.")
     source: OptOutSource = Field(description="Who asked for it.")

@@ -17,7 +17,7 @@ from pydantic_core import to_jsonable_python
 
 class PersonRow(BaseModel):
     """
-    A refused row of a list.
+    A row of a list.
     """ # noqa: E501
     batch_id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     cells: Dict[str, StrictStr] = Field(description="Texts by their column.")

@@ -16,6 +16,7 @@ from zajil.generated.models.list_format import ListFormat
 from zajil.generated.models.preview_counts import PreviewCounts
 from zajil.generated.models.refused_row import RefusedRow
 from zajil.generated.models.sample import Sample
+from zajil.generated.models.stop_button import StopButton
 from zajil.generated.models.time_zone_rows import TimeZoneRows
 from typing import Optional, Set
 from typing_extensions import Self
@@ -25,22 +26,26 @@ class Preview(BaseModel):
     """
     What a batch would send to a list.
     """ # noqa: E501
+    capped: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that the marketing cap would skip. They are among `counts.taken`, but not in `cost`.")
     columns: List[StrictStr] = Field(description="Names of the columns, in their order.")
+    consent_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns that were read as consent.")
     cost: Optional[Cost] = Field(default=None, description="What Meta would charge if it delivered every template.")
     counts: PreviewCounts = Field(description="Number of rows by result.")
     delimiter: Optional[StrictStr] = Field(default=None, description="Character between the cells of a CSV file.")
     encoding: Optional[StrictStr] = Field(default=None, description="Encoding of a text file, such as `UTF-8`.")
-    format: ListFormat = Field(description="Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls` or `ods`.")
+    format: ListFormat = Field(description="Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls`, `ods` or `audience`.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that would be left out. They are not among `rows`.")
+    left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that a column of consent would leave out. They are among `counts.suppressed`.")
     recipient_column: StrictStr = Field(description="Name of the column with the phone numbers.")
     recipient_column_reason: StrictStr = Field(description="Reason why this column was chosen.")
     refused: List[RefusedRow] = Field(description="The first rows that would be refused, at most 100.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of rows in the list.")
     samples: List[Sample] = Field(description="The first messages that would be sent, at most 10.")
+    stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out, if the batch sends a channel template.")
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Messages by time zone, if the batch has sending hours.")
     worksheet: Optional[StrictStr] = Field(default=None, description="Name of the worksheet that was read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["columns", "cost", "counts", "delimiter", "encoding", "format", "hidden", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "time_zones", "worksheet"]
+    __properties: ClassVar[List[str]] = ["capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -102,6 +107,12 @@ class Preview(BaseModel):
             for _item_samples in self.samples:
                 _items.append(_item_samples.to_dict() if _item_samples is not None else None)
             _dict['samples'] = _items
+        # override the default output from pydantic by calling `to_dict()` of each item in stop_buttons (list)
+        _items = []
+        if self.stop_buttons:
+            for _item_stop_buttons in self.stop_buttons:
+                _items.append(_item_stop_buttons.to_dict() if _item_stop_buttons is not None else None)
+            _dict['stop_buttons'] = _items
         # override the default output from pydantic by calling `to_dict()` of each item in time_zones (list)
         _items = []
         if self.time_zones:
@@ -128,6 +139,11 @@ class Preview(BaseModel):
         if self.encoding is None and "encoding" in self.model_fields_set:
             _dict['encoding'] = None
 
+        # set to None if stop_buttons (nullable) is None
+        # and model_fields_set contains the field
+        if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
+            _dict['stop_buttons'] = None
+
         # set to None if worksheet (nullable) is None
         # and model_fields_set contains the field
         if self.worksheet is None and "worksheet" in self.model_fields_set:
@@ -145,18 +161,22 @@ class Preview(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "capped": obj.get("capped"),
             "columns": obj.get("columns"),
+            "consent_columns": obj.get("consent_columns"),
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
             "counts": PreviewCounts.from_dict(obj["counts"]) if obj.get("counts") is not None else None,
             "delimiter": obj.get("delimiter"),
             "encoding": obj.get("encoding"),
             "format": obj.get("format"),
             "hidden": obj.get("hidden"),
+            "left_out": obj.get("left_out"),
             "recipient_column": obj.get("recipient_column"),
             "recipient_column_reason": obj.get("recipient_column_reason"),
             "refused": [RefusedRow.from_dict(_item) for _item in obj["refused"]] if obj.get("refused") is not None else None,
             "rows": obj.get("rows"),
             "samples": [Sample.from_dict(_item) for _item in obj["samples"]] if obj.get("samples") is not None else None,
+            "stop_buttons": [StopButton.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None,
             "time_zones": [TimeZoneRows.from_dict(_item) for _item in obj["time_zones"]] if obj.get("time_zones") is not None else None,
             "worksheet": obj.get("worksheet")
         })

@@ -9,7 +9,7 @@ import re  # noqa: F401
 import json
 
 from pydantic import BaseModel, ConfigDict, Field
-from typing import Any, ClassVar, Dict, List
+from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from typing import Optional, Set
 from typing_extensions import Self
@@ -20,11 +20,12 @@ class PreviewCounts(BaseModel):
     Number of rows by result.
     """ # noqa: E501
     duplicates: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient has an earlier row.")
+    excluded: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient the batch excludes.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that would be refused.")
-    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
+    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, or has not consented according to the list.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that would become messages.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["duplicates", "refused", "suppressed", "taken"]
+    __properties: ClassVar[List[str]] = ["duplicates", "excluded", "refused", "suppressed", "taken"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -86,6 +87,7 @@ class PreviewCounts(BaseModel):
 
         _obj = cls.model_validate({
             "duplicates": obj.get("duplicates"),
+            "excluded": obj.get("excluded"),
             "refused": obj.get("refused"),
             "suppressed": obj.get("suppressed"),
             "taken": obj.get("taken")

@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field
+from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
 from zajil.generated.models.refused_row import RefusedRow
@@ -20,16 +20,19 @@ class UploadResult(BaseModel):
     """
     Progress of a batch after an upload. The numbers include earlier uploads.
     """ # noqa: E501
+    consent_columns: Optional[List[StrictStr]] = Field(default=None, description="Columns that were read as consent.")
     duplicates: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were skipped because their recipient has an earlier row.")
     empty_values: Optional[Dict[str, Annotated[int, Field(strict=True, ge=0)]]] = Field(default=None, description="Rows of this upload in which a placeholder gets an empty value, by column.")
+    excluded: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient the batch excludes.")
     first_refusals: List[RefusedRow] = Field(description="The first rows that this upload refused, at most 100.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that this upload left out. They are not among `rows_received`.")
+    left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows of this upload that a column of consent left out. They are among `suppressed`.")
     refused: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were refused because of errors.")
     rows_received: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows processed so far. Use this value as `from_row` to resume an upload.")
-    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out.")
+    suppressed: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows whose recipient opted out, or has not consented according to the list.")
     taken: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that became messages.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["duplicates", "empty_values", "first_refusals", "hidden", "refused", "rows_received", "suppressed", "taken"]
+    __properties: ClassVar[List[str]] = ["consent_columns", "duplicates", "empty_values", "excluded", "first_refusals", "hidden", "left_out", "refused", "rows_received", "suppressed", "taken"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -96,10 +99,13 @@ class UploadResult(BaseModel):
             return cls.model_validate(obj)
 
         _obj = cls.model_validate({
+            "consent_columns": obj.get("consent_columns"),
             "duplicates": obj.get("duplicates"),
             "empty_values": obj.get("empty_values"),
+            "excluded": obj.get("excluded"),
             "first_refusals": [RefusedRow.from_dict(_item) for _item in obj["first_refusals"]] if obj.get("first_refusals") is not None else None,
             "hidden": obj.get("hidden"),
+            "left_out": obj.get("left_out"),
             "refused": obj.get("refused"),
             "rows_received": obj.get("rows_received"),
             "suppressed": obj.get("suppressed"),

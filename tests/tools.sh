@@ -59,6 +59,7 @@ install_lint_tools() {
 install_interop_tools() {
   install_missing curl=curl promtool=prometheus php=php-cli node=nodejs
   install_python ensurepip=python3-venv requests=python3-requests
+  [ -x /usr/sbin/nginx ] || install_packages nginx
   [ -e /usr/share/php/Illuminate/Http ] || install_packages php-illuminate-http
   [ -e /usr/share/php/GuzzleHttp ] || install_packages php-guzzlehttp-guzzle
   command -v npm >/dev/null || [ -e /usr/share/nodejs/axios ] || install_packages node-axios

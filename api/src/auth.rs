@@ -19,7 +19,6 @@ use zajil_model::id::{AccountId, InstanceId};
 
 use crate::config::ACCESS_LOG;
 use crate::error::ApiError;
-use crate::limits;
 use crate::state::ApiState;
 use account::find_account;
 
@@ -216,7 +215,6 @@ async fn authenticate_key(
         && let Err(error) = state.engine.acceptor().may_accept(Some(key.account))
     {
         // The node is overloaded, so refuse the request without parsing its body.
-        limits::discard(request.into_body()).await;
         return with_quota_headers(ApiError::from(error).into_response(), &quota);
     }
     let caller = Caller {
@@ -237,7 +235,6 @@ async fn authenticate_session(
     match find_session(state, request.headers(), address).await {
         Ok(caller) => match &caller.identity {
             Identity::User(signed_in, _) if signed_in.user.role < role => {
-                limits::discard(request.into_body()).await;
                 naming(
                     ApiError::MissingRole(signed_in.user.role, role).into_response(),
                     Arc::new(caller),

@@ -7,12 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use axum::body::Body;
-use bytes::Bytes;
 use governor::clock::{Clock as _, DefaultClock};
 use governor::state::keyed::HashMapStateStore;
 use governor::{Quota, RateLimiter};
-use http_body_util::BodyExt;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use zajil_model::admission::RefusalDelay;
@@ -38,14 +35,6 @@ const SMALL_BODY: usize = 16 * 1_024;
 
 /// Number of bytes for each permit of the [`BodyBudget`].
 const PERMIT_BYTES: usize = 1_024;
-
-/// Maximum number of bytes that are read and discarded after a request was refused: the maximum
-/// size of an ordinary body. If the rest of a body is not read, the connection has to be closed,
-/// and a client that is still sending may miss the response.
-const MAX_DISCARDED: usize = 1 << 20;
-
-/// Time limit for discarding the body of a refused request.
-const DISCARD_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub(crate) struct RequestLimit {
@@ -124,21 +113,6 @@ impl BodyBudget {
         }
         Ok(())
     }
-}
-
-/// Discards the body of a refused request, so that its connection can be reused.
-pub(crate) async fn discard(mut body: Body) {
-    let reading = async {
-        let mut bytes = 0;
-        while let Some(Ok(frame)) = body.frame().await {
-            bytes += frame.data_ref().map_or(0, Bytes::len);
-            if bytes > MAX_DISCARDED {
-                return;
-            }
-        }
-    };
-    // If more data follows, the connection is closed after the response.
-    drop(tokio::time::timeout(DISCARD_TIMEOUT, reading).await);
 }
 
 /// Delays refusals under overload. Otherwise, clients that retry at once would take processor time

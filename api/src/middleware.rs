@@ -23,7 +23,7 @@ use zajil_contract::words::ErrorCode;
 
 use crate::auth::{self, RouteAccess};
 use crate::error::ApiError;
-use crate::limits::{self, RequestSlot};
+use crate::limits::RequestSlot;
 use crate::state::ApiState;
 
 mod access_log;
@@ -91,10 +91,7 @@ impl Middleware {
                 let limit = (class != RouteClass::NoTimeout).then_some(&state.request_timeout);
                 run_with_timeout(inner, &method, limit).await
             }
-            Err(refusal) => {
-                limits::discard(request.into_body()).await;
-                refusal.into_response()
-            }
+            Err(refusal) => refusal.into_response(),
         };
         if is_overload(&response) {
             state.refusals.delay(state.engine.clock().as_ref()).await;

@@ -28,8 +28,10 @@ use crate::config::ServerLimits;
 use crate::metrics::ConnectionMetrics;
 use crate::state::Peer;
 use timeout_stream::{ConnectionState, TimeoutStream, TrackedBody};
+use unread::{UnreadBody, linger};
 
 mod timeout_stream;
+mod unread;
 
 /// Maximum number of header fields of a request.
 const MAX_HEADERS: usize = 64;
@@ -52,6 +54,10 @@ const LISTENER_QUEUE: usize = 1_024;
 /// request that the client has just sent would be lost. A busy client sends its next request within
 /// this time, and the response tells it to close the connection.
 const LAST_REQUEST_TIME: Duration = Duration::from_millis(500);
+
+/// Maximum number of connections above the limit that wait until their client has the refusal. Each
+/// takes a file descriptor that the limit does not count.
+const MAX_REFUSING: usize = 64;
 
 /// Response to a connection above the limit.
 const REFUSAL_RESPONSE: &[u8] = b"HTTP/1.1 503 Service Unavailable\r\n\
@@ -112,6 +118,7 @@ struct Connections<S> {
     service: S,
     limits: ServerLimits,
     slots: Arc<Semaphore>,
+    refusing: Arc<Semaphore>,
     metrics: ConnectionMetrics,
     tasks: TaskTracker,
     open: Arc<AtomicUsize>,
@@ -129,6 +136,7 @@ where
             service,
             limits,
             slots: Arc::new(Semaphore::new(max_connections)),
+            refusing: Arc::new(Semaphore::new(MAX_REFUSING)),
             metrics: ConnectionMetrics::new(),
             tasks: TaskTracker::new(),
             open: Arc::default(),
@@ -139,9 +147,7 @@ where
     /// Serves a connection in a task of its own, or refuses it above the limit.
     fn serve(&self, stream: TcpStream, peer: SocketAddr) {
         let Ok(permit) = Arc::clone(&self.slots).try_acquire_owned() else {
-            self.metrics.refused();
-            refuse_connection(&stream);
-            return;
+            return self.refuse(stream);
         };
         self.metrics.opened();
         self.open.fetch_add(1, Ordering::Relaxed);
@@ -152,9 +158,31 @@ where
         };
         let phase = self.phase.subscribe();
         let connection = connection(stream, peer, self.service.clone(), &self.limits, phase);
+        self.spawn(guard, connection);
+    }
+
+    fn refuse(&self, stream: TcpStream) {
+        self.metrics.refused();
+        if let Ok(permit) = Arc::clone(&self.refusing).try_acquire_owned() {
+            self.spawn(permit, linger(stream, REFUSAL_RESPONSE));
+        } else if let Err(error) = stream.try_write(REFUSAL_RESPONSE) {
+            tracing::debug!(%error, "a connection above the limit was closed without a response");
+        }
+    }
+
+    /// Runs a connection until it ends or is cut, and then frees its `place`.
+    fn spawn(
+        &self,
+        place: impl Send + 'static,
+        connection: impl Future<Output = ()> + Send + 'static,
+    ) {
+        let mut phase = self.phase.subscribe();
         self.tasks.spawn(async move {
-            let _guard = guard;
-            connection.await;
+            let _place = place;
+            tokio::select! {
+                () = connection => {}
+                () = reached(&mut phase, ShutdownPhase::Cut) => {}
+            }
         });
     }
 
@@ -223,14 +251,6 @@ async fn pause_after_error(error: &io::Error) {
     }
 }
 
-/// Tries to send the refusal without waiting for the client. A waiting connection would use the
-/// resources that the limit for connections protects.
-fn refuse_connection(stream: &TcpStream) {
-    if let Err(error) = stream.try_write(REFUSAL_RESPONSE) {
-        tracing::debug!(%error, "a connection above the limit was closed without a response");
-    }
-}
-
 fn connection<S>(
     stream: TcpStream,
     peer: SocketAddr,
@@ -251,9 +271,13 @@ where
     let service = service_fn(move |mut request: Request<Incoming>| {
         let active_request = requests.begin_request();
         request.extensions_mut().insert(Peer(peer.ip()));
-        let response = service.clone().oneshot(request.map(Body::new));
+        let (request, unread) = UnreadBody::watch(request);
+        let response = service.clone().oneshot(request);
         async move {
             let mut response = response.await?;
+            if !unread.discard().await {
+                active_request.leave_body_unread();
+            }
             if active_request.is_last() {
                 let close = HeaderValue::from_static("close");
                 response.headers_mut().insert(header::CONNECTION, close);
@@ -261,26 +285,32 @@ where
             Ok::<_, Infallible>(response.map(|body| TrackedBody::new(body, active_request)))
         }
     });
-    let served = http1::Builder::new()
+    let mut served = http1::Builder::new()
         .header_read_timeout(None)
         .max_headers(MAX_HEADERS)
         .max_header_size(MAX_HEAD_BYTES)
         .max_buf_size(READ_BUFFER)
         .serve_connection(TokioIo::new(stream), service);
     async move {
-        let mut served = pin!(served);
-        tokio::select! {
-            result = served.as_mut() => return log_failure(result),
-            () = reached(&mut phase, ShutdownPhase::Ending) => state.close_after_response(),
-        }
-        tokio::select! {
-            result = served.as_mut() => return log_failure(result),
-            () = reached(&mut phase, ShutdownPhase::Cut) => return,
-            () = sleep(LAST_REQUEST_TIME) => served.as_mut().graceful_shutdown(),
-        }
-        tokio::select! {
-            result = served.as_mut() => log_failure(result),
-            () = reached(&mut phase, ShutdownPhase::Cut) => {}
+        let ending = async {
+            reached(&mut phase, ShutdownPhase::Ending).await;
+            state.close_after_response();
+            sleep(LAST_REQUEST_TIME).await;
+        };
+        let result = tokio::select! {
+            result = &mut served => result,
+            () = ending => {
+                std::pin::Pin::new(&mut served).graceful_shutdown();
+                (&mut served).await
+            }
+        };
+        let is_head_refused = result.is_err_and(|error| {
+            tracing::debug!(%error, "a connection failed");
+            error.is_parse()
+        });
+        if is_head_refused || state.has_unread_body() {
+            let stream = served.into_parts().io.into_inner().into_inner();
+            linger(stream, b"").await;
         }
     }
 }
@@ -288,10 +318,4 @@ where
 /// Waits until the shutdown has reached the phase `awaited`, or until the server no longer exists.
 async fn reached(phase: &mut watch::Receiver<ShutdownPhase>, awaited: ShutdownPhase) {
     phase.wait_for(|phase| *phase >= awaited).await.ok();
-}
-
-fn log_failure(result: hyper::Result<()>) {
-    if let Err(error) = result {
-        tracing::debug!(%error, "a connection failed");
-    }
 }

@@ -31,6 +31,7 @@ struct SharedState {
     /// in progress.
     changes: AtomicUsize,
     closes_after_response: AtomicBool,
+    has_unread_body: AtomicBool,
 }
 
 /// Marks a request as in progress until it is dropped.
@@ -48,12 +49,23 @@ impl ConnectionState {
         self.0.closes_after_response.store(true, Ordering::Relaxed);
     }
 
+    pub(super) fn has_unread_body(&self) -> bool {
+        self.0.has_unread_body.load(Ordering::Relaxed)
+    }
+
     fn changes(&self) -> usize {
         self.0.changes.load(Ordering::Relaxed)
     }
 }
 
 impl ActiveRequest {
+    /// Makes this request the last one. Its response must say so, or a proxy would send the request
+    /// of another client on the same connection.
+    pub(super) fn leave_body_unread(&self) {
+        self.0.0.has_unread_body.store(true, Ordering::Relaxed);
+        self.0.close_after_response();
+    }
+
     pub(super) fn is_last(&self) -> bool {
         self.0.0.closes_after_response.load(Ordering::Relaxed)
     }
@@ -137,6 +149,10 @@ impl TimeoutStream {
             write: limits.write_timeout,
             writing: None,
         }
+    }
+
+    pub(super) fn into_inner(self) -> TcpStream {
+        self.stream
     }
 
     /// Decides how long a read may wait for data.

@@ -72,6 +72,74 @@ async fn connection_above_the_limit_gets_503() {
     server.await.unwrap();
 }
 
+/// More than the buffers of two sockets take, so writing it fails unless the server reads it.
+const LARGE: usize = 32 << 20;
+
+/// The head of a request that is refused with 404.
+fn refused_head(length: usize, more: &str) -> String {
+    format!("POST /none HTTP/1.1\r\nhost: x\r\ncontent-length: {length}\r\n{more}\r\n")
+}
+
+#[tokio::test]
+async fn client_that_still_writes_gets_its_refusal() {
+    let many = "x: y\r\n".repeat(80);
+    let chunked = "POST /none HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n";
+    for (max_connections, head, status) in [
+        (1, refused_head(LARGE, ""), 404),
+        (1, format!("{chunked}{LARGE:x}\r\n"), 404),
+        (1, refused_head(LARGE, &many), 431),
+        (0, refused_head(LARGE, ""), 503),
+    ] {
+        let limits = ServerLimits { max_connections, ..ServerLimits::default() };
+        let (address, stop, server) = start(limits).await;
+
+        let mut client = ask(address, &head).await;
+        client.write_all(&vec![0; LARGE]).await.unwrap();
+        let text = read_to_end(&mut client).await;
+
+        assert!(text.starts_with(&format!("HTTP/1.1 {status} ")), "{text}");
+        assert!(text.contains("connection: close"), "{text}");
+        drop(client);
+        stop.cancel();
+        assert_eq!(server.await.unwrap(), ServerReport { cut: 0 });
+    }
+}
+
+#[tokio::test]
+async fn short_refused_body_keeps_its_connection() {
+    let (address, _stop, _server) = start(ServerLimits::default()).await;
+    let body = "x".repeat(300_000);
+    let both = refused_head(body.len(), "") + &body + QUICK;
+
+    let text = read_to_end(&mut ask(address, &both).await).await;
+
+    assert!(text.starts_with("HTTP/1.1 404 ") && text.ends_with("quick"), "{text}");
+}
+
+#[tokio::test]
+async fn refusal_needs_no_body() {
+    let (address, _stop, _server) = start(ServerLimits::default()).await;
+    for more in ["expect: 100-continue\r\n", ""] {
+        let text = read_to_end(&mut ask(address, &refused_head(10, more)).await).await;
+
+        assert!(text.starts_with("HTTP/1.1 404 "), "{text}");
+        assert!(text.contains("connection: close"), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn endless_refused_body_is_cut() {
+    let (address, _stop, _server) = start(ServerLimits::default()).await;
+    let mut client = ask(address, &refused_head(1 << 30, "")).await;
+
+    let (mebibyte, mut written) = (vec![0; 1 << 20], 0);
+    while written < 256 && client.write_all(&mebibyte).await.is_ok() {
+        written += 1;
+    }
+
+    assert!((128..256).contains(&written), "{written} MiB");
+}
+
 #[tokio::test]
 async fn shutdown_cuts_requests_only_at_the_deadline() {
     let limits = ServerLimits {

@@ -1,5 +1,7 @@
 //! HTTP client of the commands. By default, it calls the node that runs with the data folder.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -14,9 +16,13 @@ use zajil_contract::operations::{Readiness, Readyz};
 use zajil_contract::route::{Content, DASHBOARD, INTEGRATION, Route, RouteClass, RouteInfo};
 
 use crate::config::Config;
+use crate::exit::Failure;
+use options::Address;
+use owner::Owner;
 
 mod file_body;
 mod options;
+mod owner;
 mod response;
 mod tls;
 
@@ -47,7 +53,12 @@ pub struct NodeClient {
     /// Time limit for most requests.
     request_timeout: Duration,
     auth: ClientAuth,
-    account: Option<String>,
+    /// The account that was named, or that has the first thing that the command asks for.
+    account: OnceLock<String>,
+    /// The one address that was not given. The other stands in for it.
+    missing: Option<Address>,
+    /// Whether the command has sent more than reads, so that repeating it could do harm.
+    has_written: Arc<AtomicBool>,
 }
 
 /// An entry of a list, with its JSON as the node has sent it.
@@ -72,7 +83,7 @@ impl NodeClient {
     /// # Errors
     /// There is no such node.
     pub fn open_public(config: &Config, target: &NodeOptions) -> Result<Self> {
-        let (api, operations) = options::addresses(config, target)?;
+        let (api, operations, missing) = options::addresses(config, target)?;
         let ca_file = target
             .ca_file
             .as_deref()
@@ -85,7 +96,9 @@ impl NodeClient {
             operations,
             request_timeout: config.api.request_timeout + RESPONSE_DELAY,
             auth: ClientAuth::Nobody,
-            account: target.account.clone(),
+            account: target.account.clone().map(OnceLock::from).unwrap_or_default(),
+            missing,
+            has_written: Arc::default(),
         })
     }
 
@@ -141,7 +154,7 @@ impl NodeClient {
     #[must_use]
     pub fn for_account(&self, id: u64) -> Self {
         Self {
-            account: Some(id.to_string()),
+            account: id.to_string().into(),
             ..self.clone()
         }
     }
@@ -196,18 +209,16 @@ impl NodeClient {
             ClientAuth::Operator(token) => request.header(AUTHORIZATION, format!("Bearer {token}")),
             ClientAuth::Key(key) => request.header(API_KEY, key),
         };
-        if let Some(account) = &self.account {
+        if let Some(account) = self.account.get() {
             request = request.header(ACCOUNT, account);
         }
         let request = request.body(outgoing.body);
         request.map_err(|_| RequestError::NotZajil { url })
     }
-}
 
-impl Client for NodeClient {
-    type Error = RequestError;
-
-    async fn deliver(&self, outgoing: Outgoing) -> Result<Response<Body>, RequestError> {
+    async fn send(&self, outgoing: Outgoing) -> Result<Response<Body>, RequestError> {
+        let writes = !outgoing.route.method.is_safe();
+        let has_written = self.has_written.fetch_or(writes, Ordering::Relaxed) || writes;
         let time_limit = self.time_limit(&outgoing);
         let request = self.http_request(outgoing)?;
         let at = request.uri().authority().map(ToString::to_string);
@@ -218,13 +229,37 @@ impl Client for NodeClient {
                 Some(reason) => RequestError::Tls { at, reason },
                 None => RequestError::Unreachable { at, source },
             }),
-            Ok(Err(error)) => Err(unfinished(error, at)),
-            Err(_) => Err(RequestError::ResponseLost { at }),
+            Ok(Err(error)) => Err(unfinished(error, at, has_written)),
+            Err(_) => Err(RequestError::lost(at, has_written)),
         }
+    }
+}
+
+impl Client for NodeClient {
+    type Error = RequestError;
+
+    async fn deliver(&self, outgoing: Outgoing) -> Result<Response<Body>, RequestError> {
+        // Boxed, so that the futures of the commands stay small.
+        let search = Box::pin(owner::find(self, outgoing.route.path, &outgoing.target));
+        match search.await {
+            Some(Owner::Nobody(response)) => return Ok(*response),
+            Some(Owner::Account(id)) => {
+                self.account.get_or_init(|| id.to_string());
+            }
+            None => {}
+        }
+        self.send(outgoing).await
     }
 
     fn explain(&self, route: &'static RouteInfo, target: &str, error: ReplyError) -> RequestError {
-        RequestError::of(error, self.url(route, target))
+        let (url, needed) = (self.url(route, target), Address::of(route));
+        let error = RequestError::of(error, url, self.has_written.load(Ordering::Relaxed));
+        // With an id in the path, a 404 can be true: a proxy may serve both APIs at one address.
+        let lacks_route = error.failure() == Failure::NotFound && !route.path.contains('{');
+        if lacks_route && self.missing == Some(needed) {
+            return RequestError::MissingAddress(needed.remedy());
+        }
+        error
     }
 }
 
@@ -236,11 +271,11 @@ pub fn entries<T>(list: Reply<Vec<T>>) -> impl Iterator<Item = Entry<T>> {
 }
 
 /// Returns the error for a request that ended without a response from the address `at`.
-fn unfinished(error: hyper_util::client::legacy::Error, at: String) -> RequestError {
+fn unfinished(error: hyper_util::client::legacy::Error, at: String, has_written: bool) -> RequestError {
     let error = anyhow::Error::new(error);
     let mut causes = error.chain();
     match causes.find_map(|cause| cause.downcast_ref::<FileError>()) {
         Some(file) => RequestError::File(file.clone()),
-        None => RequestError::ResponseLost { at },
+        None => RequestError::lost(at, has_written),
     }
 }

@@ -187,7 +187,7 @@ mod tests {
     fn request_with_unknown_outcome_does_not_invite_a_repetition() {
         let answered = refused(503, "outcome_unknown");
         let at = "127.0.0.1:1".to_owned();
-        let lost = anyhow::Error::from(RequestError::ResponseLost { at });
+        let lost = anyhow::Error::from(RequestError::lost(at, true));
 
         assert_eq!(Failure::of(&answered), Failure::Other);
         assert_eq!(Failure::of(&lost), Failure::Other);

@@ -65,7 +65,7 @@ pub fn start(
     let (engine, time) = (engine.clone(), Arc::clone(&clock));
     let (store, retention) = (Arc::clone(store), config.retention);
     let retiring = run_every(RETENTION_INTERVAL, move || {
-        let (store, now) = (Arc::clone(&store), clock.now());
+        let (store, now) = (Arc::clone(&store), clock.now("messages"));
         async move {
             let Some(now) = now else { return };
             match store.apply_retention(now, retention).await {
@@ -78,7 +78,7 @@ pub fn start(
     tasks.spawn(stopping.clone().run_until_cancelled_owned(retiring));
 
     let deleting = run_every(DELETE_EVENTS_INTERVAL, move || {
-        let (engine, now) = (engine.clone(), time.now());
+        let (engine, now) = (engine.clone(), time.now("events"));
         async move {
             let Some(now) = now else { return };
             if let Err(error) = engine.delete_old_events(now, retention).await {

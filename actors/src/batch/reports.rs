@@ -67,7 +67,9 @@ impl BatchEvents for BatchReporter {
 impl BatchReporter {
     async fn on_paused(&self, record: &BatchRecord, cause: PauseCause, at: Timestamp) {
         let (batch, rule) = (record.id, cause.rule.label());
-        tracing::warn!(%batch, rule, failure = ?cause.failure, "a batch has paused by itself");
+        let failure = cause.failure.map(|failure| failure.reason.label());
+        let code = cause.failure.map(|failure| failure.code);
+        tracing::warn!(account = %record.account, %batch, rule, failure, code, "a batch has paused by itself");
         self.metrics.batch_paused(cause.rule);
         let line = AuditLine {
             at,

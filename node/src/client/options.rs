@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 use http::Uri;
+use zajil_contract::route::RouteInfo;
 
 use crate::cli::environment;
 use crate::config::Config;
@@ -67,6 +68,29 @@ pub struct NoNode {
     data_dir: PathBuf,
 }
 
+/// One of the two addresses of a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Address {
+    Api,
+    Operations,
+}
+
+impl Address {
+    pub(super) fn of(route: &RouteInfo) -> Self {
+        match route.access.roots() {
+            [""] => Self::Operations,
+            _ => Self::Api,
+        }
+    }
+
+    pub(super) const fn remedy(self) -> &'static str {
+        match self {
+            Self::Api => "give --url or set ZAJIL_URL",
+            Self::Operations => "give --operations-url or set ZAJIL_OPERATIONS_URL",
+        }
+    }
+}
+
 /// Returns the URLs of the API and of the operations API that the command line names. If it names
 /// neither, returns those of the settings.
 fn named_urls<'a>(config: &'a Config, target: &'a NodeOptions) -> [Option<&'a str>; 2] {
@@ -80,8 +104,8 @@ fn named_urls<'a>(config: &'a Config, target: &'a NodeOptions) -> [Option<&'a st
     [client.url.as_deref(), client.operations_url.as_deref()]
 }
 
-/// Returns the URLs of the API and of the operations API.
-pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String, String)> {
+/// Returns the URLs of the API and of the operations API, and which of them was not given.
+pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String, String, Option<Address>)> {
     let named = named_urls(config, target);
     // Do not combine an explicit URL with an address of the local node: the URL may belong to
     // another node.
@@ -96,7 +120,7 @@ pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String
     let api = url(named[0], local.map(|node| node.api));
     let operations = url(named[1], local.map(|node| node.operations));
     // Many commands need only one of the two addresses, so one is enough.
-    let (api, operations) = match (api, operations) {
+    let (api, operations, missing) = match (api, operations) {
         (None, None)
             if config
                 .data_dir
@@ -113,8 +137,9 @@ pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String
             let data_dir = config.data_dir.clone();
             return Err(NoNode { data_dir }.into());
         }
-        (Some(api), operations) => (api.clone(), operations.unwrap_or(api)),
-        (None, Some(operations)) => (operations.clone(), operations),
+        (Some(api), Some(operations)) => (api, operations, None),
+        (Some(api), None) => (api.clone(), api, Some(Address::Operations)),
+        (None, Some(operations)) => (operations.clone(), operations, Some(Address::Api)),
     };
     for url in [&api, &operations] {
         if !url.starts_with("http://") && !url.starts_with("https://") {
@@ -123,7 +148,7 @@ pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String
             return Err(UsageError(error).into());
         }
     }
-    Ok((api, operations))
+    Ok((api, operations, missing))
 }
 
 /// Returns the operator token from the command line, the settings or the data folder. The token of

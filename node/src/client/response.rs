@@ -28,9 +28,16 @@ pub enum RequestError {
         /// Description for people, with every validation error once.
         text: String,
     },
-    /// The connection broke or the request timed out. The node may have carried out the request.
-    #[error("no response from {at}; the request may have been carried out")]
-    ResponseLost { at: String },
+    /// The connection broke, the request timed out, or a proxy responded in place of the node.
+    #[error("{}", lost_text(.at, .proxy.as_ref(), *.has_written))]
+    ResponseLost {
+        at: String,
+        proxy: Option<StatusCode>,
+        /// Whether this or an earlier request of the command may have changed something.
+        has_written: bool,
+    },
+    #[error("this command needs the other address of the node: {0}")]
+    MissingAddress(&'static str),
     #[error("{url} is not a Zajil node")]
     NotZajil { url: String },
     #[error(
@@ -57,9 +64,10 @@ impl RequestError {
     /// Returns the `error_code` of the HTTP API that describes the error.
     pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Unreachable { .. } => ErrorCode::Unavailable,
+            Self::Unreachable { .. } | Self::ResponseLost { has_written: false, .. } => ErrorCode::Unavailable,
             Self::Refused { refusal, .. } => refusal.failure.error_code.clone(),
             Self::ResponseLost { .. } => ErrorCode::OutcomeUnknown,
+            Self::MissingAddress(_) => "usage".into(),
             _ => FAILED.into(),
         }
     }
@@ -85,17 +93,22 @@ impl RequestError {
             // Do not return `Unavailable`: it invites scripts to repeat the command, and a repeated
             // command could send a message twice.
             _ if self.code() == ErrorCode::OutcomeUnknown => Failure::Other,
-            Self::Unreachable { .. } => Failure::Unavailable,
+            Self::Unreachable { .. } | Self::ResponseLost { .. } => Failure::Unavailable,
+            Self::MissingAddress(_) => Failure::Usage,
             Self::Refused { refusal, .. } => failure_of(refusal.status),
             _ => Failure::Other,
         }
     }
 
-    pub(super) fn of(error: ReplyError, url: String) -> Self {
+    pub(crate) const fn lost(at: String, has_written: bool) -> Self {
+        Self::ResponseLost { at, proxy: None, has_written }
+    }
+
+    pub(super) fn of(error: ReplyError, url: String, has_written: bool) -> Self {
         match error {
             ReplyError::Refused(refusal) => Self::refused(refusal, &url),
-            ReplyError::Interrupted => Self::ResponseLost { at: url },
-            ReplyError::Foreign { status, cause } if !cause.is_data() => foreign(status, url),
+            ReplyError::Interrupted => Self::lost(url, has_written),
+            ReplyError::Foreign { status, cause } if !cause.is_data() => foreign(status, url, has_written),
             ReplyError::Foreign { status, cause } if status.is_success() => {
                 Self::Unreadable { url, cause }
             }
@@ -114,6 +127,18 @@ impl RequestError {
             text.push_str("\n  choose one with --account, by id or name");
         }
         Self::Refused { refusal, text }
+    }
+}
+
+fn lost_text(at: &str, proxy: Option<&StatusCode>, has_written: bool) -> String {
+    let advice = if has_written {
+        "the request may have been carried out"
+    } else {
+        "nothing was changed, so check that the node runs, and repeat the command"
+    };
+    match proxy {
+        Some(status) => format!("a proxy responded with {status} to {at}; {advice}"),
+        None => format!("no response from {at}; {advice}"),
     }
 }
 
@@ -144,12 +169,12 @@ fn failure_of(status: StatusCode) -> Failure {
 }
 
 /// Returns the error for a response that is not JSON, such as the error page of a proxy.
-const fn foreign(status: StatusCode, url: String) -> RequestError {
+const fn foreign(status: StatusCode, url: String, has_written: bool) -> RequestError {
     match status {
         StatusCode::PAYLOAD_TOO_LARGE => RequestError::TooLargeForProxy { url },
         // The proxy does not tell whether the node has received the request.
         StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT => {
-            RequestError::ResponseLost { at: url }
+            RequestError::ResponseLost { at: url, proxy: Some(status), has_written }
         }
         _ => RequestError::NotZajil { url },
     }
@@ -261,7 +286,7 @@ mod tests {
     fn foreign_json_keeps_the_meaning_of_its_status() {
         let error = |status| {
             let cause = serde_json::from_str::<envelope::Failure>("{}").unwrap_err();
-            RequestError::of(ReplyError::Foreign { status, cause }, String::new())
+            RequestError::of(ReplyError::Foreign { status, cause }, String::new(), false)
         };
 
         assert_eq!(

@@ -17,7 +17,7 @@ pub struct BackupArgs {
     /// Node to connect to.
     #[command(flatten)]
     pub target: NodeOptions,
-    /// File to create. It must not exist yet.
+    /// File to create on the node's machine, also with --url. It must not exist yet.
     #[arg(help_heading = "Arguments", value_parser = input::named_file())]
     pub file: PathBuf,
 }
@@ -33,7 +33,7 @@ pub async fn run(settings: &Settings, args: BackupArgs) -> Result<()> {
     client
         .call(CreateBackup::call(NewBackup::fields().file(name)))
         .await?;
-    let done = format!("backed up to {}", file.display());
+    let done = format!("backed up to {} on the node's machine", file.display());
     output::print_done(&done, args.target.json)?;
     Ok(())
 }

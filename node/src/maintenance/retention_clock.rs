@@ -42,15 +42,15 @@ impl RetentionClock {
         }
     }
 
-    /// Returns the time with which retention may run, or `None` while it is paused.
-    pub(super) fn now(&self) -> Option<Timestamp> {
+    /// Returns the time with which the retention of `data` may run, or `None` while it is paused.
+    pub(super) fn now(&self, data: &str) -> Option<Timestamp> {
         let watch = self.observe();
         let Some(until) = watch.paused_until(self.pause) else {
             return Some(watch.record().seen);
         };
         tracing::info!(
             until = show(until),
-            "retention waits until the clock has been steady for storage.retention_pause"
+            "retention waits to delete {data} until the clock has been steady for storage.retention_pause"
         );
         None
     }
@@ -124,7 +124,7 @@ mod tests {
         let start = || RetentionClock::start(&Config::in_folder(folder.path()), &clock);
         let on = |node: &RetentionClock, run, ahead| {
             *days.0.lock() = (run, ahead);
-            node.now()
+            node.now("messages")
         };
 
         let node = start();

@@ -13,7 +13,7 @@ use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_util::task::TaskTracker;
 
-use super::process::{Running, create_key, run, stderr, stdout, url, zajil};
+use super::process::{Running, create_key, result, run, stderr, stdout, url, zajil};
 
 /// Starts a proxy for the node of the folder, and writes `ca.pem` there. Returns its URL.
 fn start_proxy(runtime: &Runtime, folder: &Path) -> Result<String> {
@@ -113,10 +113,11 @@ fn faults_of_tls_name_their_remedy() {
 #[test]
 fn error_pages_of_a_proxy_are_explained() {
     let folder = tempfile::tempdir().unwrap();
-    for (status, words) in [
-        (413, "client_max_body_size"),
-        (502, "may have been carried out"),
-        (200, "is not a Zajil node"),
+    for (status, command, code, words) in [
+        (413, &["list"][..], 1, "client_max_body_size"),
+        (502, &["list"], 5, "a proxy responded with 502 Bad Gateway"),
+        (502, &["cancel", "1"], 1, "may have been carried out"),
+        (200, &["list"], 1, "is not a Zajil node"),
     ] {
         let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
@@ -136,10 +137,44 @@ fn error_pages_of_a_proxy_are_explained() {
 
         let output = run(
             folder.path(),
-            &["message", "list", "--url", &url, "--key", "k"],
+            &[&["message", "--url", &url, "--key", "k"], command].concat(),
         );
 
-        assert_fails(&output, 1, words);
+        assert_fails(&output, code, words);
         proxy.join().unwrap();
+    }
+}
+
+#[test]
+fn missing_address_is_named() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let _node = Running::start(folder);
+    let (api, operations) = (url(folder, "api"), url(folder, "operations"));
+
+    let only_api = run(folder, &["status", "--url", &api]);
+    let only_operations = run(folder, &["status", "--operations-url", &operations]);
+
+    assert_fails(&only_api, 2, "give --operations-url");
+    assert_fails(&only_operations, 2, "give --url");
+}
+
+#[test]
+fn operator_finds_what_only_one_account_has() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let _node = Running::start(folder);
+    zajil(folder, &["account", "create", "--name", "cafe"]);
+    let create = |name: &str| result(folder, &["instance", "create", name, "--account", "cafe"]);
+    let (orders, namesake) = (create("orders"), create("my-instance"));
+    let show = |name: &str| result(folder, &["instance", "show", name]);
+
+    assert_eq!(show("orders")["id"], orders["id"]);
+    assert_eq!(show(&namesake["id"].to_string())["id"], namesake["id"]);
+    assert_eq!(result(folder, &["instance", "pause", "orders"])["paused"], true);
+    let ambiguous = run(folder, &["instance", "pause", "my-instance"]);
+    assert_fails(&ambiguous, 4, "--account is required");
+    for [kind, action] in [["batch", "show"], ["webhook", "show"], ["message", "cancel"]] {
+        assert_fails(&run(folder, &[kind, action, "1024"]), 3, "not_found");
     }
 }

@@ -30,7 +30,7 @@ request_body! {
 }
 
 send_request! {
-    /// A file.
+    /// A file. To try the example, replace its `media_id` with an id from `POST /media`.
     #[schema(example = json!({
         "instance": "my-instance",
         "recipient": "+966501234567",

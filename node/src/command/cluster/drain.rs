@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Result, bail};
+use http::StatusCode;
 use tokio::time::{sleep, timeout};
 use zajil_contract::operations::{ClusterReport, Drain, GetClusterReport, NodeReport};
 use zajil_contract::words::{NodeState, StoreKind};
@@ -47,7 +48,7 @@ async fn follow(client: &NodeClient, name: &str) -> Result<(), RequestError> {
                 }
                 printed = now;
             }
-            Err(RequestError::Unreachable { .. }) => return Ok(()),
+            Err(RequestError::Unreachable { .. } | RequestError::ResponseLost { proxy: Some(StatusCode::BAD_GATEWAY), .. }) => return Ok(()),
             // The node closed the connection, because it is stopping. Ask again until it is
             // unreachable.
             Err(RequestError::ResponseLost { .. }) => {}

@@ -26,7 +26,10 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
     ("number", |instance| shown(&instance.phone_number)),
     ("transport", |instance| shown(&instance.transport)),
     ("pacing", |instance| pacing(&instance.pacing)),
-    ("waiting", |instance| shown(&instance.depth)),
+    ("waiting", |instance| match instance.depth.bulk {
+        0 => shown(&instance.depth),
+        _ => shown(&instance.depth) + " (bulk includes batches that have not started)",
+    }),
     ("in flight", |instance| shown(&instance.in_flight)),
     ("rate now", |instance| output::pace(instance.rate_now)),
     ("paused", |instance| shown(&instance.paused)),
@@ -42,6 +45,11 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
     ("to do", |instance| {
         shown(&instance.waiting.as_ref().map(|wait| &wait.remedy))
     }),
+    ("fault", |instance| {
+        shown(&Vec::from_iter(instance.faults.iter().map(|fault| &fault.message)))
+    }),
+    ("fault since", |instance| shown_time(instance.faults.first().map(|fault| fault.since))),
+    ("remedy", |instance| shown(&instance.faults.first().map(|fault| &fault.remedy))),
     ("last warning", |instance| {
         shown(&warning(instance, 0).map(|warning| &warning.message))
     }),

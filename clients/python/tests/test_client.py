@@ -169,3 +169,11 @@ def test_changes_are_followed_by_cursor(waits):
     cursors = [re.search("after=(.)", it.path)[1] for it in zajil.requests]
     assert cursors == ["a", "b", "b", "c"]
     assert waits == [7]
+
+
+def test_url_may_end_with_the_root_of_the_api():
+    with FakeZajil((201, SENT)) as zajil:
+        client = Client(f"{zajil.url}/integration/v1/", "sk_live_test")
+        client.messages.send_message(HELLO)
+
+    assert zajil.requests[0].path == "/integration/v1/messages/send"

@@ -3,9 +3,9 @@
 import json
 
 import pytest
-from fake_zajil import CONTACT, SENT, FakeZajil
+from fake_zajil import CONTACT, SENT, FakeZajil, failure
 
-from zajil import Client, SendButtons, SendMessage
+from zajil import Client, SendButtons, SendMessage, ZajilError
 
 HELLO = {"instance": "shop", "recipient": "+966501234567", "priority": "high"}
 
@@ -49,3 +49,13 @@ def test_field_beside_a_body_is_refused():
         Client(zajil.url, "sk_live_test").messages.send_message(
             SendMessage(**HELLO), ttl=60
         )
+
+
+def test_nested_dictionary_has_the_names_of_the_api():
+    key = {"remoteJid": "966501234567@s.whatsapp.net", "fromMe": False, "id": "A"}
+    with FakeZajil((422, failure("validation"))) as zajil, pytest.raises(ZajilError):
+        Client(zajil.url, "sk_live_test").messages.send_reaction(
+            instance="shop", message_key=key, reaction="x"
+        )
+
+    assert json.loads(zajil.requests[0].body)["message_key"] == key

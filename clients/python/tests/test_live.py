@@ -106,6 +106,15 @@ def test_imported_rows_return_over_several_pages():
     assert [it.scope for it in opt_outs if it.reason == "python"] == ["marketing"] * 3
 
 
+def test_import_can_update_names():
+    client = Client(URL, KEY)
+    for name in b"Sara", b"Salma":
+        rows = b"phone,name\n+966501112000," + name
+        client.import_contacts(rows, group_id=31, update_names=True)
+
+    assert [it.name for it in client.contacts.iter_contacts(group_id=31)] == ["Salma"]
+
+
 def test_error_names_its_request():
     with pytest.raises(ZajilError, match=r"status 401, invalid_key, request \w+"):
         Client(URL, "sk_live_wrong").general.get_me()

@@ -4,7 +4,16 @@ import io
 
 from typing_extensions import assert_type
 
-from zajil import AsyncClient, Client, Media, Message, SendMessage, verify_event
+from zajil import (
+    AsyncClient,
+    BulkMessage,
+    BulkMessageDict,
+    Client,
+    Media,
+    Message,
+    SendMessage,
+    verify_event,
+)
 
 
 def blocking(client: Client) -> None:
@@ -18,6 +27,18 @@ def blocking(client: Client) -> None:
     send(instance="shop", ttl="60")  # type: ignore[call-overload]
     send(content="Hi")  # type: ignore[call-overload]
     client.upload_media(io.StringIO())  # type: ignore[arg-type]
+
+
+def nested(client: Client, old: list[BulkMessage], new: list[BulkMessageDict]) -> None:
+    send = client.messages.send_bulk
+    send(instance="shop", messages=old)
+    send(instance="shop", messages=new)
+    send(
+        instance="shop",
+        messages=[{"recipient": "+966501234567", "purpose": "service"}],
+        channel_template={"name": "offer", "language": "en"},
+    )
+    send(instance="shop", messages=[{"recipeint": "+9665"}])  # type: ignore[list-item]
 
 
 async def asynchronous(client: AsyncClient) -> None:

@@ -60,7 +60,7 @@ export class Client {
 	 */
 	constructor(url: string, apiKey: string, options: RetryOptions = {}) {
 		const configuration = new Configuration({
-			basePath: `${url.replace(/\/$/, "")}/integration/v1`,
+			basePath: `${url.replace(/(\/integration\/v1)?\/*$/, "")}/integration/v1`,
 			apiKey,
 			fetchApi: repeatingFetch(options),
 			middleware: [{ post: throwErrors }],

@@ -27,7 +27,7 @@ export class ApiError extends ZajilError {
 		readonly failure?: Failure,
 		override readonly requestId?: string,
 	) {
-		super(failure?.message ?? `Status ${status}`);
+		super(describe(status, failure, requestId));
 		this.errorCode = failure?.error_code;
 		this.errors = failure?.errors ?? {};
 	}
@@ -37,4 +37,18 @@ export class ApiError extends ZajilError {
 export function noResponse(error: Error): string {
 	const cause = error.cause as NodeJS.ErrnoException | undefined;
 	return `No complete response from Zajil: ${cause?.message || cause?.code || error.message}`;
+}
+
+function describe(status: number, failure?: Failure, requestId?: string) {
+	const message = failure?.message ?? "The request failed.";
+	// The JSON of a proxy may have other types under the same names.
+	const others = Object.entries(failure?.errors ?? {}).flatMap(([field, all]) =>
+		[all]
+			.flat()
+			.filter((text) => !`${message}`.includes(text))
+			.map((text) => ` ${field}: ${text}`),
+	);
+	const request = requestId && `request ${requestId}`;
+	const facts = [`status ${status}`, failure?.error_code, request];
+	return `${message}${others.join("")} (${facts.filter(Boolean).join(", ")})`;
 }

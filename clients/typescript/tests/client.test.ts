@@ -137,7 +137,7 @@ test("wrong request is not repeated", async () => {
 		failure("validation", { errors }),
 	]);
 
-	await assert.rejects(send(zajil), { name: "ApiError", message: "No." });
+	await assert.rejects(send(zajil), { name: "ApiError", message: /^No\. / });
 
 	assert.equal(zajil.requests.length, 1);
 });
@@ -216,4 +216,13 @@ test("changes are followed by cursor", async () => {
 	assert.deepEqual(lengths, [2, 1, 0]);
 	const cursors = zajil.requests.map(({ url }) => url.match(/after=(.)/)?.[1]);
 	assert.deepEqual(cursors, ["a", "b", "b", "c"]);
+});
+
+test("URL may end with the root of the API", async () => {
+	await using zajil = await FakeZajil.start([201, SENT]);
+	const client = new Client(`${zajil.url}/integration/v1/`, "sk_live_test");
+
+	await client.messages.sendMessage({ body: HELLO });
+
+	assert.equal(zajil.requests[0]?.url, "/integration/v1/messages/send");
 });

@@ -28,6 +28,10 @@ test("refusal has its facts", async () => {
 
 	assert.ok(error instanceof ApiError);
 	assert.deepEqual(facts(error), [422, "validation", errors, "9a4e"]);
+	assert.equal(
+		error.message,
+		"No. content: Too long. (status 422, validation, request 9a4e)",
+	);
 });
 
 test("refusal of a proxy has no error code", async () => {

@@ -7,6 +7,7 @@ from zajil.client import Client as Client
 from zajil.errors import NoResponseError as NoResponseError
 from zajil.errors import ZajilError as ZajilError
 from zajil.generated import *
+from zajil.generated.dictionaries import *
 from zajil.webhooks import WebhookEvent as WebhookEvent
 from zajil.webhooks import verify_event as verify_event
 from zajil.webhooks import verify_webhook as verify_webhook

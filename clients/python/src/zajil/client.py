@@ -109,12 +109,14 @@ class Client(Transport):
         worksheet: str | None = None,
         country: str | None = None,
         hidden_rows: Literal["skip", "include"] | None = None,
+        update_names: bool | None = None,
     ) -> api.Imported:
         """Creates contacts from a list. `contacts.import_contacts` describes the options."""
         return self._import(
             "/contacts/import",
             file,
             group_id=group_id,
+            update_names=update_names,
             recipient_column=recipient_column,
             worksheet=worksheet,
             country=country,

@@ -46,7 +46,7 @@ class Transport(api.ApiClient):
         )
         self._timeout = timeout
         configuration = api.Configuration(
-            host=f"{url.rstrip('/')}/integration/v1",
+            host=f"{url.rstrip('/').removesuffix('/integration/v1')}/integration/v1",
             api_key={"api_key": api_key},
             retries=self._retries,
         )

@@ -92,6 +92,27 @@ export interface InstanceName {
     name: string;
 }
 
+export interface ChangedTemplate {
+    /** Category after the change. */
+    category: "marketing" | "utility" | "authentication";
+    /** Language of the template, such as `en_US`. */
+    language: string;
+    /** Name of the template. */
+    name: string;
+    /** The category to which the channel is going to move the template. */
+    next_category?: "marketing" | "utility" | "authentication" | null;
+    /** Category before the change. `null` if the template is new to the instance. */
+    previous_category?: "marketing" | "utility" | "authentication" | null;
+    /** Status before the change. `null` if the template is new to the instance. */
+    previous_status?: "approved" | "pending" | "rejected" | "paused" | "disabled" | "archived" | null;
+    /** The channel's own explanation of the rejection, if it gave one. */
+    rejection_explanation?: string | null;
+    /** Why the channel rejected the template, such as `invalid_format`. */
+    rejection_reason?: string | null;
+    /** Status after the change. */
+    status: "approved" | "pending" | "rejected" | "paused" | "disabled" | "archived";
+}
+
 export interface InstanceEventData {
     /** Time at which the channel gave the warning. */
     at?: string;
@@ -104,7 +125,7 @@ export interface InstanceEventData {
     /** The instance. */
     instance: InstanceName;
     /** Stable code of the warning. */
-    kind?: "ban_scheduled" | "policy_violation" | "number_quality" | "template_quality" | "account_alert";
+    kind?: "ban_scheduled" | "policy_violation" | "number_quality" | "template_quality" | "account_alert" | "template_category" | "template_stopped" | "utility_restriction" | "offboarded" | "unknown_notice";
     /** What has happened, as a sentence for people. */
     message?: string;
     /** Why the instance is disconnected or restricted. */
@@ -113,8 +134,7 @@ export interface InstanceEventData {
     remedy?: string;
     /** Which messages are affected: `account`, `instance`, `template`, `first_contacts` or `marketing`. */
     scope?: "account" | "instance" | "recipient" | "template" | "first_contacts" | "marketing";
-    /** Name and language of the template, if `scope` is `template`. */
-    template?: string | null;
+    template?: ChangedTemplate | null;
     /** The id of the refused request, which the channel's support asks for. */
     trace_id?: string | null;
     /** Time at which sending is tried again. */
@@ -127,7 +147,7 @@ export interface InstanceEvent {
     /** Time of the event. */
     timestamp: string;
     /** Type of the event. */
-    type: "instance.connected" | "instance.disconnected" | "instance.restricted" | "instance.warned";
+    type: "instance.connected" | "instance.disconnected" | "instance.restricted" | "instance.warned" | "template.changed";
 }
 
 export interface MessageFailure {

@@ -54,6 +54,7 @@ __all__ = [
     "ChangeScope",
     "ChangeStatus",
     "ChangeType",
+    "ChangedTemplate",
     "Changes",
     "ChangesResponse",
     "ChannelTemplate",
@@ -85,6 +86,7 @@ __all__ = [
     "DeclaredStopButtonListResponse",
     "DeclaredStopButtonResponse",
     "DeliveryAttempt",
+    "DeliveryFault",
     "DeliveryResult",
     "Direction",
     "DisabledReason",
@@ -102,6 +104,7 @@ __all__ = [
     "FailedRows",
     "Failure",
     "FailureReason",
+    "FaultCause",
     "FileStatus",
     "FirstContacts",
     "Group",
@@ -324,6 +327,7 @@ from zajil.generated.models.change_reason import ChangeReason as ChangeReason
 from zajil.generated.models.change_scope import ChangeScope as ChangeScope
 from zajil.generated.models.change_status import ChangeStatus as ChangeStatus
 from zajil.generated.models.change_type import ChangeType as ChangeType
+from zajil.generated.models.changed_template import ChangedTemplate as ChangedTemplate
 from zajil.generated.models.changes import Changes as Changes
 from zajil.generated.models.changes_response import ChangesResponse as ChangesResponse
 from zajil.generated.models.channel_template import ChannelTemplate as ChannelTemplate
@@ -355,6 +359,7 @@ from zajil.generated.models.declared_stop_button import DeclaredStopButton as De
 from zajil.generated.models.declared_stop_button_list_response import DeclaredStopButtonListResponse as DeclaredStopButtonListResponse
 from zajil.generated.models.declared_stop_button_response import DeclaredStopButtonResponse as DeclaredStopButtonResponse
 from zajil.generated.models.delivery_attempt import DeliveryAttempt as DeliveryAttempt
+from zajil.generated.models.delivery_fault import DeliveryFault as DeliveryFault
 from zajil.generated.models.delivery_result import DeliveryResult as DeliveryResult
 from zajil.generated.models.direction import Direction as Direction
 from zajil.generated.models.disabled_reason import DisabledReason as DisabledReason
@@ -372,6 +377,7 @@ from zajil.generated.models.exclusion import Exclusion as Exclusion
 from zajil.generated.models.failed_rows import FailedRows as FailedRows
 from zajil.generated.models.failure import Failure as Failure
 from zajil.generated.models.failure_reason import FailureReason as FailureReason
+from zajil.generated.models.fault_cause import FaultCause as FaultCause
 from zajil.generated.models.file_status import FileStatus as FileStatus
 from zajil.generated.models.first_contacts import FirstContacts as FirstContacts
 from zajil.generated.models.group import Group as Group

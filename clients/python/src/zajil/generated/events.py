@@ -96,6 +96,27 @@ InstanceName = TypedDict("InstanceName", {
     "name": str,
 })
 
+ChangedTemplate = TypedDict("ChangedTemplate", {
+    # Category after the change.
+    "category": Literal["marketing", "utility", "authentication"],
+    # Language of the template, such as `en_US`.
+    "language": str,
+    # Name of the template.
+    "name": str,
+    # The category to which the channel is going to move the template.
+    "next_category": NotRequired[Literal["marketing", "utility", "authentication"] | None],
+    # Category before the change. `null` if the template is new to the instance.
+    "previous_category": NotRequired[Literal["marketing", "utility", "authentication"] | None],
+    # Status before the change. `null` if the template is new to the instance.
+    "previous_status": NotRequired[Literal["approved", "pending", "rejected", "paused", "disabled", "archived"] | None],
+    # The channel's own explanation of the rejection, if it gave one.
+    "rejection_explanation": NotRequired[str | None],
+    # Why the channel rejected the template, such as `invalid_format`.
+    "rejection_reason": NotRequired[str | None],
+    # Status after the change.
+    "status": Literal["approved", "pending", "rejected", "paused", "disabled", "archived"],
+})
+
 InstanceEventData = TypedDict("InstanceEventData", {
     # Time at which the channel gave the warning.
     "at": NotRequired[str],
@@ -108,7 +129,7 @@ InstanceEventData = TypedDict("InstanceEventData", {
     # The instance.
     "instance": InstanceName,
     # Stable code of the warning.
-    "kind": NotRequired[Literal["ban_scheduled", "policy_violation", "number_quality", "template_quality", "account_alert"]],
+    "kind": NotRequired[Literal["ban_scheduled", "policy_violation", "number_quality", "template_quality", "account_alert", "template_category", "template_stopped", "utility_restriction", "offboarded", "unknown_notice"]],
     # What has happened, as a sentence for people.
     "message": NotRequired[str],
     # Why the instance is disconnected or restricted.
@@ -117,8 +138,7 @@ InstanceEventData = TypedDict("InstanceEventData", {
     "remedy": NotRequired[str],
     # Which messages are affected: `account`, `instance`, `template`, `first_contacts` or `marketing`.
     "scope": NotRequired[Literal["account", "instance", "recipient", "template", "first_contacts", "marketing"]],
-    # Name and language of the template, if `scope` is `template`.
-    "template": NotRequired[str | None],
+    "template": NotRequired[ChangedTemplate | None],
     # The id of the refused request, which the channel's support asks for.
     "trace_id": NotRequired[str | None],
     # Time at which sending is tried again.
@@ -131,7 +151,7 @@ InstanceEvent = TypedDict("InstanceEvent", {
     # Time of the event.
     "timestamp": str,
     # Type of the event.
-    "type": Literal["instance.connected", "instance.disconnected", "instance.restricted", "instance.warned"],
+    "type": Literal["instance.connected", "instance.disconnected", "instance.restricted", "instance.warned", "template.changed"],
 })
 
 MessageFailure = TypedDict("MessageFailure", {

@@ -115,7 +115,7 @@ export interface ListChangesRequest {
      */
     limit?: number;
     /**
-     * Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out
+     * Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
      */
     types?: string;
 }

@@ -51,7 +51,8 @@ export interface AutoPause {
      */
     limited_percent?: number | null;
     /**
-     * Pause when WhatsApp pauses the template, restricts one of the numbers or rates one low.
+     * Pause when WhatsApp pauses the template or moves it from utility to marketing, restricts one
+     * of the numbers or rates one low.
      */
     on_restriction?: boolean;
     /**
@@ -663,6 +664,10 @@ export interface BatchWait {
      */
     until?: string | null;
     /**
+     * Faults in the delivery of the instance.
+     */
+    faults?: Array<DeliveryFault>;
+    /**
      * The instance.
      */
     instance: InstanceName;
@@ -872,7 +877,7 @@ export interface Change {
      */
     batch_id?: number | null;
     /**
-     * Id of the instance that was connected, disconnected, restricted or warned.
+     * Id of the instance that the change is about.
      */
     instance_id?: number | null;
     /**
@@ -898,8 +903,12 @@ export interface Change {
      */
     status?: ChangeStatus | null;
     /**
+     * The template that has changed.
+     */
+    template?: ChangedTemplate | null;
+    /**
      * `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`,
-     * `recipient.opted_out` or `recipient.possibly_opted_out`.
+     * `recipient.opted_out`, `recipient.possibly_opted_out` or `template.changed`.
      */
     type: ChangeType;
     /**
@@ -1000,8 +1009,54 @@ export const ChangeType = {
     BatchStatus: 'batch.status',
     RecipientOptedOut: 'recipient.opted_out',
     RecipientPossiblyOptedOut: 'recipient.possibly_opted_out',
+    TemplateChanged: 'template.changed',
 } as const;
 export type ChangeType = typeof ChangeType[keyof typeof ChangeType];
+
+/**
+ * A new status or category of a template.
+ * @export
+ * @interface ChangedTemplate
+ */
+export interface ChangedTemplate {
+    /**
+     * Category after the change.
+     */
+    category: TemplateCategory;
+    /**
+     * Language of the template, such as `en_US`.
+     */
+    language: string;
+    /**
+     * Name of the template.
+     */
+    name: string;
+    /**
+     * The category to which the channel is going to move the template.
+     */
+    next_category?: TemplateCategory | null;
+    /**
+     * Category before the change. `null` if the template is new to the instance.
+     */
+    previous_category?: TemplateCategory | null;
+    /**
+     * Status before the change. `null` if the template is new to the instance.
+     */
+    previous_status?: TemplateStatus | null;
+    /**
+     * The channel's own explanation of the rejection, if it gave one.
+     */
+    rejection_explanation?: string | null;
+    /**
+     * Why the channel rejected the template, such as `invalid_format`.
+     */
+    rejection_reason?: string | null;
+    /**
+     * Status after the change.
+     */
+    status: TemplateStatus;
+}
+
 
 /**
  * Changes of an account.
@@ -1068,6 +1123,10 @@ export interface ChannelTemplate {
      */
     name: string;
     /**
+     * The category to which the channel is going to move the template.
+     */
+    next_category?: TemplateCategory | null;
+    /**
      * Names that `parameters` of a message must have.
      */
     parameters: Array<string>;
@@ -1075,6 +1134,10 @@ export interface ChannelTemplate {
      * How recipients take the template: `high`, `medium` or `low`. `null` until enough have got it.
      */
     quality?: string | null;
+    /**
+     * The channel's own explanation of the rejection, if it gave one.
+     */
+    rejection_explanation?: string | null;
     /**
      * Why the channel rejected the template, such as `incorrect_category`.
      */
@@ -1084,7 +1147,7 @@ export interface ChannelTemplate {
      */
     remedy?: string | null;
     /**
-     * `approved`, `pending`, `rejected`, `paused` or `disabled`.
+     * `approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.
      */
     status: TemplateStatus;
     /**
@@ -1770,6 +1833,31 @@ export interface DeliveryAttempt {
      */
     at: string;
 }
+/**
+ * Nothing leaves, nothing comes back, or nearly everything fails.
+ * @export
+ * @interface DeliveryFault
+ */
+export interface DeliveryFault {
+    /**
+     * Stable code of the cause.
+     */
+    cause: FaultCause;
+    /**
+     * The cause as a sentence for people.
+     */
+    message: string;
+    /**
+     * What you can do.
+     */
+    remedy: string;
+    /**
+     * When the fault began.
+     */
+    since: string;
+}
+
+
 
 /**
  * 
@@ -1895,6 +1983,11 @@ export interface EditChannelTemplate {
      * Language of the template. May be left out if the template has only one.
      */
     language?: string | null;
+    /**
+     * Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
+     * 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
+     */
+    message_send_ttl_seconds?: number | null;
     /**
      * Name of the template.
      */
@@ -2024,6 +2117,7 @@ export const EventType = {
     EndpointTest: 'endpoint.test',
     EndpointDisabled: 'endpoint.disabled',
     EndpointGap: 'endpoint.gap',
+    TemplateChanged: 'template.changed',
 } as const;
 export type EventType = typeof EventType[keyof typeof EventType];
 
@@ -2163,6 +2257,20 @@ export type FailureReason = typeof FailureReason[keyof typeof FailureReason];
  * 
  * @export
  */
+export const FaultCause = {
+    Outage: 'outage',
+    TemplateHeld: 'template_held',
+    CallbacksStopped: 'callbacks_stopped',
+    NoCallbacks: 'no_callbacks',
+    Failing: 'failing',
+} as const;
+export type FaultCause = typeof FaultCause[keyof typeof FaultCause];
+
+
+/**
+ * 
+ * @export
+ */
 export const FileStatus = {
     Available: 'available',
     Pending: 'pending',
@@ -2171,13 +2279,13 @@ export const FileStatus = {
 export type FileStatus = typeof FileStatus[keyof typeof FileStatus];
 
 /**
- * People to whom the instance has written first in the last 24 hours.
+ * People to whom the instance, or its business at Meta, has written first in the last 24 hours.
  * @export
  * @interface FirstContacts
  */
 export interface FirstContacts {
     /**
-     * The budget of a linked phone, or the share of a number in Meta's daily limit.
+     * The budget of a linked phone, or Meta's daily limit for all numbers of the business.
      */
     limit: number;
     /**
@@ -2727,8 +2835,8 @@ export interface Instance {
      */
     phone_number?: string | null;
     /**
-     * What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of
-     * each hold.
+     * What stops messages: `paused`, `suspended`, the `reason` of a closed connection and of each
+     * hold, and the `cause` of each fault.
      */
     problems?: Array<string>;
     /**
@@ -2764,6 +2872,10 @@ export interface InstanceDetail {
      * Number of messages without a final status, by priority.
      */
     depth: QueueDepth;
+    /**
+     * Faults in the delivery of the instance.
+     */
+    faults?: Array<DeliveryFault>;
     /**
      * People to whom the instance has written first, if there is a limit for them.
      */
@@ -3881,8 +3993,17 @@ export interface NewChannelTemplate {
     /**
      * Parts of the template in Meta's own format. A header with a picture, video or document
      * takes the id of a stored file as `media_id`, which is its example for the review.
+     * Required, except with `library_template_name`.
      */
-    components: Array<object>;
+    components?: Array<object> | null;
+    /**
+     * What Meta may alter in pictures and texts, in its own format. Up to 32 KiB.
+     */
+    degrees_of_freedom_spec?: object | null;
+    /**
+     * Meta's word for a special layout, such as `ORDER_DETAILS`. Up to 512 characters.
+     */
+    display_format?: string | null;
     /**
      * An example of each variable, by the names that `parameters` of a message has. Not needed
      * for parts that have an `example` in Meta's format.
@@ -3897,6 +4018,23 @@ export interface NewChannelTemplate {
      */
     language: string;
     /**
+     * Optional sentences of a library template, in Meta's format. Up to 32 KiB.
+     */
+    library_template_body_inputs?: object | null;
+    /**
+     * Links and numbers for the buttons of a library template, in Meta's format. Up to 32 KiB.
+     */
+    library_template_button_inputs?: Array<object> | null;
+    /**
+     * The template of Meta's library that has the content. Up to 512 characters.
+     */
+    library_template_name?: string | null;
+    /**
+     * Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
+     * 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
+     */
+    message_send_ttl_seconds?: number | null;
+    /**
      * Name of the template: lower-case letters, digits and `_`.
      */
     name: string;
@@ -3904,6 +4042,10 @@ export interface NewChannelTemplate {
      * Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
      */
     stop_buttons?: Array<StopButtonChoice> | null;
+    /**
+     * Meta's word for a special kind, such as `ORDER_STATUS`. Up to 512 characters.
+     */
+    sub_category?: string | null;
 }
 
 
@@ -4702,6 +4844,19 @@ export interface Preview {
      */
     encoding?: string | null;
     /**
+     * When the last row would be sent if none expired, by sending hours, pace, daily caps and the
+     * daily limit. `null` if an instance cannot send for an unknown time.
+     */
+    eta?: string | null;
+    /**
+     * When unsent rows would expire, by `ttl` or `end_at`.
+     */
+    expires_at?: string | null;
+    /**
+     * Estimated number of rows that would expire before their turn. `null` if `eta` is.
+     */
+    expiring?: number | null;
+    /**
      * Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls`, `ods` or `audience`.
      */
     format: ListFormat;
@@ -5404,7 +5559,7 @@ export interface SendLocation {
 
 
 /**
- * A file.
+ * A file. To try the example, replace its `media_id` with an id from `POST /media`.
  * @export
  * @interface SendMedia
  */
@@ -6450,6 +6605,7 @@ export const TemplateStatus = {
     Rejected: 'rejected',
     Paused: 'paused',
     Disabled: 'disabled',
+    Archived: 'archived',
 } as const;
 export type TemplateStatus = typeof TemplateStatus[keyof typeof TemplateStatus];
 
@@ -6805,6 +6961,11 @@ export const WarningKind = {
     NumberQuality: 'number_quality',
     TemplateQuality: 'template_quality',
     AccountAlert: 'account_alert',
+    TemplateCategory: 'template_category',
+    TemplateStopped: 'template_stopped',
+    UtilityRestriction: 'utility_restriction',
+    Offboarded: 'offboarded',
+    UnknownNotice: 'unknown_notice',
 } as const;
 export type WarningKind = typeof WarningKind[keyof typeof WarningKind];
 

@@ -2409,7 +2409,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2431,7 +2431,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2492,7 +2492,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2514,7 +2514,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request
@@ -2575,7 +2575,7 @@ class MessagesApi:
         self,
         after: Annotated[Optional[StrictStr], Field(description="The next_cursor of the previous response")] = None,
         limit: Annotated[Optional[Annotated[int, Field(strict=True, ge=0)]], Field(description="Maximum number of changes: 100 by default, at most 1000")] = None,
-        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out")] = None,
+        types: Annotated[Optional[StrictStr], Field(description="Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed")] = None,
         _request_timeout: Union[
             None,
             Annotated[StrictFloat, Field(gt=0)],
@@ -2597,7 +2597,7 @@ class MessagesApi:
         :type after: str
         :param limit: Maximum number of changes: 100 by default, at most 1000
         :type limit: int
-        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out
+        :param types: Comma-separated types of changes: message.status (default), message.received, instance.status, instance.warned, batch.status, recipient.opted_out, recipient.possibly_opted_out, template.changed
         :type types: str
         :param _request_timeout: timeout setting for this request. If one
                                  number provided, it will be total request

@@ -30,6 +30,7 @@ from zajil.generated.models.change_reason import ChangeReason
 from zajil.generated.models.change_scope import ChangeScope
 from zajil.generated.models.change_status import ChangeStatus
 from zajil.generated.models.change_type import ChangeType
+from zajil.generated.models.changed_template import ChangedTemplate
 from zajil.generated.models.changes import Changes
 from zajil.generated.models.changes_response import ChangesResponse
 from zajil.generated.models.channel_template import ChannelTemplate
@@ -61,6 +62,7 @@ from zajil.generated.models.declared_stop_button import DeclaredStopButton
 from zajil.generated.models.declared_stop_button_list_response import DeclaredStopButtonListResponse
 from zajil.generated.models.declared_stop_button_response import DeclaredStopButtonResponse
 from zajil.generated.models.delivery_attempt import DeliveryAttempt
+from zajil.generated.models.delivery_fault import DeliveryFault
 from zajil.generated.models.delivery_result import DeliveryResult
 from zajil.generated.models.direction import Direction
 from zajil.generated.models.disabled_reason import DisabledReason
@@ -78,6 +80,7 @@ from zajil.generated.models.exclusion import Exclusion
 from zajil.generated.models.failed_rows import FailedRows
 from zajil.generated.models.failure import Failure
 from zajil.generated.models.failure_reason import FailureReason
+from zajil.generated.models.fault_cause import FaultCause
 from zajil.generated.models.file_status import FileStatus
 from zajil.generated.models.first_contacts import FirstContacts
 from zajil.generated.models.group import Group

@@ -12,6 +12,7 @@ from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictBool, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
+from zajil.generated.models.delivery_fault import DeliveryFault
 from zajil.generated.models.hold import Hold
 from zajil.generated.models.instance_name import InstanceName
 from zajil.generated.models.wait_reason import WaitReason
@@ -29,10 +30,11 @@ class BatchWait(BaseModel):
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do, if the wait does not end by itself.")
     stalled: StrictBool = Field(description="Whether messages are due and Zajil knows no reason why it has sent none for a minute.")
     until: Optional[datetime] = Field(default=None, description="When the wait ends, or when sending is tried again. `null` if that is not known.")
+    faults: Optional[List[DeliveryFault]] = Field(default=None, description="Faults in the delivery of the instance.")
     instance: InstanceName = Field(description="The instance.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of its rows without a final status.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["hold", "message", "reason", "remedy", "stalled", "until", "instance", "rows"]
+    __properties: ClassVar[List[str]] = ["hold", "message", "reason", "remedy", "stalled", "until", "faults", "instance", "rows"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -79,6 +81,12 @@ class BatchWait(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of hold
         if self.hold:
             _dict['hold'] = self.hold.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in faults (list)
+        _items = []
+        if self.faults:
+            for _item_faults in self.faults:
+                _items.append(_item_faults.to_dict() if _item_faults is not None else None)
+            _dict['faults'] = _items
         # override the default output from pydantic by calling `to_dict()` of instance
         if self.instance:
             _dict['instance'] = self.instance.to_dict()
@@ -120,6 +128,7 @@ class BatchWait(BaseModel):
             "remedy": obj.get("remedy"),
             "stalled": obj.get("stalled"),
             "until": obj.get("until"),
+            "faults": [DeliveryFault.from_dict(_item) for _item in obj["faults"]] if obj.get("faults") is not None else None,
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "rows": obj.get("rows")
         })

@@ -17,6 +17,7 @@ class ChangeType(str, Enum):
     BATCH_DOT_STATUS = 'batch.status'
     RECIPIENT_DOT_OPTED_OUT = 'recipient.opted_out'
     RECIPIENT_DOT_POSSIBLY_OPTED_OUT = 'recipient.possibly_opted_out'
+    TEMPLATE_DOT_CHANGED = 'template.changed'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

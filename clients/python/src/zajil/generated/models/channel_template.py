@@ -27,14 +27,16 @@ class ChannelTemplate(BaseModel):
     instance: InstanceName = Field(description="Instance that can send the template.")
     language: StrictStr = Field(description="Language of the template, such as `en_US`.")
     name: StrictStr = Field(description="Name of the template.")
+    next_category: Optional[TemplateCategory] = Field(default=None, description="The category to which the channel is going to move the template.")
     parameters: List[StrictStr] = Field(description="Names that `parameters` of a message must have.")
     quality: Optional[StrictStr] = Field(default=None, description="How recipients take the template: `high`, `medium` or `low`. `null` until enough have got it.")
+    rejection_explanation: Optional[StrictStr] = Field(default=None, description="The channel's own explanation of the rejection, if it gave one.")
     rejection_reason: Optional[StrictStr] = Field(default=None, description="Why the channel rejected the template, such as `incorrect_category`.")
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do if the template cannot be sent, or its quality is low.")
-    status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused` or `disabled`.")
+    status: TemplateStatus = Field(description="`approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.")
     stop_buttons: Optional[List[StopButton]] = Field(default=None, description="The quick replies that opt a person out.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "parameters", "quality", "rejection_reason", "remedy", "status", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "instance", "language", "name", "next_category", "parameters", "quality", "rejection_explanation", "rejection_reason", "remedy", "status", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -92,10 +94,20 @@ class ChannelTemplate(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if next_category (nullable) is None
+        # and model_fields_set contains the field
+        if self.next_category is None and "next_category" in self.model_fields_set:
+            _dict['next_category'] = None
+
         # set to None if quality (nullable) is None
         # and model_fields_set contains the field
         if self.quality is None and "quality" in self.model_fields_set:
             _dict['quality'] = None
+
+        # set to None if rejection_explanation (nullable) is None
+        # and model_fields_set contains the field
+        if self.rejection_explanation is None and "rejection_explanation" in self.model_fields_set:
+            _dict['rejection_explanation'] = None
 
         # set to None if rejection_reason (nullable) is None
         # and model_fields_set contains the field
@@ -129,8 +141,10 @@ class ChannelTemplate(BaseModel):
             "instance": InstanceName.from_dict(obj["instance"]) if obj.get("instance") is not None else None,
             "language": obj.get("language"),
             "name": obj.get("name"),
+            "next_category": obj.get("next_category"),
             "parameters": obj.get("parameters"),
             "quality": obj.get("quality"),
+            "rejection_explanation": obj.get("rejection_explanation"),
             "rejection_reason": obj.get("rejection_reason"),
             "remedy": obj.get("remedy"),
             "status": obj.get("status"),

@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.stop_button_choice import StopButtonChoice
 from zajil.generated.models.template_category import TemplateCategory
@@ -25,10 +25,11 @@ class EditChannelTemplate(BaseModel):
     examples: Optional[Dict[str, StrictStr]] = Field(default=None, description="An example of each variable, as for a new template.")
     instance: StrictStr = Field(description="Id or name of an instance of the business account.", json_schema_extra={"examples": ["my-instance"]})
     language: Optional[StrictStr] = Field(default=None, description="Language of the template. May be left out if the template has only one.")
+    message_send_ttl_seconds: Optional[StrictInt] = Field(default=None, description="Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.")
     name: StrictStr = Field(description="Name of the template.")
     stop_buttons: Optional[List[StopButtonChoice]] = Field(default=None, description="Up to 20 quick replies of `components` that opt out. Earlier declarations stay.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "examples", "instance", "language", "name", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "examples", "instance", "language", "message_send_ttl_seconds", "name", "stop_buttons"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -98,6 +99,11 @@ class EditChannelTemplate(BaseModel):
         if self.language is None and "language" in self.model_fields_set:
             _dict['language'] = None
 
+        # set to None if message_send_ttl_seconds (nullable) is None
+        # and model_fields_set contains the field
+        if self.message_send_ttl_seconds is None and "message_send_ttl_seconds" in self.model_fields_set:
+            _dict['message_send_ttl_seconds'] = None
+
         # set to None if stop_buttons (nullable) is None
         # and model_fields_set contains the field
         if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
@@ -120,6 +126,7 @@ class EditChannelTemplate(BaseModel):
             "examples": obj.get("examples"),
             "instance": obj.get("instance"),
             "language": obj.get("language"),
+            "message_send_ttl_seconds": obj.get("message_send_ttl_seconds"),
             "name": obj.get("name"),
             "stop_buttons": [StopButtonChoice.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None
         })

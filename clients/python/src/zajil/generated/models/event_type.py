@@ -31,6 +31,7 @@ class EventType(str, Enum):
     ENDPOINT_DOT_TEST = 'endpoint.test'
     ENDPOINT_DOT_DISABLED = 'endpoint.disabled'
     ENDPOINT_DOT_GAP = 'endpoint.gap'
+    TEMPLATE_DOT_CHANGED = 'template.changed'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -19,9 +19,9 @@ from pydantic_core import to_jsonable_python
 
 class FirstContacts(BaseModel):
     """
-    People to whom the instance has written first in the last 24 hours.
+    People to whom the instance, or its business at Meta, has written first in the last 24 hours.
     """ # noqa: E501
-    limit: Annotated[int, Field(strict=True, ge=0)] = Field(description="The budget of a linked phone, or the share of a number in Meta's daily limit.")
+    limit: Annotated[int, Field(strict=True, ge=0)] = Field(description="The budget of a linked phone, or Meta's daily limit for all numbers of the business.")
     quota: Optional[ChatQuota] = Field(default=None, description="WhatsApp's own quota for a linked phone. `null` means unknown, not unlimited.")
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do while first contacts wait.")
     resets_at: Optional[datetime] = Field(default=None, description="Time at which the first of them stops counting.")

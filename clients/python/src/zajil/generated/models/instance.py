@@ -26,7 +26,7 @@ class Instance(BaseModel):
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the instance.")
     instance_name: StrictStr = Field(description="Name of the instance.")
     phone_number: Optional[StrictStr] = Field(default=None, description="Phone number in E.164 format, once it is known.")
-    problems: Optional[List[StrictStr]] = Field(default=None, description="What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of each hold.")
+    problems: Optional[List[StrictStr]] = Field(default=None, description="What stops messages: `paused`, `suspended`, the `reason` of a closed connection and of each hold, and the `cause` of each fault.")
     warning_kinds: Optional[List[StrictStr]] = Field(default=None, description="Each `kind` among the `channel_warnings` of the instance.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["connection_status", "created_at", "id", "instance_name", "phone_number", "problems", "warning_kinds"]

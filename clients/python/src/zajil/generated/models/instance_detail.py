@@ -16,6 +16,7 @@ from zajil.generated.models.ban import Ban
 from zajil.generated.models.channel_warning import ChannelWarning
 from zajil.generated.models.close_reason import CloseReason
 from zajil.generated.models.connection_status import ConnectionStatus
+from zajil.generated.models.delivery_fault import DeliveryFault
 from zajil.generated.models.first_contacts import FirstContacts
 from zajil.generated.models.hold import Hold
 from zajil.generated.models.pacing import Pacing
@@ -35,6 +36,7 @@ class InstanceDetail(BaseModel):
     connection_status: ConnectionStatus = Field(description="`open`, `connecting` or `close`.")
     created_at: datetime = Field(description="Time at which the instance was created.")
     depth: QueueDepth = Field(description="Number of messages without a final status, by priority.")
+    faults: Optional[List[DeliveryFault]] = Field(default=None, description="Faults in the delivery of the instance.")
     first_contacts: Optional[FirstContacts] = Field(default=None, description="People to whom the instance has written first, if there is a limit for them.")
     held: StrictBool = Field(description="Whether nothing is sent because the account is suspended.")
     holds: List[Hold] = Field(description="Restrictions: messages that the channel does not accept for a while.")
@@ -57,7 +59,7 @@ class InstanceDetail(BaseModel):
     waiting: Optional[Wait] = Field(default=None, description="What keeps the instance from sending any message.")
     webhook_url: Optional[StrictStr] = Field(default=None, description="URL to which the channel must send its events.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["ban", "channel_warnings", "connection_status", "created_at", "depth", "first_contacts", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "session_detail", "transport", "transport_settings", "waiting", "webhook_url"]
+    __properties: ClassVar[List[str]] = ["ban", "channel_warnings", "connection_status", "created_at", "depth", "faults", "first_contacts", "held", "holds", "id", "in_flight", "instance_name", "messaging_limit", "missing", "pacing", "paused", "phone_number", "quality", "queue_while_disconnected", "rate_now", "reason", "restricted_until", "session_detail", "transport", "transport_settings", "waiting", "webhook_url"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -113,6 +115,12 @@ class InstanceDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of depth
         if self.depth:
             _dict['depth'] = self.depth.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of each item in faults (list)
+        _items = []
+        if self.faults:
+            for _item_faults in self.faults:
+                _items.append(_item_faults.to_dict() if _item_faults is not None else None)
+            _dict['faults'] = _items
         # override the default output from pydantic by calling `to_dict()` of first_contacts
         if self.first_contacts:
             _dict['first_contacts'] = self.first_contacts.to_dict()
@@ -208,6 +216,7 @@ class InstanceDetail(BaseModel):
             "connection_status": obj.get("connection_status"),
             "created_at": obj.get("created_at"),
             "depth": QueueDepth.from_dict(obj["depth"]) if obj.get("depth") is not None else None,
+            "faults": [DeliveryFault.from_dict(_item) for _item in obj["faults"]] if obj.get("faults") is not None else None,
             "first_contacts": FirstContacts.from_dict(obj["first_contacts"]) if obj.get("first_contacts") is not None else None,
             "held": obj.get("held"),
             "holds": [Hold.from_dict(_item) for _item in obj["holds"]] if obj.get("holds") is not None else None,

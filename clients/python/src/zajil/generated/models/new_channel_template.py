@@ -8,7 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
-from pydantic import BaseModel, ConfigDict, Field, StrictStr
+from pydantic import BaseModel, ConfigDict, Field, StrictInt, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from zajil.generated.models.stop_button_choice import StopButtonChoice
 from zajil.generated.models.template_category import TemplateCategory
@@ -21,14 +21,21 @@ class NewChannelTemplate(BaseModel):
     A template for WhatsApp to review.
     """ # noqa: E501
     category: TemplateCategory = Field(description="`marketing`, `utility` or `authentication`. The review may assign another.")
-    components: List[Dict[str, Any]] = Field(description="Parts of the template in Meta's own format. A header with a picture, video or document takes the id of a stored file as `media_id`, which is its example for the review.")
+    components: Optional[List[Dict[str, Any]]] = Field(default=None, description="Parts of the template in Meta's own format. A header with a picture, video or document takes the id of a stored file as `media_id`, which is its example for the review. Required, except with `library_template_name`.")
+    degrees_of_freedom_spec: Optional[Dict[str, Any]] = Field(default=None, description="What Meta may alter in pictures and texts, in its own format. Up to 32 KiB.")
+    display_format: Optional[StrictStr] = Field(default=None, description="Meta's word for a special layout, such as `ORDER_DETAILS`. Up to 512 characters.")
     examples: Optional[Dict[str, StrictStr]] = Field(default=None, description="An example of each variable, by the names that `parameters` of a message has. Not needed for parts that have an `example` in Meta's format.")
     instance: StrictStr = Field(description="Id or name of an instance of the business account.", json_schema_extra={"examples": ["my-instance"]})
     language: StrictStr = Field(description="Meta's code of the language, such as `ar` or `en_US`.")
+    library_template_body_inputs: Optional[Dict[str, Any]] = Field(default=None, description="Optional sentences of a library template, in Meta's format. Up to 32 KiB.")
+    library_template_button_inputs: Optional[List[Dict[str, Any]]] = Field(default=None, description="Links and numbers for the buttons of a library template, in Meta's format. Up to 32 KiB.")
+    library_template_name: Optional[StrictStr] = Field(default=None, description="The template of Meta's library that has the content. Up to 512 characters.")
+    message_send_ttl_seconds: Optional[StrictInt] = Field(default=None, description="Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.")
     name: StrictStr = Field(description="Name of the template: lower-case letters, digits and `_`.")
     stop_buttons: Optional[List[StopButtonChoice]] = Field(default=None, description="Up to 20 quick replies of `components` that opt out. Earlier declarations stay.")
+    sub_category: Optional[StrictStr] = Field(default=None, description="Meta's word for a special kind, such as `ORDER_STATUS`. Up to 512 characters.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["category", "components", "examples", "instance", "language", "name", "stop_buttons"]
+    __properties: ClassVar[List[str]] = ["category", "components", "degrees_of_freedom_spec", "display_format", "examples", "instance", "language", "library_template_body_inputs", "library_template_button_inputs", "library_template_name", "message_send_ttl_seconds", "name", "stop_buttons", "sub_category"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -83,15 +90,55 @@ class NewChannelTemplate(BaseModel):
             for _key, _value in self.additional_properties.items():
                 _dict[_key] = _value
 
+        # set to None if components (nullable) is None
+        # and model_fields_set contains the field
+        if self.components is None and "components" in self.model_fields_set:
+            _dict['components'] = None
+
+        # set to None if degrees_of_freedom_spec (nullable) is None
+        # and model_fields_set contains the field
+        if self.degrees_of_freedom_spec is None and "degrees_of_freedom_spec" in self.model_fields_set:
+            _dict['degrees_of_freedom_spec'] = None
+
+        # set to None if display_format (nullable) is None
+        # and model_fields_set contains the field
+        if self.display_format is None and "display_format" in self.model_fields_set:
+            _dict['display_format'] = None
+
         # set to None if examples (nullable) is None
         # and model_fields_set contains the field
         if self.examples is None and "examples" in self.model_fields_set:
             _dict['examples'] = None
 
+        # set to None if library_template_body_inputs (nullable) is None
+        # and model_fields_set contains the field
+        if self.library_template_body_inputs is None and "library_template_body_inputs" in self.model_fields_set:
+            _dict['library_template_body_inputs'] = None
+
+        # set to None if library_template_button_inputs (nullable) is None
+        # and model_fields_set contains the field
+        if self.library_template_button_inputs is None and "library_template_button_inputs" in self.model_fields_set:
+            _dict['library_template_button_inputs'] = None
+
+        # set to None if library_template_name (nullable) is None
+        # and model_fields_set contains the field
+        if self.library_template_name is None and "library_template_name" in self.model_fields_set:
+            _dict['library_template_name'] = None
+
+        # set to None if message_send_ttl_seconds (nullable) is None
+        # and model_fields_set contains the field
+        if self.message_send_ttl_seconds is None and "message_send_ttl_seconds" in self.model_fields_set:
+            _dict['message_send_ttl_seconds'] = None
+
         # set to None if stop_buttons (nullable) is None
         # and model_fields_set contains the field
         if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
             _dict['stop_buttons'] = None
+
+        # set to None if sub_category (nullable) is None
+        # and model_fields_set contains the field
+        if self.sub_category is None and "sub_category" in self.model_fields_set:
+            _dict['sub_category'] = None
 
         return _dict
 
@@ -107,11 +154,18 @@ class NewChannelTemplate(BaseModel):
         _obj = cls.model_validate({
             "category": obj.get("category"),
             "components": obj.get("components"),
+            "degrees_of_freedom_spec": obj.get("degrees_of_freedom_spec"),
+            "display_format": obj.get("display_format"),
             "examples": obj.get("examples"),
             "instance": obj.get("instance"),
             "language": obj.get("language"),
+            "library_template_body_inputs": obj.get("library_template_body_inputs"),
+            "library_template_button_inputs": obj.get("library_template_button_inputs"),
+            "library_template_name": obj.get("library_template_name"),
+            "message_send_ttl_seconds": obj.get("message_send_ttl_seconds"),
             "name": obj.get("name"),
-            "stop_buttons": [StopButtonChoice.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None
+            "stop_buttons": [StopButtonChoice.from_dict(_item) for _item in obj["stop_buttons"]] if obj.get("stop_buttons") is not None else None,
+            "sub_category": obj.get("sub_category")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

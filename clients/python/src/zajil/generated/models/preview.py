@@ -8,6 +8,7 @@ import pprint
 import re  # noqa: F401
 import json
 
+from datetime import datetime
 from pydantic import BaseModel, ConfigDict, Field, StrictStr
 from typing import Any, ClassVar, Dict, List, Optional
 from typing_extensions import Annotated
@@ -33,6 +34,9 @@ class Preview(BaseModel):
     counts: PreviewCounts = Field(description="Number of rows by result.")
     delimiter: Optional[StrictStr] = Field(default=None, description="Character between the cells of a CSV file.")
     encoding: Optional[StrictStr] = Field(default=None, description="Encoding of a text file, such as `UTF-8`.")
+    eta: Optional[datetime] = Field(default=None, description="When the last row would be sent if none expired, by sending hours, pace, daily caps and the daily limit. `null` if an instance cannot send for an unknown time.")
+    expires_at: Optional[datetime] = Field(default=None, description="When unsent rows would expire, by `ttl` or `end_at`.")
+    expiring: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Estimated number of rows that would expire before their turn. `null` if `eta` is.")
     format: ListFormat = Field(description="Format of the list: `csv`, `ndjson`, `json`, `xlsx`, `xls`, `ods` or `audience`.")
     hidden: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Hidden or filtered rows that would be left out. They are not among `rows`.")
     left_out: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that a column of consent would leave out. They are among `counts.suppressed`.")
@@ -45,7 +49,7 @@ class Preview(BaseModel):
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Messages by time zone, if the batch has sending hours.")
     worksheet: Optional[StrictStr] = Field(default=None, description="Name of the worksheet that was read.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
+    __properties: ClassVar[List[str]] = ["capped", "columns", "consent_columns", "cost", "counts", "delimiter", "encoding", "eta", "expires_at", "expiring", "format", "hidden", "left_out", "recipient_column", "recipient_column_reason", "refused", "rows", "samples", "stop_buttons", "time_zones", "worksheet"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -139,6 +143,21 @@ class Preview(BaseModel):
         if self.encoding is None and "encoding" in self.model_fields_set:
             _dict['encoding'] = None
 
+        # set to None if eta (nullable) is None
+        # and model_fields_set contains the field
+        if self.eta is None and "eta" in self.model_fields_set:
+            _dict['eta'] = None
+
+        # set to None if expires_at (nullable) is None
+        # and model_fields_set contains the field
+        if self.expires_at is None and "expires_at" in self.model_fields_set:
+            _dict['expires_at'] = None
+
+        # set to None if expiring (nullable) is None
+        # and model_fields_set contains the field
+        if self.expiring is None and "expiring" in self.model_fields_set:
+            _dict['expiring'] = None
+
         # set to None if stop_buttons (nullable) is None
         # and model_fields_set contains the field
         if self.stop_buttons is None and "stop_buttons" in self.model_fields_set:
@@ -168,6 +187,9 @@ class Preview(BaseModel):
             "counts": PreviewCounts.from_dict(obj["counts"]) if obj.get("counts") is not None else None,
             "delimiter": obj.get("delimiter"),
             "encoding": obj.get("encoding"),
+            "eta": obj.get("eta"),
+            "expires_at": obj.get("expires_at"),
+            "expiring": obj.get("expiring"),
             "format": obj.get("format"),
             "hidden": obj.get("hidden"),
             "left_out": obj.get("left_out"),

@@ -22,7 +22,7 @@ from pydantic_core import to_jsonable_python
 
 class SendMedia(BaseModel):
     """
-    A file.
+    A file. To try the example, replace its `media_id` with an id from `POST /media`.
     """ # noqa: E501
     caption: Optional[Annotated[str, Field(strict=True, max_length=1024)]] = Field(default=None, description="Text below the file. Audio and stickers have none.")
     client_ref: Optional[Annotated[str, Field(strict=True, max_length=128)]] = Field(default=None, description="Your reference for this message. Returned in every response about it.")

@@ -15,6 +15,7 @@ class TemplateStatus(str, Enum):
     REJECTED = 'rejected'
     PAUSED = 'paused'
     DISABLED = 'disabled'
+    ARCHIVED = 'archived'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

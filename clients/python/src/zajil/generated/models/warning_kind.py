@@ -15,6 +15,11 @@ class WarningKind(str, Enum):
     NUMBER_QUALITY = 'number_quality'
     TEMPLATE_QUALITY = 'template_quality'
     ACCOUNT_ALERT = 'account_alert'
+    TEMPLATE_CATEGORY = 'template_category'
+    TEMPLATE_STOPPED = 'template_stopped'
+    UTILITY_RESTRICTION = 'utility_restriction'
+    OFFBOARDED = 'offboarded'
+    UNKNOWN_NOTICE = 'unknown_notice'
 
     @classmethod
     def _missing_(cls, value: object) -> Self:

@@ -13,7 +13,8 @@ use zajil_storage::StoreError;
 use crate::identity::Identity;
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
-use change::{Change, ChangePlaces, Queues};
+use crate::runtime::group_queues::GroupQueues;
+use change::{Change, ChangePlaces};
 use pages::{Pages, Person};
 use setting::KnownCaps;
 
@@ -26,7 +27,7 @@ pub struct MarketingCaps {
     node: Arc<NodeContext>,
     identity: Identity,
     caps: Arc<KnownCaps>,
-    queues: Arc<Queues>,
+    queues: Arc<GroupQueues<AccountId, ChangePlaces, Vec<bool>>>,
 }
 
 /// A message that needs a place, or gives it back.
@@ -44,7 +45,7 @@ impl MarketingCaps {
             identity: Identity::new(node.store.clone(), node.clock.clone()),
             node,
             caps: Arc::default(),
-            queues: Arc::default(),
+            queues: GroupQueues::new(),
         }
     }
 

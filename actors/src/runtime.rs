@@ -4,6 +4,7 @@
 mod append;
 pub(crate) mod cache;
 pub mod context;
+pub(crate) mod group_queues;
 pub mod ids;
 pub(crate) mod owned_actors;
 mod results;

@@ -17,15 +17,15 @@ use crate::time::Timestamp;
 pub mod audience;
 pub mod auto_pause;
 mod distribution;
+mod forecast;
 pub mod hours;
-mod open_time;
 mod prominence;
 pub mod rate;
 pub mod retry;
 mod rules;
 
-pub use distribution::{DailyLimit, MAX_ETA, RemainingPart, estimate_duration, pick_instance};
-pub use open_time::end_within_hours;
+pub use distribution::pick_instance;
+pub use forecast::{Forecast, RemainingPart, forecast};
 pub use prominence::Prominence;
 pub use rules::BatchRules;
 

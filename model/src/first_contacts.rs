@@ -4,8 +4,8 @@
 //! The channel counts different people to whom it delivers a message. So a person counts from their
 //! first attempt on, and no longer if that message ends without a delivery.
 //!
-//! Messaging services set one limit for all phone numbers of a business. The instances of these
-//! numbers run on different nodes, so each instance gets a fixed share of the limit.
+//! Meta sets one limit for all numbers of a [`business`]. While a node of version 0.3 is live, each
+//! counts by itself in a fixed share of it, as a linked phone does in its budget.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -15,6 +15,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::MessageId;
 use crate::time::Timestamp;
+
+pub mod business;
 
 /// Period over which the channel counts people.
 pub const COUNTED_FOR: Duration = Duration::from_secs(24 * 3_600);

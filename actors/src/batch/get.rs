@@ -9,7 +9,7 @@ use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::{AccountId, BatchId};
 use zajil_storage::StoreError;
 
-use super::outlook::Outlooks;
+use super::forecast::Prospects;
 use super::zones::UnsettledZones;
 use super::{BatchError, BatchFailure, BatchShared, BatchView, Batches, rate};
 use crate::channel::errors;
@@ -51,7 +51,7 @@ impl Batches {
     pub(super) async fn view(&self, shared: &BatchShared) -> Result<BatchView, BatchError> {
         let record = shared.record();
         // In this order, no row counts both as unsettled and as used of a limit.
-        let outlooks = Outlooks::ask(&self.0.ports, &record).await?;
+        let prospects = Prospects::ask(&self.0.ports, &record).await?;
         let totals = self.0.ports.queries.totals(record.totals_filter()).await?;
         *shared.counts.lock() = totals.all;
         shared.results.lock().clone_from(&totals.results);
@@ -68,8 +68,8 @@ impl Batches {
         };
         let from = record.sends_from(self.0.ports.clock.now());
         let zones = UnsettledZones::new(&record, &totals, from);
-        let eta = outlooks.eta(&record, &totals, &zones, from);
-        let waiting = outlooks.waiting(&record, &totals, &zones);
+        let forecast = prospects.forecast(&record, &totals, &zones, from);
+        let waiting = prospects.outlooks.waiting(&record, &totals, &zones);
         let failures = self.failures(&totals.failures).await?;
         let retries = self.retries_of(&record).await?;
         let progress = *shared.progress.lock();
@@ -80,7 +80,8 @@ impl Batches {
             counts,
             by_instance,
             rate,
-            eta,
+            eta: forecast.map(|forecast| forecast.ends_at),
+            expiring: forecast.map_or(0, |forecast| forecast.expiring),
             waiting,
             failures,
             held_back: totals.held_back,

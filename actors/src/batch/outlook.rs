@@ -1,16 +1,12 @@
-//! Asks the instances of a batch what its rows wait for, and estimates when it ends.
+//! Asks the instances of a batch what its rows wait for.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use zajil_model::batch::{
-    BatchState, DailyLimit, RemainingPart, end_within_hours, estimate_duration,
-};
+use zajil_model::batch::BatchState;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
-use zajil_model::time::Timestamp;
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
 use zajil_storage::{StatusCounts, Totals};
 
@@ -18,9 +14,6 @@ use super::port::{PartContent, PartOutlook};
 use super::record::BatchRecord;
 use super::zones::UnsettledZones;
 use super::{BatchError, BatchPorts, PartWait, rate};
-
-/// Assumed rest of the day of a cap whose instance has no actor, and so has not said.
-const DAY: Duration = Duration::from_secs(86_400);
 
 /// The outlooks of the instances that exist and have responded.
 #[derive(Debug, Default)]
@@ -75,10 +68,12 @@ impl Outlooks {
                     rows,
                     wait: WaitStatus::new(WaitReason::SendingHours, Some(until)),
                     error: None,
+                    faults: Vec::new(),
                 });
             let others = PartWait {
                 instance: *instance,
                 rows: rate::unsettled(counts) - closed.as_ref().map_or(0, |closed| closed.rows),
+                faults: outlook.map(|outlook| outlook.faults.clone()).unwrap_or_default(),
                 error: error.filter(|_| wait.hold().is_some()),
                 wait,
             };
@@ -88,52 +83,7 @@ impl Outlooks {
         parts.filter(|part| part.rows > 0).collect()
     }
 
-    pub(super) fn eta(
-        &self,
-        record: &BatchRecord,
-        totals: &Totals,
-        zones: &UnsettledZones,
-        from: Timestamp,
-    ) -> Option<Timestamp> {
-        if !matches!(record.life.state, BatchState::Draft | BatchState::Running) {
-            return None;
-        }
-        let mut end = Some(from);
-        for (instance, counts) in &totals.by_instance {
-            let rows = rate::unsettled(counts);
-            if rows == 0 {
-                continue;
-            }
-            let (instance, outlook) = self.of(*instance)?;
-            if instance.paused || !outlook.wait.as_ref().is_none_or(WaitStatus::has_known_end) {
-                return None;
-            }
-            if counts[Status::Processing as usize] > outlook.on_their_way {
-                end = end.max(outlook.reports_until);
-            }
-            let mut part = remaining(instance, outlook, rows, from);
-            part.rate = record
-                .part_rate(instance.id)
-                .map_or(part.rate, |own| own.per_second().min(part.rate));
-            let mut part_end = from + estimate_duration(&[part])?;
-            if let Some(zones) = zones.parts.get(&instance.id) {
-                // The daily limits let the last row go at `part_end`, but its zone must be open too.
-                let opens = zones
-                    .rows
-                    .iter()
-                    .map(|(hours, _)| hours.span(part_end).opens_at());
-                part_end = opens
-                    .min()
-                    .flatten()
-                    .unwrap_or(part_end)
-                    .max(end_within_hours(&zones.rows, part.rate, from));
-            }
-            end = end.max(Some(part_end));
-        }
-        end
-    }
-
-    fn of(&self, id: InstanceId) -> Option<&(Arc<Instance>, PartOutlook)> {
+    pub(super) fn of(&self, id: InstanceId) -> Option<&(Arc<Instance>, PartOutlook)> {
         self.0.iter().find(|(instance, _)| instance.id == id)
     }
 }
@@ -160,33 +110,4 @@ fn wait_of(
         (BatchState::Draft, Some(at)) => WaitStatus::new(WaitReason::Schedule, Some(at)),
         _ => WaitStatus::new(WaitReason::Paused, None),
     })
-}
-
-fn remaining(
-    instance: &Instance,
-    outlook: &PartOutlook,
-    rows: u64,
-    from: Timestamp,
-) -> RemainingPart {
-    let by_others = |used: u64| used.saturating_sub(outlook.on_their_way);
-    let cap = instance.pace.daily_cap.map(|limit| {
-        let usage = outlook.cap.filter(|usage| usage.ends > from);
-        let ends_in = usage.map_or(DAY, |usage| usage.ends.since(from));
-        DailyLimit {
-            limit,
-            used: usage.map_or(0, |usage| by_others(usage.used)),
-            frees_in: (ends_in, ends_in),
-        }
-    });
-    let people = outlook.people.map(|usage| DailyLimit {
-        limit: usage.limit_beside(instance.pace.singles_percent).into(),
-        used: by_others(usage.used.into()),
-        frees_in: (usage.frees.0.since(from), usage.frees.1.since(from)),
-    });
-    RemainingPart {
-        rows,
-        rate: outlook.rate,
-        cap,
-        people,
-    }
 }

@@ -8,6 +8,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::batch::hours::{LocalHours, SendingHours};
 use zajil_model::batch::rate::PartRate;
+use zajil_model::fault::Fault;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::HeldContent;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
@@ -108,6 +109,9 @@ pub struct PartOutlook {
     pub cap: Option<CapUsage>,
     /// `None` if the limit of first contacts does not apply, or is not known.
     pub people: Option<FirstContactUsage>,
+    /// Places in that limit whose messages are not on their way yet.
+    #[serde(default)]
+    pub places_ahead: u64,
     /// Until when the channel may report the outcome of messages whose answer was lost.
     pub reports_until: Option<Timestamp>,
     /// Why the channel restricts the number, or has paused the template.
@@ -115,6 +119,8 @@ pub struct PartOutlook {
     pub is_rated_low: bool,
     /// Opt-outs that people have sent to the instance. It begins again at 0 on another node.
     pub opt_outs: u64,
+    #[serde(default)]
+    pub faults: Vec<Fault>,
 }
 
 impl PartOutlook {
@@ -140,6 +146,11 @@ pub trait BatchInstances: Send + Sync + fmt::Debug {
     /// Returns how an instance is going to send its part. `None` if its owner does not say.
     async fn outlook(&self, instance: &Arc<Instance>, _: PartContent) -> Option<PartOutlook> {
         Some(PartOutlook::of_settings(instance))
+    }
+
+    /// Returns the used part of the daily limit of an instance's business, if it is known.
+    async fn daily_limit(&self, _instance: &Instance) -> Option<FirstContactUsage> {
+        None
     }
 
     /// Sends a batch state to an instance, and returns whether the instance has confirmed it. After

@@ -5,14 +5,19 @@ use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
+use zajil_model::batch::Forecast;
+use zajil_model::lifecycle::Status;
 use zajil_model::id::{AccountId, InstanceId};
 use zajil_model::message::{Message, Payload, Purpose};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
+use zajil_storage::{StatusCounts, Totals, ZoneBacklog};
 use zajil_transport::TransportFactory;
 
 use super::create::check;
+use super::forecast::Prospects;
+use super::zones::UnsettledZones;
 use super::people::PersonSet;
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::row_conversion::RowConverter;
@@ -41,6 +46,8 @@ pub struct BatchPreview {
     recipients: PersonSet,
     excluded: PersonSet,
     zones: BTreeMap<Option<Zone>, u64>,
+    /// Messages that would be sent, by instance and zone.
+    parts: BTreeMap<InstanceId, BTreeMap<Option<Zone>, u64>>,
     /// Messages by the country of their recipient, if the batch sends a template of the channel.
     pub countries: FxHashMap<Option<Country>, u64>,
     /// Expected result of the rows so far.
@@ -83,6 +90,7 @@ impl Batches {
             record,
             recipients: PersonSet::default(),
             zones: BTreeMap::new(),
+            parts: BTreeMap::new(),
             countries: FxHashMap::default(),
             progress: Progress::default(),
             samples: Vec::new(),
@@ -100,6 +108,22 @@ impl BatchPreview {
     pub fn zones(&self, now: Timestamp) -> Vec<ZoneRows> {
         self.record
             .zone_rows(&self.zones, self.record.sends_from(now))
+    }
+
+    /// Forecasts the end of the rows so far. `None` if an instance cannot send for an unknown time.
+    pub async fn forecast(&self, now: Timestamp) -> Result<Option<Forecast>, BatchError> {
+        let (record, ports) = (&self.record, &self.batches.0.ports);
+        let (prospects, mut totals) = (Prospects::ask(ports, record).await?, Totals::default());
+        for (&instance, zones) in &self.parts {
+            let mut counts = StatusCounts::default();
+            for (zone, &unsettled) in zones {
+                counts[Status::Pending as usize] += unsettled;
+                totals.zones.extend(zone.map(|zone| ZoneBacklog { instance, zone, unsettled, processing: 0 }));
+            }
+            totals.by_instance.push((instance, counts));
+        }
+        let zones = UnsettledZones::new(record, &totals, record.sends_from(now));
+        Ok(prospects.forecast(record, &totals, &zones, now))
     }
 
     /// Adds the next rows to the preview.
@@ -124,13 +148,13 @@ impl BatchPreview {
         self.progress = converted.progress;
         let messages: Vec<_> = converted.messages.values().flatten().collect();
         let mut capped = self.are_capped(&messages).await?.into_iter();
-        for (row, message) in messages {
+        let instances = converted.messages.iter().flat_map(|(id, rows)| std::iter::repeat_n(*id, rows.len()));
+        for ((row, message), instance) in messages.into_iter().zip(instances) {
             let is_capped = capped.next() == Some(true);
             self.capped += u64::from(is_capped);
-            *self
-                .zones
-                .entry(converted.zones.get(row).copied())
-                .or_default() += 1;
+            let zone = converted.zones.get(row).copied();
+            *self.zones.entry(zone).or_default() += 1;
+            *self.parts.entry(instance).or_default().entry(zone).or_default() += u64::from(!is_capped);
             if matches!(message.payload, Payload::Template(_)) && !is_capped {
                 *self
                     .countries

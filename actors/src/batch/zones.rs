@@ -38,7 +38,7 @@ pub(super) struct UnsettledZones {
 
 #[derive(Debug, Default)]
 pub(super) struct PartZones {
-    pub(super) rows: Vec<(LocalHours, u64)>,
+    pub(super) rows: Vec<(Option<LocalHours>, u64)>,
     /// Number of rows in closed zones, and when the first of these opens.
     pub(super) closed: Option<(u64, Timestamp)>,
 }
@@ -84,7 +84,7 @@ impl UnsettledZones {
                 let (closed, first) = part.closed.unwrap_or((0, opens_at));
                 part.closed = Some((closed + rows, first.min(opens_at)));
             }
-            part.rows.push((local.clone(), rows));
+            part.rows.push((Some(local.clone()), rows));
             *counts.entry(zone).or_default() += rows;
         }
         Self {

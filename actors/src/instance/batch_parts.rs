@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::message::MediaFile;
@@ -55,6 +56,10 @@ impl BatchInstances for Instances {
         let request = GetPartOutlook { instance, content };
         let outlook = self.node.shard_router.execute(shard, request, self).await;
         outlook.ok().flatten()
+    }
+
+    async fn daily_limit(&self, instance: &Instance) -> Option<FirstContactUsage> {
+        self.context.daily_limits.usage(instance).await
     }
 
     async fn part_state(

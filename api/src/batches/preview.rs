@@ -8,8 +8,10 @@ use tokio_util::sync::CancellationToken;
 use zajil_actors::batch::{BatchPreview, Progress};
 use zajil_contract::batches::{Cost, Preview, PreviewBatch, PreviewCounts, read_new_batch};
 use zajil_contract::channel_templates::StopButton;
+use zajil_contract::time::ApiTime;
 use zajil_contract::words::ListFormat;
 use zajil_lists::{Language, ListOptions, Row, Summary, read_list};
+use zajil_model::batch::Forecast;
 use zajil_model::message::Message;
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
@@ -18,7 +20,7 @@ use super::clocks;
 use super::create::complete_batch;
 use super::results::estimate_cost;
 use super::view::show_time_zone_rows;
-use super::warnings::{closed_windows, united_states};
+use super::warnings::{closed_windows, of_forecast, united_states};
 use crate::auth::Authorized;
 use crate::channel_templates::stop_buttons;
 use crate::envelope::{self, HandlerResult};
@@ -67,6 +69,7 @@ fn show_preview(
     preview: BatchPreview,
     cost: Cost,
     stop_buttons: Option<Vec<StopButton>>,
+    forecast: Option<Forecast>,
     now: Timestamp,
 ) -> Preview {
     let Progress {
@@ -82,6 +85,9 @@ fn show_preview(
     let sample = |(row, message): &(u64, Message)| show_sample(*row, message, template);
     Preview {
         time_zones: preview.zones(now).iter().map(show_time_zone_rows).collect(),
+        eta: forecast.map(|forecast| ApiTime(forecast.ends_at)),
+        expires_at: preview.record().rows_expire_at(now).map(ApiTime),
+        expiring: forecast.map(|forecast| forecast.expiring),
         cost: Some(cost),
         stop_buttons,
         format: list.format,
@@ -152,6 +158,8 @@ pub(super) async fn answer_preview(
             preview.capped
         )
     }));
+    let forecast = Box::pin(preview.forecast(api.now())).await?;
+    warnings.extend(of_forecast(preview.record(), forecast, api.now()));
     let charges = charges(&preview);
     warnings.extend(united_states(&charges));
     let cost = estimate_cost(api, preview.record().account, charges).await;
@@ -162,6 +170,7 @@ pub(super) async fn answer_preview(
         preview,
         cost,
         buttons,
+        forecast,
         api.now(),
     ))
     .warnings(warnings)

@@ -6,6 +6,7 @@ use futures_util::future::try_join_all;
 use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
+use zajil_model::batch::Forecast;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::results::{Charge, PriceCategory};
@@ -15,32 +16,42 @@ use crate::state::ApiState;
 
 /// Warns if the batch is expected to finish after its deadline, or after its rows have expired.
 pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<String> {
-    let Some(eta) = view.eta else {
+    let forecast = view.eta.map(|ends_at| Forecast { ends_at, expiring: view.expiring });
+    of_forecast(&view.record, forecast, now)
+}
+
+pub(super) fn of_forecast(record: &BatchRecord, forecast: Option<Forecast>, now: Timestamp) -> Vec<String> {
+    let Some(Forecast { ends_at: eta, expiring }) = forecast else {
         return Vec::new();
     };
     let mut warnings = Vec::new();
-    if view.record.deadline.is_some_and(|deadline| eta > deadline) {
+    if record.deadline.is_some_and(|deadline| eta > deadline) {
         let eta = ApiTime(eta);
         warnings.push(format!("late: the estimated completion time is {eta}"));
     }
-    let expiry = view.record.rows_expire_at(now);
+    let expiry = record.rows_expire_at(now);
     if let Some(expiry) = expiry.filter(|expiry| eta > *expiry) {
-        let rules = &view.record.rules;
+        let rules = &record.rules;
         let (cause, remedy) =
             if rules.hours.is_some() || rules.rate.is_some() || rules.end_at.is_some() {
                 (
                     "The time is too short",
-                    "Allow longer hours, a higher rate or a later end, or use several batches",
+                    "Allow more hours or days, a higher rate or a later end, or use several batches",
                 )
             } else {
                 (
                     "The instances are too slow",
-                    "Add instances, raise their limits, or use several batches",
+                    "Raise their limits, add instances that have other limits, or use several batches",
                 )
             };
+        // An owner of version 0.3 does not count them.
+        let rows = match expiring {
+            0 => String::new(),
+            rows => format!(" Rows that would expire: about {rows}."),
+        };
         warnings.push(format!(
             "{cause}: rows that are not sent by {} expire, and the estimated \
-             completion time is {}. {remedy}.",
+             completion time is {}.{rows} {remedy}.",
             ApiTime(expiry),
             ApiTime(eta)
         ));

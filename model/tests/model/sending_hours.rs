@@ -1,13 +1,14 @@
-//! Sending hours by the clock on the wall, and the estimate of open time.
+//! Sending hours by the clock on the wall.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use proptest::prelude::*;
-use zajil_model::batch::end_within_hours;
 use zajil_model::batch::hours::{LocalHours, SendingHours, Window};
 use zajil_model::time::Timestamp;
 use zajil_model::zone::Zone;
+
+mod forecast;
 
 fn at(text: &str) -> Timestamp {
     Timestamp::from_seconds(text.parse::<jiff::Timestamp>().unwrap().as_second())
@@ -85,26 +86,6 @@ fn several_zones_are_all_open_or_else_the_main_one() {
     assert_eq!(
         next_changes(&indonesia, "2027-01-04T00:00Z"),
         [at("2027-01-04T19:00+07")]
-    );
-}
-
-#[test]
-fn estimate_counts_open_time_that_zones_share() {
-    let zone = |name, hours: u64| {
-        (
-            local(daily(9 * 60, 11 * 60), Zone::named(name)),
-            hours * 3_600,
-        )
-    };
-    let end = |zones: &[_]| end_within_hours(zones, 1.0, at("2027-01-04T00:00Z"));
-    assert_eq!(end(&[zone("UTC", 5)]), at("2027-01-06T10:00Z"));
-    assert_eq!(
-        end(&[zone("UTC", 2), zone("Asia/Riyadh", 2)]),
-        at("2027-01-04T11:00Z")
-    );
-    assert_eq!(
-        end(&[zone("UTC", 2), zone("Europe/London", 1)]),
-        at("2027-01-05T10:00Z")
     );
 }
 

@@ -9,6 +9,7 @@ use zajil_contract::batches::{
     ListBatches, PauseBatch, ResumeBatch, StartBatch,
 };
 use zajil_contract::route::{Call, JsonRoute};
+use zajil_contract::words::BatchState;
 
 use super::download::{Readers, download};
 use super::{SharedArgs, connect_with_key, id};
@@ -40,7 +41,10 @@ const COUNTED: usize = 10;
 const LIST_COLUMNS: &[Column<Listed>] = &[
     ("id", |row| shown(&row.batch.id)),
     ("name", |row| shown(&row.batch.name)),
-    ("state", |row| shown(&row.batch.state)),
+    ("state", |row| match (&row.batch.state, row.batch.start_at) {
+        (BatchState::Draft, Some(at)) => format!("draft, starts {}", shown_time(at)),
+        (state, _) => shown(state),
+    }),
     ("sealed", |row| shown(&row.batch.sealed)),
     ("created", |row| shown_time(row.batch.created_at)),
     ("rows", |row| {

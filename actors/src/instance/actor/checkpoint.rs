@@ -4,7 +4,9 @@
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
+use zajil_model::fault::SavedSilence;
 use zajil_model::hold::Holds;
+use zajil_model::hold::review::HoldHistory;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::{Ban, CloseReason};
 use zajil_model::pace::SavedPace;
@@ -22,11 +24,15 @@ pub(super) struct InstanceCheckpoint {
     pub(super) closed: Option<CloseReason>,
     #[serde(default, skip_serializing_if = "Holds::is_empty")]
     pub(super) holds: Holds,
-    /// The instance's share of the daily limit, which applies until the channel states it again.
+    #[serde(default, skip_serializing_if = "HoldHistory::is_empty")]
+    pub(super) hold_history: HoldHistory,
+    /// The daily limit or the instance's share, which applies until the channel states it again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) people_a_day: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) ban: Option<Box<Ban>>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) silence: Option<SavedSilence>,
 }
 
 pub(super) const CHECKPOINTS: TypedTable<InstanceId, (), InstanceCheckpoint> =

@@ -1,6 +1,9 @@
 //! Keeps the daily limit of first contacts. It delays only messages that would add a person: one who
 //! is not counted yet, and whose window is not open. On the Cloud API, these are templates. A linked
 //! phone has its own budget for all messages, and an existing chat counts as an open window.
+//!
+//! Budgets and shares are counted here. In the count of a business, messages take
+//! [places](super::places).
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -9,6 +12,7 @@ use zajil_model::address::Address;
 use zajil_model::first_contacts::{FirstContactUsage, FirstContacts, UNLIMITED};
 use zajil_model::hold::Hold;
 use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::instance::Instance;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::message::{MessageRef, Payload};
 use zajil_model::refusal::Failure;
@@ -16,11 +20,11 @@ use zajil_model::send_window::WindowEntry;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
+use crate::daily_limit::counted_people;
 use crate::inbound::last_written;
 use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::{InstanceMsg, InstanceState};
 use crate::instance::context::InstanceContext;
-use crate::instance::counted_people;
 use crate::rows::read_all;
 
 /// Minimum length of the hold that shows the limit. Places become free one by one, and each new
@@ -37,6 +41,10 @@ const KNOWN_FOR: Duration = Duration::from_secs(365 * 86_400);
 #[derive(Debug)]
 pub(super) struct DailyLimit {
     people: FirstContacts,
+    /// The limit of the business, once the channel has stated it to this actor.
+    stated: Option<u32>,
+    /// The count of the business in the last answer of its owner.
+    shared: Option<FirstContactUsage>,
     /// Messages of this turn whose recipient's window has to be read.
     unread: Vec<(MessageId, Address)>,
 }
@@ -72,6 +80,8 @@ impl DailyLimit {
         };
         Ok(Self {
             people: FirstContacts::restored(limit, people),
+            stated: None,
+            shared: None,
             unread: Vec::new(),
         })
     }
@@ -80,9 +90,14 @@ impl DailyLimit {
         self.people.limit()
     }
 
+    pub(super) const fn stated(&self) -> Option<u32> {
+        self.stated
+    }
+
     pub(super) fn usage(&mut self, now: Timestamp) -> Option<FirstContactUsage> {
         self.people.advance(now);
-        self.people.usage(now)
+        let shared = self.shared.filter(|usage| usage.used == 0 || usage.frees.0 > now);
+        shared.or_else(|| self.people.usage(now))
     }
 }
 
@@ -96,7 +111,7 @@ impl InstanceState {
         let has_windows = self.session.reply_window().is_some() || self.session.budget().is_some();
         let is_open = matches!(ready.item.window, ReplyWindow::OpenUntil(end) if end > now);
         let may_be_limited = has_windows || self.daily_limit.limit().is_some();
-        if !self.is_limited(&ready.item.message) || is_open || !may_be_limited {
+        if !self.is_limited(&ready.item.message) || is_open || !may_be_limited || self.shares_count() {
             return Admission::Granted;
         }
         let (person, usage) = (person(&ready.recipient), self.daily_limit.usage(now));
@@ -104,6 +119,8 @@ impl InstanceState {
             .holds
             .saved()
             .of_first_contacts(now)
+            // On other channels, only a trial gets here.
+            .filter(|_| self.session.budget().is_some())
             .map(|hold| hold.until);
         if usage.is_some() && (locked_until.is_some() || !self.daily_limit.people.contains(person))
         {
@@ -123,11 +140,7 @@ impl InstanceState {
             if let Some(until) = locked_until.or(of_minute.map(|hold| hold.until)) {
                 return Admission::Full(until);
             }
-            if let Some(hold) = of_day {
-                let until = hold.until.max(now + MIN_HOLD);
-                if !self.holds.saved().active(now).any(Hold::is_own_limit) {
-                    self.add_hold(Hold::own_limit(until), now);
-                }
+            if let Some(until) = self.hold_for_day(is_batch, now) {
                 return Admission::Full(until);
             }
         }
@@ -136,6 +149,57 @@ impl InstanceState {
             self.outcomes.add_rows(row);
         }
         Admission::Granted
+    }
+
+    /// Whether templates need a place in the count of the business. A new number does not know the
+    /// limit yet, but its business may have used it up.
+    pub(super) fn shares_count(&self) -> bool {
+        let has_business = || self.me.context.channels.business_of(&self.me.instance).is_some();
+        self.daily_limit.limit().map_or_else(has_business, |limit| limit != UNLIMITED)
+            && self.me.context.node.is_upgraded()
+            && self.session.budget().is_none()
+    }
+
+    /// Follows the limit of the business, which may be [`UNLIMITED`].
+    pub(super) fn on_limit_stated(&mut self, people: u32) {
+        self.daily_limit.stated = Some(people);
+        let is_upgraded = self.me.context.node.is_upgraded();
+        if is_upgraded || people == UNLIMITED {
+            self.limit_first_contacts(people);
+        } else {
+            self.me.share_first_contacts(people);
+        }
+        if is_upgraded {
+            let (limit, send) = (self.limit_client(), self.me.sender());
+            self.me.context.node.tasks.spawn(async move {
+                match limit.send(Vec::new()).await {
+                    Ok(counted) => send(InstanceMsg::PeopleCounted(counted.usage)),
+                    // Each request for places states the limit, too.
+                    Err(error) => tracing::debug!(%error, "cannot store the daily limit yet"),
+                }
+            });
+        }
+    }
+
+    /// Notes the count of the business, and lets messages try again if it has room early.
+    pub(super) fn on_people_counted(&mut self, usage: Option<FirstContactUsage>) {
+        let (before, now) = (std::mem::replace(&mut self.daily_limit.shared, usage), self.me.now());
+        let has_new_room = |kept| {
+            before.is_none_or(|before| before.is_full(kept) && before.frees.0 > now)
+                && usage.is_none_or(|usage| !usage.is_full(kept))
+        };
+        if has_new_room(0) || has_new_room(self.me.instance.pace.singles_percent) {
+            self.lift_own_limit();
+        }
+    }
+
+    /// Shows a full limit as a hold, and returns until when a message waits for it.
+    pub(super) fn hold_for_day(&mut self, is_batch: bool, now: Timestamp) -> Option<Timestamp> {
+        let until = self.day_hold(is_batch, now)?.until.max(now + MIN_HOLD);
+        if !self.holds.saved().active(now).any(Hold::is_own_limit) {
+            self.add_hold(Hold::own_limit(until), now);
+        }
+        Some(until)
     }
 
     /// Returns a hold if no further person may be added, by a batch or by a single message.
@@ -171,7 +235,7 @@ impl InstanceState {
         self.is_limited(message) && (is_locked || !self.daily_limit.people.contains(person))
     }
 
-    fn is_limited(&self, message: &MessageRef) -> bool {
+    pub(super) fn is_limited(&self, message: &MessageRef) -> bool {
         let message = message.message();
         match self.session.budget() {
             Some(_) => !message.recipient.is_group(),
@@ -220,9 +284,10 @@ impl InstanceState {
         }
     }
 
-    /// Sets the instance's share of the limit, which may be [`UNLIMITED`].
+    /// Sets the limit, budget or share, which may be [`UNLIMITED`].
     pub(super) fn limit_first_contacts(&mut self, people: u32) {
         if self.daily_limit.people.set_limit(people) {
+            self.daily_limit.shared = None;
             self.lift_own_limit();
         }
     }
@@ -236,22 +301,12 @@ impl InstanceState {
         let Some(length) = self.session.reply_window() else {
             return self.read_chats(unread);
         };
-        let (store, send) = (self.me.context.node.store.clone(), self.me.sender());
-        let (instance, now) = (self.me.id(), self.me.now());
-        let (identity, account) = (self.me.context.identity.clone(), self.me.instance.account);
+        let (context, send) = (self.me.context.clone(), self.me.sender());
+        let (number, instance) = (self.me.instance.clone(), self.me.id());
         self.me.context.node.tasks.spawn(async move {
-            let (store, (ids, recipients)): (_, (Vec<_>, Vec<_>)) =
-                (&*store, unread.into_iter().unzip());
-            let read = async {
-                let people = identity.all_numbers(account, &recipients).await?;
-                let reads = ids.into_iter().zip(people).map(|(id, person)| async move {
-                    let written = last_written(store, instance, &person, (now, length)).await?;
-                    Ok::<_, StoreError>((id, written.map(|at| at + length)))
-                });
-                read_all(reads).await
-            };
-            match read.await {
-                Ok(windows) => send(InstanceMsg::WindowsRead(windows)),
+            let (ids, recipients): (Vec<_>, Vec<_>) = unread.into_iter().unzip();
+            match windows_of(&context, &number, &recipients, length).await {
+                Ok(ends) => send(InstanceMsg::WindowsRead(ids.into_iter().zip(ends).collect())),
                 Err(error) => tracing::warn!(%instance, %error, "cannot read windows"),
             }
         });
@@ -283,7 +338,23 @@ impl InstanceState {
     }
 }
 
+/// Returns for each recipient when their window ends, if it is open.
+pub(super) async fn windows_of(
+    context: &InstanceContext,
+    instance: &Instance,
+    recipients: &[Address],
+    length: Duration,
+) -> Result<Vec<Option<Timestamp>>, StoreError> {
+    let (store, now) = (&*context.node.store, context.node.clock.now());
+    let people = context.identity.all_numbers(instance.account, recipients).await?;
+    let reads = people.into_iter().map(|person| async move {
+        let written = last_written(store, instance.id, &person, (now, length)).await?;
+        Ok::<_, StoreError>(written.map(|at| at + length))
+    });
+    read_all(reads).await
+}
+
 /// All notations of a number count as one person.
-fn person(address: &Address) -> u64 {
+pub(super) fn person(address: &Address) -> u64 {
     address.duplicate_key().stable_hash()
 }

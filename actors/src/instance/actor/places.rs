@@ -1,47 +1,59 @@
-//! Takes the places of marketing messages in the cap of their people, and gives them back.
+//! Takes the places of messages in counts that instances share, and gives them back: the daily limit
+//! of the business, and the marketing cap of each person.
 //!
 //! A queue asks for the messages of its next second, shortly before it needs them. If a message has
-//! no answer at its turn, the instance waits briefly. After that, only marketing waits.
+//! no answer at its turn, the instance waits briefly. Then only those that need a place wait.
 
 use std::collections::BTreeMap;
+use std::ops::{Index, IndexMut};
 use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::MessageEvent;
-use zajil_model::marketing_cap::{USE_WITHIN, group_size};
 use zajil_model::message::{MessageRef, Purpose, Queue};
 use zajil_model::refusal::Failure;
-use zajil_model::send_window::WindowEntry;
+use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
 
 use crate::instance::actor::holds::Delayed;
 use crate::instance::actor::message_window::QueuedMessage;
-use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::daily_limit::ReplyWindow;
 use crate::marketing_cap::Ticket;
 
+mod ask;
 mod give_back;
+mod limit;
 
 /// Longest time for which all messages wait for an answer. One takes a read and an append.
 const PATIENCE: Duration = Duration::from_millis(250);
 
-/// Delay of marketing after a request that has failed or is slow.
+/// Delay of messages after a request that has failed or is slow.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Time between the last moment to prepare a message and the last moment to submit it.
 const SUBMIT_WITHIN: Duration = Duration::from_secs(10);
 
-/// The next group asks when one in this many of a group is left.
-const LEFT_DIVISOR: usize = 4;
-
 /// Number of single messages that may wait in their queue. More would keep service messages out of
 /// the window, so they wait in the schedule.
 const MAX_WAITING_SINGLES: usize = 256;
 
+const COUNTS: [Count; 2] = [Count::DailyLimit, Count::MarketingCap];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Count {
+    DailyLimit,
+    MarketingCap,
+}
+
 #[derive(Debug, Default)]
-pub(super) struct Places {
+pub(super) struct Places([PlacesInCount; 2]);
+
+#[derive(Debug, Default)]
+pub(super) struct PlacesInCount {
     known: FxHashMap<MessageId, KnownPlace>,
     /// Messages for the next request. There is one request at a time.
     unasked: Vec<MessageId>,
@@ -65,6 +77,7 @@ struct KnownPlace {
     /// An earlier attempt may have arrived, so the place is never given back.
     is_doubtful: bool,
     asks_for_more: bool,
+    terms: limit::Terms,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -80,16 +93,36 @@ enum PlaceState {
 impl Places {
     /// Returns until when nothing is prepared, because the next message waits for its answer.
     pub(super) fn blocks_until(&self, mono: Mono) -> Option<Mono> {
-        (self.is_awaited && !self.is_failing(mono))
-            .then(|| self.asked_at.unwrap_or(mono) + PATIENCE)
+        let awaited = self.0.iter().filter(|places| places.is_awaited && !places.is_failing(mono));
+        awaited.map(|places| places.asked_at.unwrap_or(mono) + PATIENCE).max()
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.known.is_empty() && self.returns.due().is_none()
+        self.0.iter().all(PlacesInCount::is_idle)
     }
 
-    pub(super) const fn wakes_at(&self) -> Option<Mono> {
-        self.returns.due()
+    pub(super) fn wakes_at(&self) -> Option<Mono> {
+        self.0.iter().filter_map(|places| places.returns.due()).min()
+    }
+}
+
+impl Index<Count> for Places {
+    type Output = PlacesInCount;
+
+    fn index(&self, count: Count) -> &PlacesInCount {
+        &self.0[count as usize]
+    }
+}
+
+impl IndexMut<Count> for Places {
+    fn index_mut(&mut self, count: Count) -> &mut PlacesInCount {
+        &mut self.0[count as usize]
+    }
+}
+
+impl PlacesInCount {
+    fn is_idle(&self) -> bool {
+        self.known.is_empty() && self.returns.due().is_none()
     }
 
     fn is_failing(&self, mono: Mono) -> bool {
@@ -108,16 +141,26 @@ impl Places {
 }
 
 impl InstanceState {
-    /// Returns the message unless the marketing cap skips or delays it.
+    /// Returns the message unless a count skips or delays it.
     pub(super) fn with_place(
         &mut self,
         ready: WindowEntry<QueuedMessage>,
         now: Timestamp,
     ) -> Option<WindowEntry<QueuedMessage>> {
-        if !self.needs_place(&ready.item.message) {
+        let ready = self.with_place_in(Count::DailyLimit, ready, now)?;
+        self.with_place_in(Count::MarketingCap, ready, now)
+    }
+
+    fn with_place_in(
+        &mut self,
+        count: Count,
+        mut ready: WindowEntry<QueuedMessage>,
+        now: Timestamp,
+    ) -> Option<WindowEntry<QueuedMessage>> {
+        if !self.needs_place(count, &ready.item.message) {
             return Some(ready);
         }
-        let (mono, places) = (self.me.mono(), &mut self.places);
+        let (mono, places) = (self.me.mono(), &mut self.places[count]);
         let state = places.state(ready.id, now + SUBMIT_WITHIN);
         let is_failing = places.is_failing(mono);
         let may_retry = places.asked_at.is_none()
@@ -128,15 +171,24 @@ impl InstanceState {
             .get_mut(&ready.id)
             .is_some_and(|place| std::mem::take(&mut place.asks_for_more));
         if (state.is_none() || asks_for_more) && (!is_failing || may_retry) {
-            self.add_group(&ready, now);
+            self.add_group(count, &ready, now);
         }
         match state {
             Some(PlaceState::Taken | PlaceState::Submitted) => return Some(ready),
+            Some(PlaceState::Denied) if count == Count::DailyLimit => {
+                self.places[count].known.remove(&ready.id);
+                ready.item.window = ReplyWindow::Closed;
+                // Without a hold, places have become free since the answer.
+                let until = self.hold_for_day(ready.queue.batch().is_some(), now);
+                let soon = Delayed::InQueue(now + RETRY_DELAY);
+                let delayed = until.map_or(soon, |until| Delayed::new(ready.queue, until, now));
+                self.delay(ready, delayed, now);
+            }
             Some(PlaceState::Denied) => {
                 self.settle(&ready, MessageEvent::Failed(Failure::CAPPED), now)
             }
             _ if !is_failing => {
-                self.places.is_awaited = true;
+                self.places[count].is_awaited = true;
                 self.window.retry(ready, now);
             }
             _ if self.window.len_of(ready.queue) > MAX_WAITING_SINGLES => {
@@ -150,109 +202,60 @@ impl InstanceState {
 
     /// Whether a prepared message may be submitted now. If so, its place is not given back.
     pub(super) fn use_place(&mut self, ready: &WindowEntry<QueuedMessage>, now: Timestamp) -> bool {
-        let has_place = matches!(
-            self.places.state(ready.id, now),
-            Some(PlaceState::Taken | PlaceState::Submitted)
-        );
-        if let Some(place) = self.places.known.get_mut(&ready.id).filter(|_| has_place) {
-            place.state = PlaceState::Submitted;
-            place.is_doubtful |= ready.item.doubtful;
-        }
-        has_place || !self.needs_place(&ready.item.message)
+        COUNTS.into_iter().all(|count| {
+            let places = &mut self.places[count];
+            let state = places.state(ready.id, now);
+            let has_place = matches!(state, Some(PlaceState::Taken | PlaceState::Submitted));
+            if let Some(place) = places.known.get_mut(&ready.id).filter(|_| has_place) {
+                place.state = PlaceState::Submitted;
+                place.is_doubtful |= ready.item.doubtful;
+            }
+            has_place || !self.needs_place(count, &ready.item.message)
+        })
     }
 
     /// Returns why messages with this purpose wait, if the cap is the reason.
     pub(super) fn place_wait(&self, purpose: Purpose) -> Option<WaitStatus> {
-        let waits = purpose == Purpose::Marketing
-            && self.has_marketing_cap()
-            && self.places.is_failing(self.me.mono());
+        self.count_wait(Count::MarketingCap).filter(|_| purpose == Purpose::Marketing)
+    }
+
+    /// Returns why templates wait, if the daily limit cannot be read.
+    pub(super) fn limit_wait(&self) -> Option<WaitStatus> {
+        self.count_wait(Count::DailyLimit).filter(|_| !self.places[Count::DailyLimit].is_idle())
+    }
+
+    /// Number of places in the daily limit whose messages are not prepared yet.
+    pub(super) fn places_ahead(&self) -> u64 {
+        let known = self.places[Count::DailyLimit].known.iter();
+        let ahead = known.filter(|(id, place)| match place.state {
+            PlaceState::Asked => !place.terms.was_denied,
+            PlaceState::Taken => self.window.blocked_reason(**id) != BlockedBy::InFlight,
+            _ => false,
+        });
+        ahead.count() as u64
+    }
+
+    fn count_wait(&self, count: Count) -> Option<WaitStatus> {
+        let waits = self.places[count].is_failing(self.me.mono()) && self.is_counted_in(count);
         waits.then(|| WaitStatus::new(WaitReason::Offline, None).with(WaitDetail::CapUnread))
     }
 
-    pub(super) fn has_marketing_cap(&self) -> bool {
-        self.me
-            .context
-            .marketing_caps
-            .of(self.me.instance.account)
-            .is_some()
+    fn is_counted_in(&self, count: Count) -> bool {
+        match count {
+            Count::DailyLimit => self.shares_count(),
+            Count::MarketingCap => self.me.context.marketing_caps.of(self.me.instance.account).is_some(),
+        }
     }
 
-    /// Sends the next request, unless one is on its way.
-    pub(super) fn ask_for_places(&mut self, now: Timestamp, mono: Mono) {
-        let places = &mut self.places;
-        if places.unasked.is_empty() || places.asked_at.is_some() {
-            return;
-        }
-        places.use_by = (now + USE_WITHIN).max(places.use_by + Duration::from_micros(1));
-        places.asked_at = Some(mono);
-        let mut tickets = Vec::new();
-        for id in std::mem::take(&mut places.unasked) {
-            if let Some(place) = places.known.get_mut(&id) {
-                place.use_by = places.use_by;
-                tickets.push(place.ticket(id));
+    fn needs_place(&self, count: Count, message: &MessageRef) -> bool {
+        let is_subject = match count {
+            Count::DailyLimit => self.is_limited(message),
+            Count::MarketingCap => {
+                self.opt_outs.purpose_of(message) == Purpose::Marketing
+                    && !message.message().recipient.is_group()
             }
-        }
-        let (caps, send) = (self.me.context.marketing_caps.clone(), self.me.sender());
-        let (account, instance) = (self.me.instance.account, self.me.id());
-        let was_failing = places.failed_at.is_some();
-        self.me.context.node.tasks.spawn(async move {
-            let taken = caps.take(account, &tickets).await;
-            if let (Err(error), false) = (&taken, was_failing) {
-                tracing::warn!(%instance, ?error, "marketing waits, because the counts of its cap cannot be read");
-            }
-            let mut taken = taken.into_iter().flatten();
-            send(InstanceMsg::PlacesAnswered(tickets.iter().map(|ticket| (ticket.message, taken.next())).collect()));
-        });
-    }
-
-    pub(super) fn on_places_answered(&mut self, answers: Vec<(MessageId, Option<bool>)>) {
-        let (places, now, mono) = (&mut self.places, self.me.now(), self.me.mono());
-        let was_failing = places.is_failing(mono);
-        (places.asked_at, places.failed_at, places.is_awaited) = (None, None, false);
-        places.returns.check_soon(mono);
-        for (id, is_taken) in answers {
-            places.failed_at = is_taken.is_none().then_some(mono);
-            if let Some(place) = places.known.get_mut(&id) {
-                place.state = match is_taken {
-                    Some(true) => PlaceState::Taken,
-                    Some(false) => PlaceState::Denied,
-                    None => PlaceState::Unanswered,
-                };
-            }
-        }
-        if was_failing && places.failed_at.is_none() {
-            self.hasten_delayed(now);
-        }
-    }
-
-    fn needs_place(&self, message: &MessageRef) -> bool {
-        self.opt_outs.purpose_of(message) == Purpose::Marketing
-            && !message.message().recipient.is_group()
-            && self.has_marketing_cap()
-    }
-
-    /// Adds a message and the next ones of its queue to the next request.
-    fn add_group(&mut self, first: &WindowEntry<QueuedMessage>, now: Timestamp) {
-        let (mono, last) = (self.me.mono(), self.places.groups.get(&first.queue));
-        let size = last.map_or(1, |(size, at)| group_size(*size, mono.since(*at)));
-        let lacks_place = |entry: &&WindowEntry<QueuedMessage>| {
-            self.places.state(entry.id, now + SUBMIT_WITHIN).is_none()
-                && self.needs_place(&entry.item.message)
         };
-        let next = std::iter::once(first).chain(self.window.ready_of(first.queue));
-        let group: Vec<_> = next.filter(lacks_place).take(size).collect();
-        self.places.groups.insert(first.queue, (group.len(), mono));
-        for (index, entry) in group.iter().enumerate() {
-            let place = KnownPlace {
-                recipient: entry.recipient.clone(),
-                state: PlaceState::Asked,
-                use_by: now,
-                is_doubtful: entry.item.doubtful,
-                asks_for_more: index + group.len() / LEFT_DIVISOR == group.len(),
-            };
-            self.places.known.insert(entry.id, place);
-            self.places.unasked.push(entry.id);
-        }
+        is_subject && self.is_counted_in(count)
     }
 }
 

@@ -21,6 +21,7 @@ impl InstanceState {
         for event in news {
             context.node.metrics.outcome(&event);
             totals.count(&event);
+            self.watch_outcome(event);
             context
                 .timelines
                 .count(self.me.instance.account, self.me.now, &event);
@@ -57,8 +58,10 @@ impl InstanceState {
     fn new_checkpoint(&mut self) -> Option<RowWrite> {
         let checkpoint = InstanceCheckpoint {
             pace: self.outbox.saved(),
+            silence: self.faults.saved(self.me.now()),
             closed: self.session.kept_closed(),
             holds: self.holds.saved().clone(),
+            hold_history: self.review.history().clone(),
             people_a_day: self.daily_limit.limit(),
             ban: self.session.device_view().and_then(|view| view.ban),
         };

@@ -102,9 +102,7 @@ impl ActorContext {
         });
     }
 
-    /// Determines the share of this instance in the limit of first contacts: people to whom a
-    /// business writes although they have not written to it. The channel applies the limit to all
-    /// numbers of the business together.
+    /// Determines the share of this instance in the daily limit, while a node of 0.3 is live.
     pub(super) fn share_first_contacts(&self, people: u32) {
         let (directory, send) = (self.context.directory.clone(), self.sender());
         let instance = Arc::clone(&self.instance);

@@ -8,7 +8,7 @@ use zajil_cluster::link::Method;
 use zajil_model::instance::Instance;
 
 use crate::batch::{PartContent, PartOutlook};
-use crate::instance::actor::InstanceMsg;
+use crate::instance::actor::{InstanceMsg, stored_cap_usage};
 use crate::instance::{Instances, call_actor};
 use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
 
@@ -30,6 +30,7 @@ impl OwnerRequest for GetPartOutlook {
         let running = instances.registry.running(instance.id);
         let Some(guard) = running.and_then(|handle| handle.acquire()) else {
             return Some(PartOutlook {
+                cap: stored_cap_usage(&instances.context, &instance).await,
                 wait: instances.idle_wait(&instance),
                 ..PartOutlook::of_settings(&instance)
             });

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
+use zajil_model::first_contacts::UNLIMITED;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::wait::{WaitReason, WaitStatus};
 
@@ -31,6 +32,11 @@ impl OwnerRequest for GetInstanceView {
             None => None,
         };
         let mut view = view.unwrap_or_else(|| instances.idle_view(&instance));
+        if view.quality.people_a_day.is_some_and(|limit| limit != UNLIMITED) {
+            // The other numbers of the business may have counted people since.
+            let shared = instances.context.daily_limits.usage(&instance).await;
+            view.first_contacts = shared.or(view.first_contacts);
+        }
         match instances.node.store.backlogs().await {
             Ok(work) => {
                 for work in work.into_iter().filter(|work| work.instance == instance.id) {
@@ -73,6 +79,7 @@ impl Instances {
             since: status.since,
             restricted_until: status.restricted_until,
             holds: status.holds,
+            faults: status.faults,
             quality: status.quality,
             phone: status.phone,
             depth: [0; 3],

@@ -4,13 +4,16 @@ use std::time::Duration;
 
 use zajil_model::batch::BatchState;
 use zajil_model::lifecycle::Status;
-use zajil_model::message::{Payload, TemplateMessage};
+use zajil_model::marketing_cap::USE_WITHIN;
+use zajil_model::message::{Message, Payload, TemplateMessage};
 use zajil_model::refusal::Reason;
 use zajil_transport::{Quality, TransportEvent};
 
 use super::{like_meta, seconds};
 use crate::support::people::{person, report, written};
 use crate::support::{World, text};
+
+mod business;
 
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -28,8 +31,7 @@ async fn limited_to_250() -> World {
     world
 }
 
-/// Returns whether a template goes out within a second.
-async fn gets_code(world: &World, recipient: &str) -> bool {
+fn code(recipient: &str) -> Message {
     let mut message = text(recipient, "");
     message.payload = Payload::Template(Box::new(TemplateMessage {
         header: None,
@@ -37,7 +39,12 @@ async fn gets_code(world: &World, recipient: &str) -> bool {
         language: "ar".into(),
         components: None,
     }));
-    let id = world.send(vec![message]).await.first;
+    message
+}
+
+/// Returns whether a template goes out within a second.
+async fn gets_code(world: &World, recipient: &str) -> bool {
+    let id = world.send(vec![code(recipient)]).await.first;
     seconds(1).await;
     world.state(id).await.status == Status::Sent
 }
@@ -72,7 +79,7 @@ async fn limit_holds_only_messages_that_add_a_person() {
     assert!(view.waiting[0].wait.hold().unwrap().is_own_limit());
     assert_eq!(
         view.eta.unwrap().since(began).as_secs() / 10,
-        DAY.as_secs() / 10
+        (DAY + USE_WITHIN).as_secs() / 10
     );
 
     world.crash_and_restart().await;

@@ -6,6 +6,7 @@ use utoipa::ToSchema;
 use super::{Cost, NewBatch, TimeZoneRows};
 use crate::channel_templates::StopButton;
 use crate::lists::RefusedRowBody;
+use crate::time::ApiTime;
 use crate::words::ListFormat;
 
 /// What a batch would send to a list.
@@ -53,6 +54,13 @@ pub struct Preview {
     pub stop_buttons: Option<Vec<StopButton>>,
     /// What Meta would charge if it delivered every template.
     pub cost: Option<Cost>,
+    /// When the last row would be sent if none expired, by sending hours, pace, daily caps and the
+    /// daily limit. `null` if an instance cannot send for an unknown time.
+    pub eta: Option<ApiTime>,
+    /// When unsent rows would expire, by `ttl` or `end_at`.
+    pub expires_at: Option<ApiTime>,
+    /// Estimated number of rows that would expire before their turn. `null` if `eta` is.
+    pub expiring: Option<u64>,
 }
 
 /// Number of rows by result.

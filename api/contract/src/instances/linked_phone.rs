@@ -5,10 +5,10 @@ use utoipa::ToSchema;
 
 use crate::time::ApiTime;
 
-/// People to whom the instance has written first in the last 24 hours.
+/// People to whom the instance, or its business at Meta, has written first in the last 24 hours.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct FirstContacts {
-    /// The budget of a linked phone, or the share of a number in Meta's daily limit.
+    /// The budget of a linked phone, or Meta's daily limit for all numbers of the business.
     pub limit: u32,
     /// People who count now.
     pub used: u32,

@@ -19,7 +19,7 @@ use crate::command::explain_instances;
 use crate::command::list_file::HiddenRows;
 use crate::command::template::stop_buttons;
 use crate::input::{name, open};
-use crate::output::{self, Column, shown};
+use crate::output::{self, Column, shown, shown_time};
 
 /// Maximum size of a list in bytes: the node accepts forms of up to 64 MiB.
 const MAX_LIST: u64 = 63 << 20;
@@ -39,6 +39,8 @@ const LIST: &[Column<Preview>] = &[
     ("hidden", |preview| shown(&preview.hidden)),
     ("counts", |preview| shown(&preview.counts)),
     ("capped", |preview| shown(&preview.capped)),
+    ("done by", |preview| shown_time(preview.eta)),
+    ("would expire", |preview| shown(&preview.expiring)),
     ("stop buttons", |preview| {
         stop_buttons::describe(preview.stop_buttons.as_deref())
     }),
@@ -131,14 +133,12 @@ fn form(boundary: &str, fields: &[(&str, &[u8])]) -> Vec<u8> {
 
 /// Formats the first messages and the rows that would be refused.
 fn rows(samples: &[Sample], refused: &[RefusedRowBody]) -> String {
-    let sample = |sample: &Sample| {
-        format!(
-            "\nTo {}:\n{}\n",
-            shown(&sample.recipient),
-            shown(&sample.text)
-        )
-    };
-    let mut text: String = samples.iter().map(sample).collect();
+    let mut text = String::new();
+    for same in samples.chunk_by(|one, next| one.text == next.text) {
+        let recipients: Vec<_> = same.iter().map(|sample| shown(&sample.recipient)).collect();
+        let message = output::escaped_lines(&same[0].text.replace("\r\n", "\n"));
+        text.push_str(&format!("\nTo {}:\n{message}\n", recipients.join(", ")));
+    }
     let refused = upload::refusals(refused);
     if !refused.is_empty() {
         text.push_str(&format!("\nRows that would be refused:\n{refused}"));
@@ -162,6 +162,15 @@ mod tests {
         let expected = "\nTo +966501234567:\nHi Sara\n\nRows that would be refused:\n  \
                         It is too short.\n    line 3\n";
         assert_eq!(rows(&[message], &[refused]), expected);
+    }
+
+    #[test]
+    fn same_text_is_shown_once_with_its_line_breaks() {
+        let to = |recipient| sample(json!({"row": 0, "recipient": recipient, "text": "Hi\n\nSale\u{1b}"}));
+
+        let text = rows(&[to("+966501234567"), to("+966501234568")], &[]);
+
+        assert_eq!(text, "\nTo +966501234567, +966501234568:\nHi\n\nSale\\u{1b}\n");
     }
 
     #[test]

@@ -10,8 +10,9 @@ use zajil_model::refusal::Failure;
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::{Mono, Timestamp};
 
-use super::{PlaceState, Places};
-use crate::instance::actor::InstanceState;
+use super::{COUNTS, Count, PlaceState, PlacesInCount};
+use crate::instance::actor::{InstanceMsg, InstanceState};
+use crate::runtime::EngineError;
 use crate::marketing_cap::Ticket;
 
 /// Time in which returns are gathered, because each group of them costs as much as a request.
@@ -37,7 +38,13 @@ impl Returns {
 impl InstanceState {
     /// Notes what an event of a message means for its place.
     pub(in crate::instance::actor) fn settle_place(&mut self, id: MessageId, event: MessageEvent) {
-        let known = &mut self.places.known;
+        for count in COUNTS {
+            self.settle_place_in(count, id, event);
+        }
+    }
+
+    fn settle_place_in(&mut self, count: Count, id: MessageId, event: MessageEvent) {
+        let known = &mut self.places[count].known;
         let state = known.get(&id).map(|place| place.state);
         match (event, state) {
             (MessageEvent::Refused { .. } | MessageEvent::Due, Some(PlaceState::Submitted)) => {
@@ -56,8 +63,8 @@ impl InstanceState {
             | (MessageEvent::Failed(_), Some(PlaceState::Denied)) => drop(known.remove(&id)),
             (MessageEvent::Rejected(_), _) | (MessageEvent::Failed(_), Some(_)) => {
                 known.remove(&id);
-                if self.has_marketing_cap() {
-                    self.places.returns.check_soon(self.me.mono());
+                if self.is_counted_in(count) {
+                    self.places[count].returns.check_soon(self.me.mono());
                 }
             }
             _ => {}
@@ -67,12 +74,14 @@ impl InstanceState {
     /// Notes the failures among outcomes that have become durable.
     pub(in crate::instance::actor) fn note_failures(&mut self, outcomes: &[Outcome]) {
         for outcome in outcomes {
-            if let MessageEvent::Rejected(failure) | MessageEvent::Failed(failure) = outcome.event
-                && failure != Failure::CAPPED
-                && self.has_marketing_cap()
-            {
-                self.places.returns.ended.push(outcome.id);
-                self.places.returns.check_soon(self.me.mono());
+            let (MessageEvent::Rejected(failure) | MessageEvent::Failed(failure)) = outcome.event else {
+                continue;
+            };
+            for count in COUNTS {
+                if (count, failure) != (Count::MarketingCap, Failure::CAPPED) && self.is_counted_in(count) {
+                    self.places[count].returns.ended.push(outcome.id);
+                    self.places[count].returns.check_soon(self.me.mono());
+                }
             }
         }
     }
@@ -84,13 +93,19 @@ impl InstanceState {
         mono: Mono,
         can_send: bool,
     ) {
+        for count in COUNTS {
+            self.give_back_in(count, now, mono, can_send);
+        }
+    }
+
+    fn give_back_in(&mut self, count: Count, now: Timestamp, mono: Mono, can_send: bool) {
         let is_draining = self.housekeeping.is_draining();
-        let Places {
+        let PlacesInCount {
             known,
             groups,
             returns,
             ..
-        } = &mut self.places;
+        } = &mut self.places[count];
         if returns
             .due
             .take_if(|due| *due <= mono || is_draining)
@@ -119,22 +134,28 @@ impl InstanceState {
         }
         let ended = std::mem::take(&mut returns.ended);
         if !tickets.is_empty() || !ended.is_empty() {
-            self.send_returns(tickets, ended, self.places.use_by.max(now + USE_WITHIN));
+            self.send_returns(count, tickets, ended, self.places[count].use_by.max(now + USE_WITHIN));
         }
     }
 
-    fn send_returns(&self, mut tickets: Vec<Ticket>, ended: Vec<MessageId>, use_by: Timestamp) {
+    fn send_returns(&self, count: Count, mut tickets: Vec<Ticket>, ended: Vec<MessageId>, use_by: Timestamp) {
         let (context, account) = (Arc::clone(&self.me.context), self.me.instance.account);
+        let (limit, send) = (self.limit_client(), self.me.sender());
         self.me.context.node.tasks.spawn(async move {
             let returned = async {
                 for record in context.node.store.messages(&ended).await?.into_iter().flatten() {
                     let (message, recipient) = (record.id(), record.message().recipient.clone());
                     tickets.extend(frees_place(&record.state).then_some(Ticket { message, recipient, use_by }));
                 }
-                context.marketing_caps.give_back(account, &tickets).await
+                match count {
+                    _ if tickets.is_empty() => {}
+                    Count::MarketingCap => context.marketing_caps.give_back(account, &tickets).await?,
+                    Count::DailyLimit => send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?)),
+                }
+                Ok::<_, EngineError>(())
             };
             if let Err(error) = returned.await {
-                tracing::warn!(%account, ?error, "messages that were not sent still count for the marketing cap");
+                tracing::warn!(%account, ?error, ?count, "unsent messages still count");
             }
         });
     }

@@ -67,6 +67,7 @@ impl RowStore for FaultyStore {
         }
         let is_unreadable = match key.table {
             Table::Checkpoints => self.checkpoints_unreadable.load(Ordering::Relaxed),
+            Table::Meta => self.unreadable_partition.lock().as_deref() == Some(&key.partition[..]),
             Table::InstanceOwners => is_of(&self.unreadable_instance),
             _ => false,
         };

@@ -1,4 +1,4 @@
-//! The people who count towards the daily limit of an instance, stored for its next actor.
+//! The people who count towards the budget or share of an instance, stored for its next actor.
 
 use zajil_model::first_contacts::COUNTED_FOR;
 use zajil_model::id::InstanceId;
@@ -13,17 +13,17 @@ const PEOPLE: ExpiringTable<(InstanceId, u64), Timestamp> =
     ExpiringTable::new(Table::Conversations, "first contacts", 1);
 
 /// Replaces the time of a person who no longer counts. A deletion would slow down the next scan.
-const NEVER: Timestamp = Timestamp::from_micros(0);
+pub(super) const NEVER: Timestamp = Timestamp::from_micros(0);
 
-pub(super) fn add(instance: InstanceId, person: u64, at: Timestamp) -> RowGroup {
+pub(crate) fn add(instance: InstanceId, person: u64, at: Timestamp) -> RowGroup {
     put((instance, person), at.day(), at)
 }
 
-pub(super) fn remove(instance: InstanceId, person: u64, added_at: Timestamp) -> RowGroup {
+pub(crate) fn remove(instance: InstanceId, person: u64, added_at: Timestamp) -> RowGroup {
     put((instance, person), added_at.day(), NEVER)
 }
 
-pub(super) async fn read(
+pub(crate) async fn read(
     store: &dyn RowStore,
     instance: InstanceId,
     now: Timestamp,
@@ -37,7 +37,7 @@ pub(super) async fn read(
     Ok(people)
 }
 
-pub(crate) async fn delete_expired(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
+pub(super) async fn delete_expired(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
     PEOPLE.delete_before(store, (now - COUNTED_FOR).day()).await
 }
 

@@ -1,0 +1,109 @@
+//! Forecasts the end of a batch, or of its preview, from what its instances report.
+
+use rustc_hash::FxHashMap;
+use zajil_model::batch::{BatchState, Forecast, RemainingPart, forecast};
+use zajil_model::first_contacts::FirstContactUsage;
+use zajil_model::id::InstanceId;
+use zajil_model::instance::Instance;
+use zajil_model::lifecycle::Status;
+use zajil_model::pace::{CapUsage, DailyCap};
+use zajil_model::time::Timestamp;
+use zajil_model::wait::WaitStatus;
+use zajil_storage::Totals;
+
+use super::outlook::Outlooks;
+use super::port::PartOutlook;
+use super::zones::{PartZones, UnsettledZones};
+use super::{BatchError, BatchPorts, BatchRecord, rate};
+use crate::daily_limit::Business;
+
+/// What decides the end of a batch, besides its rows.
+#[derive(Debug)]
+pub(super) struct Prospects {
+    pub(super) outlooks: Outlooks,
+    /// For each instance whose business has one count: that count, and the first instance in it.
+    shared: FxHashMap<InstanceId, (InstanceId, FirstContactUsage)>,
+}
+
+impl Prospects {
+    pub(super) async fn ask(ports: &BatchPorts, record: &BatchRecord) -> Result<Self, BatchError> {
+        let (mut counts, mut shared) = (FxHashMap::default(), FxHashMap::default());
+        let is_limited = record.text.channel_template.is_some() && has_forecast(record);
+        // Before the outlooks, which say how many of the used places are for unsettled rows.
+        for sender in if is_limited { &record.senders[..] } else { &[] } {
+            let found = ports.directory.instance_of(record.account, sender.instance);
+            let Some(instance) = found.await? else { continue };
+            let business = Business::of(&ports.directory, &instance);
+            let count = match counts.get(&business).copied() {
+                Some(count) => count,
+                None => Some(instance.id).zip(ports.instances.daily_limit(&instance).await),
+            };
+            counts.insert(business, count);
+            shared.extend(Some(instance.id).zip(count));
+        }
+        Ok(Self { outlooks: Outlooks::ask(ports, record).await?, shared })
+    }
+
+    /// `None` if rows wait for something whose end is not known.
+    pub(super) fn forecast(
+        &self,
+        record: &BatchRecord,
+        totals: &Totals,
+        zones: &UnsettledZones,
+        now: Timestamp,
+    ) -> Option<Forecast> {
+        let from = has_forecast(record).then(|| record.sends_from(now))?;
+        let mut all = Forecast { ends_at: from, expiring: 0 };
+        let mut by_limit = FxHashMap::default();
+        for (id, counts) in &totals.by_instance {
+            let rows = rate::unsettled(counts);
+            if rows == 0 {
+                continue;
+            }
+            let (instance, outlook) = self.outlooks.of(*id)?;
+            if instance.paused || !outlook.wait.as_ref().is_none_or(WaitStatus::has_known_end) {
+                return None;
+            }
+            if counts[Status::Processing as usize] > outlook.on_their_way {
+                all.ends_at = all.ends_at.max(outlook.reports_until.unwrap_or(from));
+            }
+            let (first, usage) = self.shared.get(id).copied().unzip();
+            let (people, parts) =
+                by_limit.entry(first.unwrap_or(*id)).or_insert((usage.or(outlook.people), Vec::new()));
+            if let Some(people) = people.as_mut().filter(|_| record.life.state == BatchState::Running) {
+                let own = rows.min(outlook.on_their_way + outlook.places_ahead);
+                people.used = people.used.saturating_sub(own as u32);
+            }
+            parts.push(remaining(record, instance, outlook, rows, zones.parts.get(id), from));
+        }
+        for (people, parts) in by_limit.into_values() {
+            let Forecast { ends_at, expiring } = forecast(&parts, people, from, record.rows_expire_at(now))?;
+            all.ends_at = all.ends_at.max(ends_at);
+            all.expiring += expiring;
+        }
+        Some(all)
+    }
+}
+
+fn has_forecast(record: &BatchRecord) -> bool {
+    matches!(record.life.state, BatchState::Draft | BatchState::Running)
+}
+
+fn remaining(
+    record: &BatchRecord,
+    instance: &Instance,
+    outlook: &PartOutlook,
+    rows: u64,
+    zones: Option<&PartZones>,
+    from: Timestamp,
+) -> RemainingPart {
+    let used = outlook.cap.map_or(0, |usage| usage.at(from).used);
+    let used = used.saturating_sub(outlook.on_their_way);
+    let own_rate = record.part_rate(instance.id);
+    RemainingPart {
+        zones: zones.map_or_else(|| vec![(None, rows)], |zones| zones.rows.clone()),
+        rate: own_rate.map_or(outlook.rate, |own| own.per_second().min(outlook.rate)),
+        cap: DailyCap::new(&instance.pace, None, from).map(|cap| CapUsage { used, ..cap.usage() }),
+        kept_percent: instance.pace.singles_percent,
+    }
+}

@@ -1,0 +1,83 @@
+//! Keeps the [daily limit](zajil_model::first_contacts::business) of businesses, on all nodes.
+//!
+//! The owner of the account's shard alone changes a count, in groups and through its log. It has
+//! the count in memory, so a group needs one append and no read.
+
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+use rustc_hash::FxHashMap;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use zajil_model::first_contacts::FirstContactUsage;
+use zajil_model::id::AccountId;
+use zajil_model::instance::Instance;
+
+use crate::directory::Directory;
+use crate::runtime::EngineError;
+use crate::runtime::context::NodeContext;
+use crate::runtime::group_queues::GroupQueues;
+use crate::runtime::shard_router::READ_TIMEOUT;
+pub use change::Counted;
+use change::{CountPeople, LoadedCount};
+
+pub(crate) mod change;
+pub(crate) mod counted_people;
+pub(crate) mod earlier;
+pub(crate) mod stored;
+
+#[derive(Clone, Debug)]
+pub struct DailyLimits {
+    node: Arc<NodeContext>,
+    directory: Directory,
+    queues: Arc<GroupQueues<Business, CountPeople, Counted>>,
+    /// A group takes its count out, and puts it back only if all its changes are stored.
+    counts: Arc<Mutex<FxHashMap<Business, LoadedCount>>>,
+}
+
+/// The numbers of an account that have the same business account at their channel. Those of other
+/// accounts do not belong to it, because anybody can enter the id of a business account.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct Business {
+    account: AccountId,
+    key: u64,
+}
+
+impl Business {
+    /// A number that names no business account is one by itself.
+    pub(crate) fn of(directory: &Directory, instance: &Instance) -> Self {
+        let id = directory.channels().business_of(instance);
+        let key = id.map_or(instance.id.get(), |id| {
+            let digest = Sha256::digest(id.as_bytes());
+            u64::from_be_bytes(*digest.first_chunk().expect("a digest has 32 bytes"))
+        });
+        Self { account: instance.account, key }
+    }
+}
+
+impl DailyLimits {
+    pub(crate) fn new(node: Arc<NodeContext>, directory: Directory) -> Self {
+        Self { node, directory, queues: GroupQueues::new(), counts: Arc::default() }
+    }
+
+    /// Returns the count of an instance's business. `None` if it has no known limit, its numbers
+    /// still have shares, or its owner does not say in time.
+    pub async fn usage(&self, instance: &Instance) -> Option<FirstContactUsage> {
+        if !self.node.is_upgraded() {
+            return None;
+        }
+        let counted = self.send(CountPeople {
+            business: Business::of(&self.directory, instance),
+            stated: None,
+            saved: None,
+            changes: Vec::new(),
+        });
+        // The caller itself has to respond within `READ_TIMEOUT`.
+        tokio::time::timeout(READ_TIMEOUT / 2, counted).await.ok()?.ok()?.usage
+    }
+
+    pub(crate) async fn send(&self, request: CountPeople) -> Result<Counted, EngineError> {
+        let shard = request.business.account.shard();
+        self.node.shard_router.execute(shard, request, self).await?
+    }
+}

@@ -1,0 +1,143 @@
+//! Changes the count of a business on the owner of its account's shard.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::{Method, TrafficClass};
+use zajil_model::first_contacts::business::{BusinessCount, Contact};
+use zajil_model::first_contacts::{COUNTED_FOR, FirstContactUsage, UNLIMITED};
+use zajil_model::id::{Epoch, MessageId};
+use zajil_model::time::Timestamp;
+use zajil_storage::{Entry, RowKey};
+
+use super::stored::{self, Changed};
+use super::{Business, DailyLimits};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy, traffic_class_of};
+
+/// Maximum number of rows in one append: more than a group has, and about 150 kB.
+const APPEND_ROWS: usize = 2_000;
+
+/// Approximate size of an encoded change.
+const CHANGE_BYTES: usize = 48;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CountPeople {
+    pub(crate) business: Business,
+    /// The limit, if the channel has stated it to the present actor of the asking instance.
+    pub(crate) stated: Option<u32>,
+    /// The limit or share of an earlier actor. It applies if no other is known.
+    pub(crate) saved: Option<u32>,
+    pub(crate) changes: Vec<Change>,
+}
+
+/// Each has the hash of a person, a message, and the time by which that has to leave.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Change {
+    /// Also has the percent of the limit that the message leaves to others.
+    Take(u64, MessageId, Timestamp, u8),
+    GiveBack(u64, MessageId, Timestamp),
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Counted {
+    /// For each change, whether it was made.
+    pub(crate) made: Vec<bool>,
+    pub(crate) usage: Option<FirstContactUsage>,
+}
+
+#[derive(Debug)]
+pub(super) struct LoadedCount {
+    count: BusinessCount,
+    epoch: Epoch,
+    used_at: Timestamp,
+    periods: BTreeSet<RowKey>,
+}
+
+impl OwnerRequest for CountPeople {
+    const METHOD: Method = Method(87);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = Result<Counted, EngineError>;
+    type Owner = DailyLimits;
+
+    async fn execute(self, limits: &DailyLimits) -> Self::Response {
+        let (business, changes, owner) = (self.business, self.changes.len(), limits.clone());
+        let store = move |group| owner.clone().store_group(business, group);
+        limits.queues.submit(&limits.node.tasks, business, changes, self, store).await
+    }
+
+    fn traffic_class(&self) -> TrafficClass {
+        traffic_class_of(self.changes.len() * CHANGE_BYTES)
+    }
+}
+
+impl DailyLimits {
+    /// Frees the memory of counts that are empty by now, or have another owner.
+    pub(crate) fn forget_unused(&self, now: Timestamp) {
+        self.counts.lock().retain(|business, loaded| {
+            now < loaded.used_at + COUNTED_FOR
+                && self.node.clocks.epoch(business.account.shard()) == Some(loaded.epoch)
+        });
+    }
+
+    async fn store_group(
+        self,
+        business: Business,
+        group: Vec<CountPeople>,
+    ) -> Result<Vec<Counted>, EngineError> {
+        // An append succeeds only in the epoch of the read, so no other owner has counted since.
+        let (node, shard) = (&self.node, business.account.shard());
+        let (epoch, now) = (node.open_epoch(shard).await?, node.clock.now());
+        let loaded = self.counts.lock().remove(&business);
+        let (count, mut periods) = match loaded.filter(|loaded| loaded.epoch == epoch) {
+            Some(loaded) => (Some(loaded.count), loaded.periods),
+            None => (stored::read(&*node.store, business, now).await?, BTreeSet::new()),
+        };
+        let stored_limit = count.as_ref().map(|count| count.limit);
+        let mut changed = Changed::default();
+        let mut count = match count {
+            Some(count) => count,
+            None if group.iter().all(CountPeople::only_reads) => {
+                return Ok(vec![Counted::default(); group.len()]);
+            }
+            None if group[0].stated == Some(UNLIMITED) => BusinessCount::default(),
+            None => Box::pin(self.join_shares(business, &mut changed)).await?,
+        };
+        count.advance(now);
+        let answers: Vec<_> =
+            group.iter().map(|request| request.apply(&mut count, &mut changed, now)).collect();
+        let mut rows = changed.into_rows(business).with_periods(&mut periods);
+        // Last, because this row also says that the shares are joined.
+        rows.extend((stored_limit != Some(count.limit)).then(|| stored::limit_row(business, count.limit)));
+        for entry in Entry::of_rows(rows, APPEND_ROWS) {
+            node.append(shard, epoch, vec![entry]).await?;
+        }
+        self.counts.lock().insert(business, LoadedCount { count, epoch, used_at: now, periods });
+        Ok(answers)
+    }
+}
+
+impl CountPeople {
+    fn only_reads(&self) -> bool {
+        self.stated.is_none() && self.changes.is_empty()
+    }
+
+    fn apply(&self, count: &mut BusinessCount, changed: &mut Changed, now: Timestamp) -> Counted {
+        count.limit = self.stated.or(count.limit).or(self.saved);
+        let made = self.changes.iter().map(|change| match *change {
+            Change::Take(person, message, use_by, kept_percent) => {
+                let is_admitted = count.admits(person, kept_percent, now);
+                let contact = Contact { use_by, only_message: Some(message) };
+                if is_admitted && let Some(contact) = count.count(person, contact) {
+                    changed.put(person, contact);
+                }
+                is_admitted
+            }
+            Change::GiveBack(person, message, use_by) => {
+                let freed = count.give_back(person, message, use_by);
+                freed.inspect(|contact| changed.remove(person, *contact)).is_some()
+            }
+        });
+        Counted { made: made.collect(), usage: count.usage(now) }
+    }
+}

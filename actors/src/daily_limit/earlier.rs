@@ -1,0 +1,92 @@
+//! Begins the count of a business with the people whom its numbers have counted in their shares.
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::{Method, TrafficClass};
+use zajil_model::first_contacts::business::{BusinessCount, Contact};
+use zajil_model::id::InstanceId;
+use zajil_model::time::Timestamp;
+
+use super::stored::Changed;
+use super::{Business, DailyLimits, counted_people};
+use crate::rows::{SCAN_ROWS, read_all};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+
+/// Whether a node knows of the upgrade. From then on, it submits nothing within a share.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct HaveSharesEnded {}
+
+/// Goes to the owner of the instance, because only that is certain to see all its rows.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct GetPeopleOfShare(InstanceId);
+
+impl OwnerRequest for HaveSharesEnded {
+    const METHOD: Method = Method(215);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = bool;
+    type Owner = DailyLimits;
+
+    async fn execute(self, limits: &DailyLimits) -> bool {
+        limits.node.is_upgraded()
+    }
+}
+
+impl OwnerRequest for GetPeopleOfShare {
+    const METHOD: Method = Method(88);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    /// At most 2 MB.
+    type Response = Result<Vec<(Timestamp, u64)>, EngineError>;
+    type Owner = DailyLimits;
+
+    async fn execute(self, limits: &DailyLimits) -> Self::Response {
+        let node = &limits.node;
+        node.open_epoch(self.0.shard()).await?;
+        Ok(counted_people::read(&*node.store, self.0, node.clock.now()).await?)
+    }
+
+    fn traffic_class(&self) -> TrafficClass {
+        TrafficClass::Bulk
+    }
+}
+
+impl DailyLimits {
+    pub(super) async fn join_shares(
+        &self,
+        business: Business,
+        changed: &mut Changed,
+    ) -> Result<BusinessCount, EngineError> {
+        let (router, mut have_ended) = (&self.node.shard_router, self.node.is_upgraded());
+        for other in self.node.other_live_nodes().await? {
+            have_ended &= router.call_node(other, &HaveSharesEnded {}, READ_TIMEOUT).await?;
+        }
+        if !have_ended {
+            return Err(EngineError::unavailable("a node has not noticed the upgrade yet"));
+        }
+        let (mut count, mut reads) = (BusinessCount::default(), Vec::new());
+        for id in self.numbers_of(business).await? {
+            reads.push(router.execute(id.shard(), GetPeopleOfShare(id), self));
+        }
+        for people in read_all(reads).await? {
+            for (use_by, person) in people? {
+                if let Some(contact) = count.count(person, Contact { use_by, only_message: None }) {
+                    changed.put(person, contact);
+                }
+            }
+        }
+        Ok(count)
+    }
+
+    async fn numbers_of(&self, business: Business) -> Result<Vec<InstanceId>, EngineError> {
+        let (mut numbers, mut after) = (Vec::new(), None);
+        loop {
+            let page = self.directory.instances(business.account, after, SCAN_ROWS).await;
+            let page = page.map_err(|_| EngineError::unavailable("the instances cannot be read"))?;
+            let Some(last) = page.last() else {
+                return Ok(numbers);
+            };
+            after = Some(last.id);
+            let own = page.iter().filter(|number| Business::of(&self.directory, number) == business);
+            numbers.extend(own.map(|number| number.id));
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! The stored limit and people of a business.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use zajil_model::first_contacts::COUNTED_FOR;
+use zajil_model::first_contacts::business::{BusinessCount, Contact};
+use zajil_model::id::{AccountId, MessageId};
+use zajil_model::marketing_cap::USE_WITHIN;
+use zajil_model::time::{Day, Timestamp};
+use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+
+use super::Business;
+use super::counted_people::{self, NEVER};
+use crate::rows::{ExpiringTable, RowGroup, TypedTable};
+
+type BusinessKey = (AccountId, u64);
+
+/// The fields of a [`Contact`], with `u64::MAX` for no message.
+type StoredContact = (Timestamp, u64);
+
+const LIMITS: TypedTable<BusinessKey, (), Option<u32>> =
+    TypedTable::new(Table::Conversations, "daily limit").prefixed("daily limit");
+
+/// By the hash of their address. A business adds at most its limit to one partition a day, and
+/// those whose messages fail.
+const PEOPLE: ExpiringTable<(BusinessKey, u64), StoredContact> =
+    ExpiringTable::new(Table::Conversations, "business people", 1);
+
+/// The last value of each row that a group changes.
+#[derive(Debug, Default)]
+pub(super) struct Changed(BTreeMap<(Day, u64), StoredContact>);
+
+impl Changed {
+    pub(super) fn put(&mut self, person: u64, contact: Contact) {
+        let message = contact.only_message.map_or(u64::MAX, MessageId::get);
+        self.0.insert((contact.use_by.day(), person), (contact.use_by, message));
+    }
+
+    pub(super) fn remove(&mut self, person: u64, contact: Contact) {
+        self.0.insert((contact.use_by.day(), person), (NEVER, 0));
+    }
+
+    pub(super) fn into_rows(self, Business { account, key }: Business) -> RowGroup {
+        let mut group = RowGroup::default();
+        for ((day, person), contact) in self.0 {
+            group.put(&PEOPLE, day, key, ((account, key), person), &contact);
+        }
+        group
+    }
+}
+
+pub(super) fn limit_row(Business { account, key }: Business, limit: Option<u32>) -> RowWrite {
+    LIMITS.row((account, key), ()).put(&limit)
+}
+
+/// Returns `None` if the business has no count yet.
+pub(super) async fn read(
+    store: &dyn RowStore,
+    Business { account, key }: Business,
+    now: Timestamp,
+) -> Result<Option<BusinessCount>, StoreError> {
+    let Some(limit) = LIMITS.row((account, key), ()).get(store).await? else {
+        return Ok(None);
+    };
+    let (mut count, since) = (BusinessCount::default(), now - COUNTED_FOR);
+    count.limit = limit;
+    // Twice, because the clock of another node may be ahead.
+    let latest = now + USE_WITHIN * 2;
+    for day in BTreeSet::from([since.day(), now.day(), latest.day()]) {
+        let scan = PEOPLE.scan(day, key);
+        let found = scan.of_first(store, (account, key), None, usize::MAX, |(at, _)| *at > since);
+        for (person, (use_by, message)) in found.await? {
+            count.count(person, Contact { use_by, only_message: MessageId::new(message) });
+        }
+    }
+    Ok(Some(count))
+}
+
+pub(crate) async fn delete_expired(store: &dyn RowStore, now: Timestamp) -> Result<(), StoreError> {
+    counted_people::delete_expired(store, now).await?;
+    PEOPLE.delete_before(store, (now - COUNTED_FOR).day()).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::rows::testing::{ONE, THREE, TWO, assert_key, id};
+
+    #[test]
+    fn stored_keys_stay_the_same() {
+        let limit = LIMITS.row((id(1), 2), ()).key;
+        assert_key(&limit, Table::Conversations, &[b"daily limit", ONE, TWO], &[]);
+        let person = PEOPLE.row(Day(0), 0, ((id(1), 2), 3)).key;
+        assert_key(&person, Table::Conversations, &[b"business people", &[0; 6]], &[ONE, TWO, THREE]);
+    }
+}

@@ -1,0 +1,110 @@
+//! Asks for the places of a group of messages, and notes the answers.
+
+use std::time::Duration;
+
+use zajil_model::id::MessageId;
+use zajil_model::marketing_cap::{USE_WITHIN, group_size};
+use zajil_model::send_window::WindowEntry;
+use zajil_model::time::{Mono, Timestamp};
+
+use super::limit::Terms;
+use super::{COUNTS, Count, KnownPlace, PlaceState, SUBMIT_WITHIN};
+use crate::instance::actor::daily_limit::ReplyWindow;
+use crate::instance::actor::message_window::QueuedMessage;
+use crate::instance::actor::{InstanceMsg, InstanceState};
+
+/// The next group asks when one in this many of a group is left.
+const LEFT_DIVISOR: usize = 4;
+
+impl InstanceState {
+    pub(in crate::instance::actor) fn ask_for_places(&mut self, now: Timestamp, mono: Mono) {
+        for count in COUNTS {
+            self.ask_in(count, now, mono);
+        }
+    }
+
+    /// Sends the next request, unless one is on its way.
+    fn ask_in(&mut self, count: Count, now: Timestamp, mono: Mono) {
+        let places = &mut self.places[count];
+        if places.unasked.is_empty() || places.asked_at.is_some() {
+            return;
+        }
+        places.use_by = (now + USE_WITHIN).max(places.use_by + Duration::from_micros(1));
+        places.asked_at = Some(mono);
+        let (mut tickets, mut terms) = (Vec::new(), Vec::new());
+        for id in std::mem::take(&mut places.unasked) {
+            if let Some(place) = places.known.get_mut(&id) {
+                place.use_by = places.use_by;
+                tickets.push(place.ticket(id));
+                terms.push(place.terms);
+            }
+        }
+        let (caps, send) = (self.me.context.marketing_caps.clone(), self.me.sender());
+        let (account, instance) = (self.me.instance.account, self.me.id());
+        let was_failing = places.failed_at.is_some();
+        let limit = self.limit_client();
+        self.me.context.node.tasks.spawn(async move {
+            let taken = match count {
+                Count::MarketingCap => caps.take(account, &tickets).await,
+                Count::DailyLimit => limit.take(&tickets, &terms).await.map(|counted| {
+                    send(InstanceMsg::PeopleCounted(counted.usage));
+                    counted.made
+                }),
+            };
+            if let (Err(error), false) = (&taken, was_failing) {
+                tracing::warn!(%instance, ?error, ?count, "messages wait for an unreadable count");
+            }
+            let mut taken = taken.into_iter().flatten();
+            let answers = tickets.iter().map(|ticket| (ticket.message, taken.next()));
+            send(InstanceMsg::PlacesAnswered(count, answers.collect()));
+        });
+    }
+
+    pub(in crate::instance::actor) fn on_places_answered(&mut self, count: Count, answers: Vec<(MessageId, Option<bool>)>) {
+        let (places, now, mono) = (&mut self.places[count], self.me.now(), self.me.mono());
+        let was_failing = places.is_failing(mono);
+        (places.asked_at, places.failed_at, places.is_awaited) = (None, None, false);
+        places.returns.check_soon(mono);
+        for (id, is_taken) in answers {
+            places.failed_at = is_taken.is_none().then_some(mono);
+            if let Some(place) = places.known.get_mut(&id) {
+                place.state = match is_taken {
+                    Some(true) => PlaceState::Taken,
+                    Some(false) => PlaceState::Denied,
+                    None => PlaceState::Unanswered,
+                };
+            }
+        }
+        if was_failing && places.failed_at.is_none() {
+            self.hasten_delayed(now);
+        }
+    }
+
+    /// Adds a message and the next ones of its queue to the next request.
+    pub(super) fn add_group(&mut self, count: Count, first: &WindowEntry<QueuedMessage>, now: Timestamp) {
+        let (mono, last) = (self.me.mono(), self.places[count].groups.get(&first.queue));
+        let size = last.map_or(1, |(size, at)| group_size(*size, mono.since(*at)));
+        let lacks_place = |entry: &&WindowEntry<QueuedMessage>| {
+            self.places[count].state(entry.id, now + SUBMIT_WITHIN).is_none()
+                && self.needs_place(count, &entry.item.message)
+        };
+        let next = std::iter::once(first).chain(self.window.ready_of(first.queue));
+        let group: Vec<_> = next.filter(lacks_place).take(size).collect();
+        self.places[count].groups.insert(first.queue, (group.len(), mono));
+        for (index, entry) in group.iter().enumerate() {
+            let place = KnownPlace {
+                recipient: entry.recipient.clone(),
+                state: PlaceState::Asked,
+                use_by: now,
+                is_doubtful: entry.item.doubtful,
+                asks_for_more: index + group.len() / LEFT_DIVISOR == group.len(),
+                terms: Terms {
+                    is_row: entry.queue.batch().is_some(),
+                    was_denied: entry.item.window == ReplyWindow::Closed,
+                },
+            };
+            self.places[count].known.insert(entry.id, place);
+            self.places[count].unasked.push(entry.id);
+        }
+    }
+}

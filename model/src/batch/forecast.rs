@@ -1,0 +1,219 @@
+//! Forecasts the end of a batch from its hours, its pace, daily caps and the daily limit together.
+//!
+//! Separate estimates would miss that a closed day gives no allowance. So the rows are followed as a
+//! steady flow, from one change to the next. Nothing else is assumed to be sent.
+
+use std::collections::VecDeque;
+use std::time::Duration;
+
+use super::hours::{LocalHours, Span};
+use crate::first_contacts::{COUNTED_FOR, FirstContactUsage};
+use crate::marketing_cap::USE_WITHIN;
+use crate::pace::CapUsage;
+use crate::time::Timestamp;
+
+/// Maximum estimate. Beyond a year it would be a guess.
+const MAX_ETA: Duration = Duration::from_secs(366 * 86_400);
+
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// Time that is followed step by step. Rows expire long before, so the rest is extrapolated.
+const FOLLOWED: Duration = Duration::from_secs(14 * 86_400);
+
+/// Places that are taken within this time become free together. It bounds the number of steps.
+const GRAIN: Duration = Duration::from_secs(600);
+
+/// Fraction of a row that is only an error of rounding.
+const CRUMB: f64 = 1e-4;
+
+/// Stands for a pace without a limit, in messages per second.
+const MAX_RATE: f64 = 1e9;
+
+/// Unsettled rows of one instance in a batch, and the limits of that instance.
+#[derive(Clone, Debug)]
+pub struct RemainingPart {
+    /// Rows by their sending hours. Those that are open share the rate evenly.
+    pub zones: Vec<(Option<LocalHours>, u64)>,
+    /// Messages per second.
+    pub rate: f64,
+    pub cap: Option<CapUsage>,
+    /// Percent of the daily limit that the part leaves to single messages.
+    pub kept_percent: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Forecast {
+    /// When the last row would be sent, if none expired.
+    pub ends_at: Timestamp,
+    /// Rows that are not sent by their expiry.
+    pub expiring: u64,
+}
+
+/// Follows parts that share the daily limit `people`. `None` if one has no rate.
+pub fn forecast(
+    parts: &[RemainingPart],
+    people: Option<FirstContactUsage>,
+    from: Timestamp,
+    mut expiry: Option<Timestamp>,
+) -> Option<Forecast> {
+    let flows = parts.iter().map(|part| Flow::new(part, people, from));
+    let mut flows = flows.collect::<Option<Vec<_>>>()?;
+    let rows_of = |flows: &[Flow<'_>]| flows.iter().map(Flow::rows).sum::<f64>();
+    let (all, mut places) = (rows_of(&flows), people.map(UsedPlaces::new));
+    let (mut now, mut expiring) = (from, 0);
+    loop {
+        let (rows, passed) = (rows_of(&flows), now.since(from));
+        if expiry.take_if(|at| *at <= now).is_some() {
+            expiring = (rows - CRUMB).ceil() as u64;
+        }
+        if rows < CRUMB {
+            break;
+        }
+        if (passed >= FOLLOWED && rows < all && expiry.is_none()) || passed >= MAX_ETA {
+            let seconds = passed.as_secs_f64() * all / (all - rows);
+            now = from + Duration::from_secs_f64(seconds.min(MAX_ETA.as_secs_f64()));
+            break;
+        }
+        now = step(&mut flows, places.as_mut(), now, expiry.unwrap_or(now + DAY));
+    }
+    Some(Forecast { ends_at: now, expiring })
+}
+
+/// Sends rows until something changes, and returns that time.
+fn step(
+    flows: &mut [Flow<'_>],
+    mut places: Option<&mut UsedPlaces>,
+    now: Timestamp,
+    latest: Timestamp,
+) -> Timestamp {
+    let freed = places.as_mut().and_then(|places| places.advance(now));
+    let used = places.as_ref().map_or(0.0, |places| places.used);
+    let changes = flows.iter_mut().map(|flow| flow.advance(now));
+    let mut until = changes.chain(freed).fold(latest, Ord::min);
+    let is_sending = |flow: &&mut Flow<'_>| flow.next_rows().min(flow.limit - used) >= CRUMB;
+    let sending: Vec<_> = flows.iter_mut().filter(is_sending).collect();
+    if sending.is_empty() {
+        return until;
+    }
+    if places.is_some() {
+        until = until.min(now + GRAIN);
+    }
+    let rate: f64 = sending.iter().map(|flow| flow.rate).sum();
+    let seconds = sending
+        .iter()
+        .flat_map(|flow| [flow.next_rows() / flow.rate, (flow.limit - used) / rate])
+        .fold(until.since(now).as_secs_f64(), f64::min);
+    for flow in sending {
+        flow.send(seconds * flow.rate);
+    }
+    if let Some(places) = places {
+        places.take(seconds * rate, now + USE_WITHIN + COUNTED_FOR);
+    }
+    now + Duration::from_micros((seconds * 1e6).round() as u64)
+}
+
+/// A part at one moment of the forecast.
+struct Flow<'a> {
+    zones: Vec<(Option<&'a LocalHours>, Span, f64)>,
+    rate: f64,
+    /// Number of used places at which the part waits.
+    limit: f64,
+    cap: f64,
+    sent_today: f64,
+    day_ends: Timestamp,
+}
+
+impl<'a> Flow<'a> {
+    fn new(part: &'a RemainingPart, people: Option<FirstContactUsage>, from: Timestamp) -> Option<Self> {
+        let span = Span { is_open: true, until: from };
+        let zones = part.zones.iter().map(|(hours, rows)| (hours.as_ref(), span, *rows as f64));
+        let limit = people.map(|usage| usage.limit_beside(part.kept_percent));
+        (part.rate > 0.0).then(|| Self {
+            zones: zones.collect(),
+            rate: part.rate.min(MAX_RATE),
+            limit: limit.map_or(f64::INFINITY, f64::from),
+            cap: part.cap.map_or(f64::INFINITY, |usage| usage.cap as f64),
+            sent_today: part.cap.map_or(0.0, |usage| usage.used as f64),
+            day_ends: part.cap.map_or(from, |usage| usage.ends),
+        })
+    }
+
+    /// Returns the next time at which a zone opens or closes, or a day ends.
+    fn advance(&mut self, now: Timestamp) -> Timestamp {
+        while self.day_ends <= now {
+            (self.sent_today, self.day_ends) = (0.0, self.day_ends + DAY);
+        }
+        self.zones.retain(|(.., rows)| *rows >= CRUMB);
+        let mut next = self.day_ends;
+        for (hours, span, _) in &mut self.zones {
+            let Some(hours) = hours else { continue };
+            if span.until <= now {
+                *span = hours.span(now);
+            }
+            next = next.min(span.until);
+        }
+        next
+    }
+
+    fn rows(&self) -> f64 {
+        self.zones.iter().map(|(.., rows)| *rows).filter(|rows| *rows >= CRUMB).sum()
+    }
+
+    fn open(&self) -> impl Iterator<Item = f64> {
+        self.zones.iter().filter(|(_, span, _)| span.is_open).map(|(.., rows)| *rows)
+    }
+
+    /// Returns how many rows leave until a zone is done, or the cap is reached.
+    fn next_rows(&self) -> f64 {
+        let fewest = self.open().reduce(f64::min).unwrap_or(0.0);
+        (fewest * self.open().count() as f64).min(self.cap - self.sent_today)
+    }
+
+    fn send(&mut self, sent: f64) {
+        let each = sent / self.open().count() as f64;
+        for (.., rows) in self.zones.iter_mut().filter(|(_, span, _)| span.is_open) {
+            *rows -= each;
+        }
+        self.sent_today += sent;
+    }
+}
+
+/// The used part of the daily limit.
+#[derive(Default)]
+struct UsedPlaces {
+    used: f64,
+    /// When places become free, and how many. Earliest first.
+    frees: VecDeque<(Timestamp, f64)>,
+}
+
+impl UsedPlaces {
+    /// Assumes that the used places were taken evenly.
+    fn new(usage: FirstContactUsage) -> Self {
+        let (mut places, spread) = (Self::default(), usage.frees.1.since(usage.frees.0));
+        let steps = spread.div_duration_f64(GRAIN) as u32 + 1;
+        for step in 0..steps {
+            places.take(f64::from(usage.used) / f64::from(steps), usage.frees.0 + GRAIN * step);
+        }
+        places
+    }
+
+    /// Returns the next time at which places become free.
+    fn advance(&mut self, now: Timestamp) -> Option<Timestamp> {
+        while let Some(&(at, places)) = self.frees.front() {
+            if at > now {
+                return Some(at);
+            }
+            self.used -= places;
+            self.frees.pop_front();
+        }
+        None
+    }
+
+    fn take(&mut self, count: f64, until: Timestamp) {
+        self.used += count;
+        match self.frees.back_mut() {
+            Some((at, places)) if until < *at + GRAIN => *places += count,
+            _ => self.frees.push_back((until, count)),
+        }
+    }
+}

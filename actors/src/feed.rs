@@ -67,19 +67,21 @@ pub enum FeedType {
     PossiblyOptedOut,
     Instance,
     Warning,
+    Template,
     Batch,
     /// A webhook endpoint was disabled. Only the other endpoints of the account get this event.
     Endpoint,
 }
 
 impl FeedType {
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Status,
         Self::Received,
         Self::OptedOut,
         Self::PossiblyOptedOut,
         Self::Instance,
         Self::Warning,
+        Self::Template,
         Self::Batch,
         Self::Endpoint,
     ];
@@ -93,6 +95,7 @@ impl FeedType {
                 event: events::InstanceEvent::Warned(_),
                 ..
             } => Self::Warning,
+            AccountEvent::Instance { event: events::InstanceEvent::Template(_), .. } => Self::Template,
             AccountEvent::Instance { .. } => Self::Instance,
             AccountEvent::Batch(_) => Self::Batch,
             AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => Self::Endpoint,

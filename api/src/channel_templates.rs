@@ -52,6 +52,8 @@ fn show_channel_template(
         status: template.status.into(),
         quality: template.details.quality.clone(),
         rejection_reason: template.details.rejection_reason.clone(),
+        rejection_explanation: template.details.rejection_explanation.clone(),
+        next_category: template.details.next_category.map(Into::into),
         remedy: template.remedy().map(str::to_owned),
         parameters: TemplateSlots::of(template)
             .names()

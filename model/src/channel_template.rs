@@ -10,12 +10,14 @@ mod changes;
 mod command;
 mod draft;
 mod pattern;
+mod news;
 mod reads;
 mod slots;
 
 pub use changes::{MovedToMarketing, TemplateChanges};
 pub use command::TemplateCommand;
 pub use draft::{HeaderFile, TemplateDraft};
+pub use news::{TemplateNews, TemplateState};
 pub use pattern::{ComponentsPattern, MAX_COMPONENTS, PatternError};
 pub use reads::{ReadCause, TemplateReads};
 pub use slots::{FILE_NAME, HEADER, NOT_A_FILE, ParameterFault, TemplateSlots, check_value};
@@ -71,15 +73,18 @@ pub enum TemplateStatus {
     Paused,
     /// Blocked permanently.
     Disabled,
+    /// Unused, and deleted after 28 days. Stored from format 4 on.
+    Archived,
 }
 
 impl TemplateStatus {
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::Approved,
         Self::Pending,
         Self::Rejected,
         Self::Paused,
         Self::Disabled,
+        Self::Archived,
     ];
 
     /// Value in the API.
@@ -90,6 +95,7 @@ impl TemplateStatus {
             Self::Rejected => "rejected",
             Self::Paused => "paused",
             Self::Disabled => "disabled",
+            Self::Archived => "archived",
         }
     }
 
@@ -121,6 +127,9 @@ pub struct TemplateDetails {
     pub quality: Option<Box<str>>,
     /// The channel's word in lower case, such as `incorrect_category`.
     pub rejection_reason: Option<Box<str>>,
+    pub rejection_explanation: Option<Box<str>>,
+    /// The category to which the channel is going to move the template.
+    pub next_category: Option<TemplateCategory>,
 }
 
 impl ChannelTemplate {
@@ -138,13 +147,17 @@ impl ChannelTemplate {
 
     /// Returns what to do about a template that cannot be sent, or is about to be paused.
     pub fn remedy(&self) -> Option<&'static str> {
-        use TemplateStatus::{Approved, Disabled, Paused, Pending, Rejected};
+        use TemplateStatus::{Approved, Archived, Disabled, Paused, Pending, Rejected};
         Some(
             match (self.status, self.details.rejection_reason.as_deref()) {
                 (Approved, _) if self.details.quality.as_deref() == Some("low") => {
                     "WhatsApp may soon pause it. Send it only to people who expect it, or edit it."
                 }
+                (Approved, _) if self.details.next_category.is_some() => {
+                    "WhatsApp disputes its category. Read the notice in WhatsApp Manager."
+                }
                 (Approved, _) => return None,
+                (Archived, _) => "Unarchive it in WhatsApp Manager. It is deleted after 28 days.",
                 (Pending, _) => "Wait for WhatsApp's review, which can take a day.",
                 (Rejected, Some("incorrect_category" | "tag_content_mismatch")) => {
                     "Edit it: the text does not fit the category. Any offer makes it marketing."

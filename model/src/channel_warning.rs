@@ -1,4 +1,4 @@
-//! Warnings that a channel gives before it restricts or bans a sender.
+//! Warnings of a channel: about restrictions and bans, prices, and templates.
 
 use std::time::Duration;
 
@@ -23,6 +23,11 @@ pub enum WarningKind {
     NumberQuality,
     TemplateQuality,
     AccountAlert,
+    TemplateCategory,
+    TemplateStopped,
+    UtilityRestriction,
+    Offboarded,
+    UnknownNotice,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,6 +36,16 @@ pub struct ChannelWarning {
     pub text: Box<str>,
     /// When the channel gave it. A repeated callback has the same time.
     pub at: Timestamp,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rejection: Option<Box<Rejection>>,
+}
+
+/// The rejection of a template. No read of the template returns its explanation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rejection {
+    pub name: Box<str>,
+    pub language: Box<str>,
+    pub explanation: Option<Box<str>>,
 }
 
 /// The latest warnings of one kind, newest first.
@@ -39,12 +54,17 @@ pub struct ChannelWarning {
 pub struct RecentWarnings(Vec<ChannelWarning>);
 
 impl WarningKind {
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 10] = [
         Self::BanScheduled,
         Self::PolicyViolation,
         Self::NumberQuality,
         Self::TemplateQuality,
         Self::AccountAlert,
+        Self::TemplateCategory,
+        Self::TemplateStopped,
+        Self::UtilityRestriction,
+        Self::Offboarded,
+        Self::UnknownNotice,
     ];
 
     /// Value in the API, in metrics and in stored keys.
@@ -55,6 +75,20 @@ impl WarningKind {
             Self::NumberQuality => "number_quality",
             Self::TemplateQuality => "template_quality",
             Self::AccountAlert => "account_alert",
+            Self::TemplateCategory => "template_category",
+            Self::TemplateStopped => "template_stopped",
+            Self::UtilityRestriction => "utility_restriction",
+            Self::Offboarded => "offboarded",
+            Self::UnknownNotice => "unknown_notice",
+        }
+    }
+
+    /// Returns the nearest kind that nodes of version 0.3 can decode.
+    #[must_use]
+    pub const fn in_format_3(self) -> Self {
+        match self {
+            Self::BanScheduled | Self::PolicyViolation | Self::NumberQuality | Self::TemplateQuality => self,
+            _ => Self::AccountAlert,
         }
     }
 
@@ -64,15 +98,19 @@ impl WarningKind {
             Self::PolicyViolation => "Stop such messages, or ask Meta's support for a review.",
             Self::NumberQuality => "Pause marketing, and write only to people who expect it.",
             Self::TemplateQuality => "Pause its batches, and check its text and its recipients.",
-            Self::AccountAlert => "Read the notice in WhatsApp Manager.",
+            Self::AccountAlert | Self::UnknownNotice => "Read the notice in WhatsApp Manager.",
+            Self::TemplateCategory => "Its price changes with it. Pause its batches, or ask Meta for a review.",
+            Self::TemplateStopped => "`zajil template channel show` says what to do.",
+            Self::UtilityRestriction => "Remove all offers from utility templates, or Meta bills them as marketing.",
+            Self::Offboarded => "Run `zajil instance check`. If it fails, connect the number at Meta again.",
         }
     }
 }
 
 impl ChannelWarning {
     pub fn new(kind: WarningKind, text: &str, at: Timestamp) -> Self {
-        let text = text.chars().take(MAX_TEXT).collect();
-        Self { kind, text, at }
+        let (text, rejection) = (one_line(text), None);
+        Self { kind, text, at, rejection }
     }
 
     fn is_recent(&self, now: Timestamp) -> bool {
@@ -99,6 +137,12 @@ impl RecentWarnings {
     }
 }
 
+/// Makes a text of the channel fit for storing, and for a terminal.
+pub fn one_line(text: &str) -> Box<str> {
+    let shown = |letter: char| if letter.is_control() { ' ' } else { letter };
+    text.chars().take(MAX_TEXT).map(shown).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -108,6 +152,14 @@ mod tests {
     fn hours_ago(hours: u64) -> ChannelWarning {
         let at = NOW - Duration::from_secs(hours * 3_600);
         ChannelWarning::new(WarningKind::PolicyViolation, "Spam", at)
+    }
+
+    #[test]
+    fn earlier_nodes_get_only_their_five_kinds() {
+        let earlier = WarningKind::ALL.map(WarningKind::in_format_3);
+
+        assert_eq!(earlier[..5], WarningKind::ALL[..5]);
+        assert_eq!(earlier[5..], [WarningKind::AccountAlert; 5]);
     }
 
     #[test]

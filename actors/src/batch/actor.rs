@@ -20,6 +20,7 @@ use zajil_storage::{StoreError, Totals, WriteResult};
 use super::create::check_end;
 use super::job::BatchJob;
 use super::outlook::Outlooks;
+use super::price;
 use super::record::BatchRecord;
 use super::reports::BatchReports;
 use super::watch::BatchWatch;
@@ -43,7 +44,7 @@ pub(super) enum BatchMsg {
     Command(BatchJob),
     /// Regular check, which the node requests every second.
     Review,
-    Counted(Result<Box<(Totals, Outlooks)>, BatchError>),
+    Counted(Result<Box<(Totals, Outlooks, Option<PauseCause>)>, BatchError>),
     Stored(Box<PendingUpdate>, Result<WriteResult, StoreError>),
     /// Instances were notified. Contains the names of the instances that have not confirmed.
     Notified(BatchJob, Vec<String>),
@@ -191,6 +192,7 @@ impl BatchActor {
             BatchJob::Tick(unsettled) => record.life.on_tick(*unsettled, now),
             BatchJob::Pause(cause) if was == BatchState::Running => {
                 record.pause_cause = Some(*cause);
+                price::on_pause(record, *cause);
                 // It counts as a command, so that a late copy of a resume cannot undo it.
                 let (life, pause) = (&mut record.life, BatchCommand::Pause);
                 life.command_after(life.commands, pause, now)?
@@ -411,7 +413,8 @@ impl BatchActor {
                     Outlooks::default()
                 };
                 let totals = ports.queries.totals(record.totals_filter()).await?;
-                Ok(Box::new((totals, outlooks)))
+                let new_price = price::check(&ports, &record).await?;
+                Ok(Box::new((totals, outlooks, new_price)))
             };
             myself.send_message(BatchMsg::Counted(counted.await)).ok();
         });
@@ -421,10 +424,10 @@ impl BatchActor {
         &self,
         myself: &ActorRef<BatchMsg>,
         state: &mut BatchActorState,
-        counted: Result<Box<(Totals, Outlooks)>, BatchError>,
+        counted: Result<Box<(Totals, Outlooks, Option<PauseCause>)>, BatchError>,
     ) {
         state.counting = false;
-        let (totals, outlooks) = match counted {
+        let (totals, outlooks, new_price) = match counted {
             Ok(counted) => *counted,
             Err(error) => {
                 tracing::warn!(%error, "cannot count the messages of a batch");
@@ -446,7 +449,7 @@ impl BatchActor {
             .on_counted(counts, &record, accepted_rows, now);
         let complete = counts.iter().sum::<u64>() >= accepted_rows;
         let batch = (&*record, self.ports.directory.channels());
-        let cause = state.watch.judge(batch, &totals, &outlooks);
+        let cause = state.watch.judge(batch, &totals, &outlooks).or(new_price);
         if complete && rate::unsettled(&counts) == 0 && !state.busy && record.life.sealed {
             self.begin(myself, state, BatchJob::Tick(0), 0);
         } else if cause.is_some() {

@@ -2,7 +2,7 @@
 
 use rustc_hash::FxHashMap;
 use zajil_model::batch::BatchState;
-use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, PauseRule, Sample};
+use zajil_model::batch::auto_pause::{AutoPause, OutcomeWatch, PauseCause, Sample};
 use zajil_model::failure_counts::FailureCounts;
 use zajil_model::id::InstanceId;
 use zajil_model::lifecycle::Status;
@@ -107,12 +107,7 @@ impl BatchWatch {
             self.outcomes.add_opt_outs(added.unwrap_or(0));
             let is_new = |has: fn(Seen) -> bool| has(now) && !before.is_some_and(has);
             if is_new(|signs| signs.is_restricted) || is_new(|signs| signs.is_rated_low) {
-                cause = Some(PauseCause {
-                    rule: PauseRule::Restriction,
-                    failure: outlook.restriction,
-                    count: 0,
-                    of: 0,
-                });
+                cause = Some(PauseCause::restriction(outlook.restriction));
             }
         }
         cause

@@ -82,11 +82,17 @@ impl Callbacks {
         }
         let templates = self.read_templates(instance, take_templates(&mut events));
         let by_path = self.split(events);
+        let is_message = |reply: &Reply| matches!(reply, Reply::Message(_));
+        let has_message = by_path.replies.iter().any(is_message);
         let stored = try_join(
             self.store_replies(instance, by_path.replies),
             self.store_statuses(instance, by_path.for_actor),
         );
         let (stored, templates) = join(stored, templates).await;
+        // Only now, because the reply may be the STOP of someone whose message waits.
+        if has_message && stored.is_ok() {
+            self.instances.on_reply(instance.id);
+        }
         stored.and(templates)
     }
 
@@ -96,6 +102,11 @@ impl Callbacks {
     /// Those of [`Self::store`], or the owner does not respond.
     pub async fn send_to_owner(&self, mut request: ReportEvents) -> Result<(), EngineError> {
         if !self.node.is_upgraded() {
+            for event in &mut request.events {
+                if let TransportEvent::Warned(warning) = event {
+                    warning.kind = warning.kind.in_format_3();
+                }
+            }
             request.events.retain(|event| {
                 !matches!(
                     event,

@@ -31,6 +31,9 @@ impl Callbacks {
         let Some(row) = self.directory.plan_warning(instance, &warning).await? else {
             return Ok(());
         };
+        if let Some(rejection) = &warning.rejection {
+            self.directory.set_rejection(instance.id, rejection).await?;
+        }
         let (kind, text) = (warning.kind.label(), &*warning.text);
         tracing::warn!(instance = %instance.id, kind, text, "the channel warns the sender");
         self.node.metrics.channel_warned(warning.kind);

@@ -33,6 +33,10 @@ impl ChannelTemplates {
         instance: &Instance,
         command: &TemplateCommand,
     ) -> Result<Option<ChannelTemplate>, ChannelError> {
+        if matches!(command, TemplateCommand::Create(draft) if draft.is_from_library()) {
+            let message = "only the Cloud API has a library; give the components".to_owned();
+            return Err(ManagementError::Refused { code: 0, message }.into());
+        }
         let mut stored = self.stored(instance, None, None).await?;
         if matches!(command, TemplateCommand::Create(_)) && stored.len() >= MAX_TEMPLATES {
             let message = format!("an instance has at most {MAX_TEMPLATES} templates; delete one");

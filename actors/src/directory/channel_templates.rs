@@ -1,6 +1,7 @@
 //! Message templates of an instance, with the status that the channel last reported.
 
 use zajil_model::channel_template::{ChannelTemplate, MAX_NAME, MovedToMarketing, TemplateChanges};
+use zajil_model::channel_warning::Rejection;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_storage::{RowWrite, StoreError, Table};
@@ -15,6 +16,10 @@ const TEMPLATES: TypedTable<InstanceId, (Terminated, String), ChannelTemplate> =
 const MOVED: TypedTable<InstanceId, (), MovedToMarketing> =
     TypedTable::new(Table::Checkpoints, "templates that became marketing").named("marketing");
 
+/// The latest rejection of each template, by name and language.
+const REJECTIONS: TypedTable<InstanceId, (Terminated, String), Rejection> =
+    TypedTable::new(Table::Checkpoints, "rejection of a template").prefixed("rejections");
+
 /// Number of rows per write. A business account has up to 6,000 templates of several kilobytes
 /// each, which is too much for one write.
 const ROW_BATCH_SIZE: usize = 100;
@@ -24,6 +29,10 @@ const MAX_LANGUAGES: usize = 256;
 
 fn template_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<ChannelTemplate> {
     TEMPLATES.row(instance, (Terminated(name.to_owned()), language.to_owned()))
+}
+
+fn rejection_row(instance: InstanceId, name: &str, language: &str) -> TypedRow<Rejection> {
+    REJECTIONS.row(instance, (Terminated(name.to_owned()), language.to_owned()))
 }
 
 impl Directory {
@@ -66,10 +75,22 @@ impl Directory {
                 .changed()
                 .map(|template| row_of(template).put(template)),
         );
+        for template in changes.no_longer_rejected() {
+            writes.push(rejection_row(instance, &template.name, &template.language).delete());
+        }
         for batch in writes.chunks(ROW_BATCH_SIZE) {
             self.store().write(batch.to_vec()).await?;
         }
         Ok(())
+    }
+
+    pub(crate) async fn rejections(&self, instance: InstanceId) -> Result<Vec<Rejection>, StoreError> {
+        REJECTIONS.scan(instance).all(self.store()).await
+    }
+
+    pub(crate) async fn set_rejection(&self, instance: InstanceId, rejection: &Rejection) -> Result<(), StoreError> {
+        let row = rejection_row(instance, &rejection.name, &rejection.language);
+        row.set(self.store(), rejection).await
     }
 
     /// Reads nothing if the channel of the instance has no templates.
@@ -103,6 +124,8 @@ mod tests {
     fn stored_keys_stay_the_same() {
         let template = template_row(id(1), "hello", "en").key;
         assert_key(&template, Table::ChannelTemplates, &[ONE], &[b"hello\0en"]);
+        let rejection = rejection_row(id(1), "hello", "en").key;
+        assert_key(&rejection, Table::Checkpoints, &[b"rejections", ONE], &[b"hello\0en"]);
         let moved = MOVED.row(id(1), ()).key;
         assert_key(&moved, Table::Checkpoints, &[ONE], &[b"marketing"]);
     }

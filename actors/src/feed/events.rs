@@ -11,6 +11,7 @@ use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
 use zajil_model::batch::auto_pause::PauseCause;
+use zajil_model::channel_template::TemplateNews;
 use zajil_model::channel_warning::ChannelWarning;
 use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, BatchId, EndpointId, Epoch, InstanceId, MessageId, Shard};
@@ -64,6 +65,8 @@ pub enum InstanceEvent {
     /// The channel refuses some kinds of messages for a while.
     Restricted(Hold),
     Warned(ChannelWarning),
+    /// Written from format 4 on.
+    Template(Box<TemplateNews>),
 }
 
 /// A new state of a batch, or its progress.
@@ -93,6 +96,7 @@ impl AccountEvent {
                 InstanceEvent::Disconnected(_) => EventKind::InstanceDisconnected,
                 InstanceEvent::Restricted(_) => EventKind::InstanceRestricted,
                 InstanceEvent::Warned(_) => EventKind::InstanceWarned,
+                InstanceEvent::Template(_) => EventKind::TemplateChanged,
             },
             Self::Batch(report) => report.kind(),
             Self::EndpointDisabled { .. } => EventKind::EndpointDisabled,

@@ -8,6 +8,7 @@ use zajil_model::id::EndpointId;
 use zajil_model::suppression::OptOutScope;
 use zajil_model::webhook::{DisabledReason, Gap};
 
+use crate::channel_templates::ChangedTemplate;
 use crate::inbound::Inbound;
 use crate::instances::{HoldShown, InstanceName, WarningShown};
 use crate::messages::MessageStatus;
@@ -33,7 +34,7 @@ routes! {
             limit: u64 = "Maximum number of changes: 100 by default, at most 1000",
             types: String = "Comma-separated types of changes: message.status (default), \
                 message.received, instance.status, instance.warned, batch.status, \
-                recipient.opted_out, recipient.possibly_opted_out",
+                recipient.opted_out, recipient.possibly_opted_out, template.changed",
         ],
         returns: Changes,
         reference: "Messages" [200 = "The changes after the cursor."],
@@ -76,6 +77,9 @@ pub struct InstanceData {
     pub hold: Option<HoldShown>,
     #[serde(flatten)]
     pub warning: Option<WarningShown>,
+    /// The template that has changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub channel_template: Option<ChangedTemplate>,
 }
 
 /// A new state of a batch, or its progress, with the field names of `GET /batches/{id}`.

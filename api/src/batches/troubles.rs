@@ -9,6 +9,7 @@ use zajil_model::advice::{Advice, Resend};
 use zajil_model::batch::auto_pause::{PauseCause, PauseRule};
 use zajil_model::refusal::Failure;
 
+use crate::instances::faults::show_faults;
 use crate::instances::waits::show_wait;
 
 pub(crate) fn show_batch_pause(
@@ -38,6 +39,8 @@ pub(crate) fn sentence(cause: PauseCause) -> String {
     let PauseCause { count, of, .. } = cause;
     let why = cause.failure.map(|failure| failure.reason.message());
     match (cause.rule, why) {
+        _ if cause.is_price_raised => "WhatsApp now bills the template as marketing. Resume the batch \
+            to accept that price, or cancel it.".to_owned(),
         (PauseRule::Restriction, None) => "WhatsApp rates a number of the batch low.".to_owned(),
         (PauseRule::Restriction, Some(why)) => why.to_owned(),
         (PauseRule::OptOuts, _) => format!("{count} people opted out while {of} rows were sent."),
@@ -58,6 +61,7 @@ pub(super) fn show_batch_wait(
     BatchWait {
         instance,
         rows: part.rows,
+        faults: show_faults(&part.faults, &advice),
         wait: show_wait(&part.wait, part.error.as_ref(), advice),
     }
 }

@@ -35,11 +35,13 @@ pub(super) async fn create_channel_template(
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, mut report) = request.parse::<NewChannelTemplate>()?;
     let category = report.check("category", body.category.ok_or("is required.".into()));
+    let options = body.options();
     let (mut warnings, category) = (report.into_warnings()?, category.ok_or(ApiError::Internal)?);
     let work = Box::pin(async {
         let instance = find_in_field(&api, &caller, &body.instance.0).await?;
-        let mut draft =
-            TemplateDraft::new(&body.name, &body.language, category, &body.components.0);
+        let components = body.components.as_ref().map_or("[]", |parts| &*parts.0);
+        let mut draft = TemplateDraft::new(&body.name, &body.language, category, components);
+        draft.options = options;
         let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
         let buttons = stop_buttons::of_draft(&api, &draft, body.stop_buttons.0)?;
         let others = api
@@ -83,6 +85,9 @@ pub(super) async fn edit_channel_template(
         let old = current(&api, &instance, &body.name.0, body.language.as_deref()).await?;
         let category = body.category.unwrap_or(old.category);
         let mut draft = TemplateDraft::new(&old.name, &old.language, category, &body.components.0);
+        if let Some(seconds) = body.message_send_ttl_seconds {
+            draft.options.insert("message_send_ttl_seconds".to_owned(), seconds.into());
+        }
         let files = prepare(&api, &caller, &instance, &mut draft, body.examples).await?;
         let buttons = stop_buttons::of_draft(&api, &draft, body.stop_buttons.0)?;
         let edited = apply(

@@ -110,7 +110,7 @@ pub(super) fn show_instance_data(
     change: &InstanceEvent,
 ) -> InstanceData {
     let (reason, hold, warning) = match change {
-        InstanceEvent::Connected => (None, None, None),
+        InstanceEvent::Connected | InstanceEvent::Template(_) => (None, None, None),
         InstanceEvent::Disconnected(reason) => (Some(reason.label().to_owned()), None, None),
         InstanceEvent::Restricted(hold) => (None, Some(hold.into()), None),
         InstanceEvent::Warned(warning) => (None, None, Some(warning.into())),
@@ -120,6 +120,10 @@ pub(super) fn show_instance_data(
         reason,
         hold,
         warning,
+        channel_template: match change {
+            InstanceEvent::Template(news) => Some((&**news).into()),
+            _ => None,
+        },
     }
 }
 

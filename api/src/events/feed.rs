@@ -21,7 +21,7 @@ const MAX_CHANGES: i64 = 1_000;
 const DEFAULT_CHANGES: i64 = 100;
 
 /// Values of the parameter `types`.
-pub(crate) const TYPES: [(&str, FeedType); 7] = [
+pub(crate) const TYPES: [(&str, FeedType); 8] = [
     ("message.status", FeedType::Status),
     ("message.received", FeedType::Received),
     ("instance.status", FeedType::Instance),
@@ -29,6 +29,7 @@ pub(crate) const TYPES: [(&str, FeedType); 7] = [
     ("batch.status", FeedType::Batch),
     ("recipient.opted_out", FeedType::OptedOut),
     ("recipient.possibly_opted_out", FeedType::PossiblyOptedOut),
+    ("template.changed", FeedType::Template),
 ];
 
 fn show_change(event: &FeedEvent, opt_outs: &SuppressionSet) -> Change {
@@ -94,6 +95,9 @@ fn instance_change(at: ApiTime, event: &InstanceEvent) -> Change {
                 ..blank(ChangeType::InstanceWarned, at)
             };
         }
+        InstanceEvent::Template(news) => {
+            return Change { channel_template: Some((&**news).into()), ..blank(ChangeType::TemplateChanged, at) };
+        }
         InstanceEvent::Connected => ("connected", None, None),
         InstanceEvent::Disconnected(reason) => ("disconnected", Some(reason.label()), None),
         InstanceEvent::Restricted(hold) => {
@@ -120,6 +124,7 @@ const fn blank(r#type: ChangeType, at: ApiTime) -> Change {
         recipient: None,
         scope: None,
         warning: None,
+        channel_template: None,
         at,
     }
 }

@@ -65,6 +65,7 @@ fn group(kind: EventKind) -> (&'static str, Describe, &'static [&'static str]) {
         Kind::InstanceConnected
         | Kind::InstanceDisconnected
         | Kind::InstanceRestricted
+        | Kind::TemplateChanged
         | Kind::InstanceWarned => ("InstanceEvent", describe::<InstanceData>, &["instance"]),
         Kind::BatchStarted | Kind::BatchProgress | Kind::BatchFinished => (
             "BatchEvent",

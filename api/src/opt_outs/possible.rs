@@ -15,7 +15,6 @@ use zajil_contract::validate::typed::read_strictly;
 use zajil_model::address::Address;
 use zajil_model::phone::Country;
 use zajil_model::suppression::Decision;
-use zajil_model::webhook::EventKind;
 
 use super::{cursor_key, read_page};
 use crate::accounts::country::default_country;
@@ -29,20 +28,6 @@ use crate::state::ApiState;
 
 const NOTHING_TO_DECIDE: &str = "The recipient has no possible opt-out: it may be decided already. \
                                  GET /possible-opt-outs lists those that wait.";
-
-/// Nodes of version 0.3 could not read a webhook that selects the event.
-pub(crate) fn check_events<'e>(
-    api: &ApiState,
-    events: impl IntoIterator<Item = &'e EventKind>,
-) -> Result<(), ApiError> {
-    if events
-        .into_iter()
-        .any(|kind| *kind == EventKind::RecipientPossiblyOptedOut)
-    {
-        api.require_upgraded("Possible opt-outs")?;
-    }
-    Ok(())
-}
 
 pub(crate) async fn of_person(
     api: &ApiState,

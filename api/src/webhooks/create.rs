@@ -13,7 +13,7 @@ use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::instances::lookup::find_listed;
-use crate::opt_outs::possible::check_events;
+use super::check_events;
 use crate::request::WriteRequest;
 use crate::state::ApiState;
 

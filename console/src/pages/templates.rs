@@ -82,7 +82,7 @@ fn can_be_edited(template: &ListedChannelTemplate) -> bool {
     template.category != TemplateCategory::Authentication
         && !matches!(
             template.status,
-            TemplateStatus::Pending | TemplateStatus::Disabled
+            TemplateStatus::Pending | TemplateStatus::Disabled | TemplateStatus::Archived
         )
         && parts::Parts::of(&template.components).is_some()
 }

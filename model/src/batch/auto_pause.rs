@@ -78,6 +78,15 @@ pub struct PauseCause {
     /// The rule counted `count` of `of` outcomes. Both are 0 for a restriction.
     pub count: u64,
     pub of: u64,
+    /// The restriction is that the template has become marketing.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_price_raised: bool,
+}
+
+impl PauseCause {
+    pub const fn restriction(failure: Option<Failure>) -> Self {
+        Self { rule: PauseRule::Restriction, failure, count: 0, of: 0, is_price_raised: false }
+    }
 }
 
 /// The counts of a batch at one time.
@@ -146,6 +155,7 @@ impl Window {
             failure,
             count,
             of,
+            is_price_raised: false,
         })
     }
 }
@@ -243,6 +253,7 @@ impl OutcomeWatch {
                 failure: None,
                 count,
                 of,
+                is_price_raised: false,
             },
         )
     }

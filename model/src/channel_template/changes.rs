@@ -26,7 +26,7 @@ const MAX_MOVED: usize = 256;
 #[derive(Debug)]
 pub struct TemplateChanges<'t> {
     /// New and changed templates, each with its stored form.
-    changed: Vec<(&'t ChannelTemplate, Option<&'t ChannelTemplate>)>,
+    pub(super) changed: Vec<(&'t ChannelTemplate, Option<&'t ChannelTemplate>)>,
     removed: Vec<&'t ChannelTemplate>,
 }
 
@@ -62,6 +62,12 @@ impl<'t> TemplateChanges<'t> {
         self.removed.iter().copied()
     }
 
+    pub fn no_longer_rejected(&self) -> impl Iterator<Item = &ChannelTemplate> {
+        let is_rejected = |template: &&ChannelTemplate| template.status == TemplateStatus::Rejected;
+        let others = self.changed.iter().filter(move |(now, _)| !is_rejected(now));
+        others.filter_map(|(_, before)| *before).chain(self.removed()).filter(is_rejected)
+    }
+
     /// Returns a hold for each template that the channel has stopped since the last read. No message
     /// waits with a template that was not stored.
     pub fn holds(&self, now: Timestamp) -> impl Iterator<Item = Hold> {
@@ -70,7 +76,7 @@ impl<'t> TemplateChanges<'t> {
             let length = match template.status {
                 TemplateStatus::Approved | TemplateStatus::Pending => return None,
                 TemplateStatus::Paused => PAUSE,
-                TemplateStatus::Rejected | TemplateStatus::Disabled => OPEN_END,
+                TemplateStatus::Rejected | TemplateStatus::Disabled | TemplateStatus::Archived => OPEN_END,
             };
             Some(Hold {
                 scope: HoldScope::Template,

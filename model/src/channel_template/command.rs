@@ -1,6 +1,6 @@
 //! Changes that a user makes to templates, and the states in which the channel allows them.
 
-use super::TemplateStatus::{Approved, Disabled, Paused, Pending, Rejected};
+use super::TemplateStatus::{Approved, Archived, Disabled, Paused, Pending, Rejected};
 use super::{ChannelTemplate, TemplateDraft};
 
 #[derive(Clone, Debug)]
@@ -33,6 +33,7 @@ impl TemplateCommand {
             Self::Edit(template, draft) => match template.status {
                 Pending => Some("The template is in review: edit it when the review has ended."),
                 Disabled => Some("The template is disabled: create one with another name."),
+                Archived => Some("The template is archived: unarchive it in WhatsApp Manager."),
                 Approved if draft.category != template.category => Some(
                     "The category of an approved template cannot change: create one with another \
                      name.",

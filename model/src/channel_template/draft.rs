@@ -1,7 +1,7 @@
 //! A template as a user submits it. Its components stay in Meta's format, so that kinds which Zajil
 //! does not know pass through.
 
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::slots::{kind, named, variables};
 use super::{ChannelTemplate, HEADER, TemplateCategory, TemplateDetails, TemplateStatus};
@@ -24,6 +24,8 @@ pub struct TemplateDraft {
     pub language: Box<str>,
     pub category: TemplateCategory,
     pub components: Value,
+    /// Further fields of the request, by Meta's names.
+    pub options: Map<String, Value>,
 }
 
 /// A stored file that is the example of a header.
@@ -43,6 +45,7 @@ impl TemplateDraft {
             language: language.into(),
             category,
             components: serde_json::from_str(components).unwrap_or_default(),
+            options: Map::new(),
         }
     }
 
@@ -74,10 +77,17 @@ impl TemplateDraft {
         rules::check(self)
     }
 
+    /// Whether Meta takes the content from its library of templates.
+    pub fn is_from_library(&self) -> bool {
+        self.options.contains_key("library_template_name")
+    }
+
     pub fn has_named_variables(&self) -> bool {
-        let has_name =
-            |part: &Value| variables(text(part, "text")).any(|variable| named(variable).is_some());
-        self.parts().iter().any(|(_, part)| has_name(part))
+        self.parts().iter().any(|(_, part)| {
+            let urls = items(&part["buttons"]).iter().map(|button| text(button, "url"));
+            let mut all = urls.chain([text(part, "text")]).flat_map(variables);
+            all.any(|variable| named(variable).is_some())
+        })
     }
 
     pub fn header_files(&self) -> Vec<HeaderFile> {

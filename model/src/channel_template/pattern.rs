@@ -164,7 +164,7 @@ impl GapKind {
         match self {
             _ if bare.is_empty() => Err("must not be empty."),
             Self::Text => Ok(value.into()),
-            Self::Link if link::is_url(bare) => Ok(link::encoded_end(bare).into()),
+            Self::Link if link::is_url(bare) => Ok(link::encoded(bare).replace('#', "%23").into()),
             Self::Link => Err("must be a URL that begins with https://."),
             Self::UrlEnd => Ok(link::encoded_end(bare).into()),
             Self::Time => {

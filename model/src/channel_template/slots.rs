@@ -223,7 +223,8 @@ impl TemplateSlots {
                 ButtonKind::Url
             }
         };
-        self.add(Part::Button { index, kind }, None, &key);
+        let name = variables(url).next().and_then(named);
+        self.add(Part::Button { index, kind }, name, &key);
     }
 }
 

@@ -29,10 +29,13 @@ pub fn encoded(text: &str) -> String {
     encoded
 }
 
-/// Encodes the variable end of a button's URL. In a value such as an order number, `#` would hide the
-/// rest from the server.
+/// Encodes the variable end of a button's URL. `#` would hide the rest from the server, and Meta may
+/// refuse `:`. `&` and `+` are text, except in a query that the sender wrote: from a `name=` on.
 pub fn encoded_end(value: &str) -> String {
-    encoded(value).replace('#', "%23")
+    let value = encoded(value).replace('#', "%23").replace(':', "%3A");
+    let query = value.find('=').map(|at| value[..at].rfind(['&', '?']).unwrap_or(at));
+    let (text, query) = value.split_at(query.unwrap_or(value.len()));
+    text.replace('&', "%26").replace('+', "%2B") + query
 }
 
 /// Returns the name at the end of a link.
@@ -87,6 +90,19 @@ mod tests {
         ] {
             assert_eq!(encoded(text), expected);
             assert_eq!(encoded(expected), expected);
+        }
+    }
+
+    #[test]
+    fn value_of_a_button_reaches_the_server_whole() {
+        for (value, expected) in [
+            ("Smith & Sons", "Smith%20%26%20Sons"),
+            ("sara+vip@shop.example", "sara%2Bvip@shop.example"),
+            ("x:9|ab+c==", "x%3A9%7Cab%2Bc=="),
+            ("A&B&source=chat", "A%26B&source=chat"),
+            ("find?q=red+shoes&new", "find?q=red+shoes&new"),
+        ] {
+            assert_eq!([value, expected].map(encoded_end), [expected; 2]);
         }
     }
 

@@ -32,10 +32,11 @@ pub enum EventKind {
     EndpointDisabled,
     /// This endpoint may have missed events.
     EndpointGap,
+    TemplateChanged,
 }
 
 impl EventKind {
-    pub const ALL: [Self; 21] = [
+    pub const ALL: [Self; 22] = [
         Self::MessageSent,
         Self::MessageDelivered,
         Self::MessageRead,
@@ -57,6 +58,7 @@ impl EventKind {
         Self::EndpointTest,
         Self::EndpointDisabled,
         Self::EndpointGap,
+        Self::TemplateChanged,
     ];
 
     /// Value in the API, and the `type` of the event.
@@ -83,6 +85,7 @@ impl EventKind {
             Self::EndpointTest => "endpoint.test",
             Self::EndpointDisabled => "endpoint.disabled",
             Self::EndpointGap => "endpoint.gap",
+            Self::TemplateChanged => "template.changed",
         }
     }
 
@@ -107,10 +110,12 @@ impl EventKind {
 
     /// Whether clients of version 0.2 know the kind.
     pub const fn is_in_format_2(self) -> bool {
-        !matches!(
-            self,
-            Self::InstanceWarned | Self::EndpointGap | Self::RecipientPossiblyOptedOut
-        )
+        self.is_in_format_3() && !matches!(self, Self::InstanceWarned | Self::EndpointGap)
+    }
+
+    /// Whether nodes of version 0.3 know the kind.
+    pub const fn is_in_format_3(self) -> bool {
+        !matches!(self, Self::RecipientPossiblyOptedOut | Self::TemplateChanged)
     }
 
     /// Returns whether the event is a new status of a message.

@@ -15,6 +15,7 @@ use crate::output::{self, Column, shown, shown_time};
 mod channel;
 mod content;
 mod parts;
+mod special;
 pub(super) mod stop_buttons;
 
 const LIST_COLUMNS: &[Column<Template>] = &[

@@ -242,7 +242,7 @@ async fn document_login_code_and_url_are_completed() -> Result<()> {
             "parcel_shipped",
             parcel,
             "/components/1/parameters/0/text",
-            "Jos%C3%A9%20&%20Co",
+            "Jos%C3%A9%20%26%20Co",
         ),
     ] {
         let fields = json!({ "name": name, "parameters": parameters });

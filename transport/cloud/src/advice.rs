@@ -68,6 +68,10 @@ pub(crate) fn of(failure: Failure) -> Advice {
             "The business account sends marketing only through the Marketing Messages API: run \
              `zajil instance options NAME marketing_messages=true`.",
         ),
+        errors::INVALID_OR_SYNCING | 134_101 if reason == Reason::TemplateUnavailable => (
+            usual.resend,
+            "A new template needs up to ten minutes to reach the Marketing Messages API. Wait.",
+        ),
         133_010 => (
             usual.resend,
             "Register the number with `zajil instance register NAME`.",

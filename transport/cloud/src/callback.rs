@@ -29,12 +29,13 @@ impl Callback for CloudFactory {
             let mut pairs = query.iter();
             pairs.find_map(|(key, value)| (key == name).then_some(value.as_str()))
         };
+        let challenge = value("hub.challenge")?;
+        self.shared.graph.recorder.challenge(challenge);
         let expected = secrets
             .get(VERIFY_TOKEN)
             .filter(|token| !token.is_empty())?;
         let is_known = is_equal(expected, value("hub.verify_token")?);
         let is_request = value("hub.mode") == Some("subscribe");
-        let challenge = value("hub.challenge")?;
         (is_known && is_request).then(|| challenge.to_owned())
     }
 
@@ -54,7 +55,7 @@ impl Callback for CloudFactory {
     }
 
     fn read(&self, body: &[u8]) -> Result<Vec<Notice>, String> {
-        post::read(body, self.shared.clock.now())
+        post::read(body, &self.shared.unread, self.shared.clock.now())
     }
 
     fn on_events(&self, owner: AccountId, settings: &TransportSettings, events: &[TransportEvent]) {

@@ -19,6 +19,9 @@ pub(crate) const DROPPED: u32 = 135_000;
 /// The parameters or the category do not match the template, so it has probably changed at Meta.
 pub(crate) const TEMPLATE_MISMATCH: [u32; 4] = [131_055, 132_000, 132_012, 134_100];
 
+/// A parameter is wrong, or the template has not reached the Marketing Messages API yet.
+pub(crate) const INVALID_OR_SYNCING: u32 = 131_009;
+
 /// The access token is invalid, or has expired.
 pub(crate) const INVALID_TOKEN: u32 = 190;
 

@@ -7,12 +7,14 @@ use async_trait::async_trait;
 use tokio_util::task::TaskTracker;
 use zajil_egress::Egress;
 use zajil_model::advice::Advice;
+use zajil_model::fault::CallbackNeed;
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::message::Message;
 use zajil_model::pace::PaceSpec;
 use zajil_model::refusal::Failure;
 use zajil_model::time::Clock;
 use zajil_transport::metrics::TransportMetrics;
+use zajil_transport::proof::Prover;
 use zajil_transport::{
     Callback, CallbackRoute, Capabilities, EventSink, Field, FieldFault, Management, OpenError,
     Secrets, Transport, TransportFactory, TransportSpec, Unfit,
@@ -25,6 +27,7 @@ use crate::graph::Graph;
 use crate::instance::{ATTEMPT_TIMEOUT, CloudTransport};
 use crate::limits;
 use crate::metrics;
+use crate::metrics::UnreadNames;
 use crate::numbers::Numbers;
 use crate::outage::Outage;
 use crate::shared::Shared;
@@ -52,6 +55,7 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub struct CloudFactory {
     pub(crate) shared: Arc<Shared>,
+    marketing_needs_callbacks: bool,
 }
 
 impl CloudFactory {
@@ -92,10 +96,12 @@ impl CloudFactory {
             holds: AccountHolds::default(),
             numbers: Numbers::default(),
             outage: Outage::default(),
+            unread: UnreadNames::default(),
             slots: Slots::new(MAX_REQUESTS),
         };
         Ok(Self {
             shared: Arc::new(shared),
+            marketing_needs_callbacks: config.marketing_needs_callbacks,
         })
     }
 }
@@ -154,6 +160,11 @@ impl TransportFactory for CloudFactory {
         settings.get(fields::PHONE_NUMBER_ID).map(Into::into)
     }
 
+    fn business(&self, settings: &TransportSettings) -> Option<Box<str>> {
+        let shared = settings.get(fields::LIMIT_ACCOUNT_ID).filter(|id| !id.is_empty());
+        shared.or(settings.get(fields::BUSINESS_ACCOUNT_ID)).map(Into::into)
+    }
+
     fn callback_route(&self, settings: &TransportSettings) -> Option<CallbackRoute> {
         let setting = |name| settings.get(name).map(Into::into);
         Some(CallbackRoute {
@@ -167,8 +178,16 @@ impl TransportFactory for CloudFactory {
         Some(self)
     }
 
+    fn prover(&self) -> Option<&dyn Prover> {
+        Some(self)
+    }
+
     fn sends_gifs(&self, settings: &TransportSettings) -> bool {
         fields::is_on(settings, fields::MARKETING_MESSAGES)
+    }
+
+    fn callback_need(&self) -> CallbackNeed {
+        if self.marketing_needs_callbacks { CallbackNeed::Required } else { CallbackNeed::Expected }
     }
 
     fn callback(&self) -> Option<&dyn Callback> {

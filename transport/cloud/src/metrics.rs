@@ -1,12 +1,25 @@
 //! Prometheus metrics of the Cloud API client: skipped callbacks, ending access tokens, API
 //! version.
 
+use std::collections::BTreeSet;
+
 use ::metrics::{Counter, Unit, counter, describe_counter, describe_gauge, gauge};
+use parking_lot::Mutex;
 use zajil_model::time::Timestamp;
 
 pub const SKIPPED: &str = "zajil_cloud_webhook_skipped_total";
+const UNREAD: &str = "zajil_cloud_unread_notices_total";
 const ENDING_TOKENS: &str = "zajil_cloud_ending_tokens_total";
 const VERSION_END: &str = "zajil_cloud_api_version_end_time_seconds";
+
+/// Names that get a series of their own. Meta has about 30 fields, and as many events.
+const MAX_NAMES: usize = 100;
+
+/// Length of a name. Meta's longest field with an event has about 80 characters.
+const MAX_NAME: usize = 100;
+
+/// Stands for the names beyond [`MAX_NAMES`].
+const OTHER: &str = "other";
 
 /// Registers the help texts. Call this after installing the metrics recorder.
 pub fn describe() {
@@ -20,6 +33,10 @@ pub fn describe() {
         "Daily checks that found an access token that ends within 14 days. The log names its \
          instance."
     );
+    describe_counter!(
+        UNREAD,
+        "Fields, events and restrictions in callbacks for which Zajil has no rule, by Meta's name."
+    );
     describe_gauge!(
         VERSION_END,
         Unit::Seconds,
@@ -31,6 +48,7 @@ pub fn describe() {
         drop(reason.counter());
     }
     drop(counter!(ENDING_TOKENS));
+    drop(counter!(UNREAD, "name" => OTHER));
 }
 
 pub(crate) fn ending_token() {
@@ -60,5 +78,44 @@ impl Skipped {
             Self::Malformed => "malformed",
         };
         counter!(SKIPPED, "reason" => reason)
+    }
+}
+
+/// Names of the notices of Meta for which Zajil has no rule.
+#[derive(Debug, Default)]
+pub(crate) struct UnreadNames(Mutex<BTreeSet<String>>);
+
+impl UnreadNames {
+    pub(crate) fn count(&self, field: &str, word: &str) {
+        Skipped::Unknown.count();
+        let name = self.label(&format!("{field}.{word}"));
+        counter!(UNREAD, "name" => name).increment(1);
+    }
+
+    fn label(&self, name: &str) -> String {
+        let is_plain = |letter: &char| letter.is_ascii_alphanumeric() || "._".contains(*letter);
+        let name: String = name.trim_matches('.').chars().filter(is_plain).take(MAX_NAME).collect();
+        let mut names = self.0.lock();
+        if !name.is_empty() && names.len() < MAX_NAMES && names.insert(name.clone()) {
+            tracing::info!(notice = %name, "Meta has sent a notice for which Zajil has no rule");
+        }
+        names.get(&name).map_or(OTHER, String::as_str).to_owned()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_are_plain_short_and_few() {
+        let names = UnreadNames::default();
+        assert_eq!(names.label("calls\"}\n."), "calls");
+        assert_eq!(names.label(&"x".repeat(500)).len(), MAX_NAME);
+
+        let own = (0..500).filter(|n| names.label(&format!("field{n}")) != OTHER);
+
+        assert_eq!(own.count(), MAX_NAMES - 2);
+        assert_eq!(names.label("calls"), "calls");
     }
 }

@@ -9,6 +9,7 @@ use zajil_transport::metrics::TransportMetrics;
 
 use crate::accounts::AccountHolds;
 use crate::graph::Graph;
+use crate::metrics::UnreadNames;
 use crate::numbers::Numbers;
 use crate::outage::Outage;
 use crate::slots::Slots;
@@ -27,6 +28,7 @@ pub(crate) struct Shared {
     pub(crate) holds: AccountHolds,
     pub(crate) numbers: Numbers,
     pub(crate) outage: Outage,
+    pub(crate) unread: UnreadNames,
     /// Limits the concurrent requests of all instances together.
     pub(crate) slots: Slots,
 }

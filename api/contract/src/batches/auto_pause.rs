@@ -27,7 +27,8 @@ pub struct AutoPauseRules {
     /// they are this share of its sent rows.
     #[schema(example = 2)]
     pub opt_out_percent: Option<f64>,
-    /// Pause when WhatsApp pauses the template, restricts one of the numbers or rates one low.
+    /// Pause when WhatsApp pauses the template or moves it from utility to marketing, restricts one
+    /// of the numbers or rates one low.
     #[schema(required = false)]
     pub on_restriction: bool,
 }

@@ -1,5 +1,6 @@
 //! Request bodies for channel templates.
 
+use serde_json::{Map, Value};
 use utoipa::ToSchema;
 use zajil_model::channel_template::{MAX_COMPONENTS, MAX_NAME, TemplateCategory, TemplateSlots};
 
@@ -85,8 +86,9 @@ request_body! {
         category: Option<TemplateCategory>,
         /// Parts of the template in Meta's own format. A header with a picture, video or document
         /// takes the id of a stored file as `media_id`, which is its example for the review.
-        #[schema(value_type = Vec<Object>)]
-        components: Components,
+        /// Required, except with `library_template_name`.
+        #[schema(value_type = Option<Vec<Object>>)]
+        components: Option<Components>,
         /// An example of each variable, by the names that `parameters` of a message has. Not needed
         /// for parts that have an `example` in Meta's format.
         #[schema(value_type = Option<std::collections::BTreeMap<String, String>>)]
@@ -94,6 +96,27 @@ request_body! {
         /// Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
         #[schema(value_type = Option<Vec<StopButtonChoice>>)]
         stop_buttons: Items<StopButtonChoice, MAX_STOP_BUTTONS>,
+        /// Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
+        /// 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
+        message_send_ttl_seconds: Option<i64>,
+        /// Meta's word for a special kind, such as `ORDER_STATUS`. Up to 512 characters.
+        #[schema(value_type = Option<String>)]
+        sub_category: Option<Text<1, MAX_NAME>>,
+        /// Meta's word for a special layout, such as `ORDER_DETAILS`. Up to 512 characters.
+        #[schema(value_type = Option<String>)]
+        display_format: Option<Text<1, MAX_NAME>>,
+        /// What Meta may alter in pictures and texts, in its own format. Up to 32 KiB.
+        #[schema(value_type = Option<Object>)]
+        degrees_of_freedom_spec: Option<ChannelValue>,
+        /// The template of Meta's library that has the content. Up to 512 characters.
+        #[schema(value_type = Option<String>)]
+        library_template_name: Option<Text<1, MAX_NAME>>,
+        /// Links and numbers for the buttons of a library template, in Meta's format. Up to 32 KiB.
+        #[schema(value_type = Option<Vec<Object>>)]
+        library_template_button_inputs: Option<ChannelValue>,
+        /// Optional sentences of a library template, in Meta's format. Up to 32 KiB.
+        #[schema(value_type = Option<Object>)]
+        library_template_body_inputs: Option<ChannelValue>,
     }
 }
 
@@ -128,6 +151,41 @@ request_body! {
         /// Up to 20 quick replies of `components` that opt out. Earlier declarations stay.
         #[schema(value_type = Option<Vec<StopButtonChoice>>)]
         stop_buttons: Items<StopButtonChoice, MAX_STOP_BUTTONS>,
+        /// Seconds for which Meta tries to deliver a message: 30 to 900 for authentication, 30 to
+        /// 43,200 for utility (for both, -1 means 30 days), 43,200 to 2,592,000 for marketing.
+        message_send_ttl_seconds: Option<i64>,
+    }
+}
+
+impl NewChannelTemplate {
+    /// Returns the fields that Meta gets as they are.
+    pub fn options(&self) -> Map<String, Value> {
+        let text = |text: &Option<Text<1, MAX_NAME>>| text.as_ref().map(|text| Value::from(&*text.0));
+        let json = |json: &Option<ChannelValue>| json.as_ref().map(|json| json.0.clone());
+        let all = [
+            ("message_send_ttl_seconds", self.message_send_ttl_seconds.map(Value::from)),
+            ("sub_category", text(&self.sub_category)),
+            ("display_format", text(&self.display_format)),
+            ("degrees_of_freedom_spec", json(&self.degrees_of_freedom_spec)),
+            ("library_template_name", text(&self.library_template_name)),
+            ("library_template_button_inputs", json(&self.library_template_button_inputs)),
+            ("library_template_body_inputs", json(&self.library_template_body_inputs)),
+        ];
+        all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+    }
+}
+
+/// JSON that only the channel checks. Meta's examples also have lists inside strings.
+#[derive(Debug)]
+pub struct ChannelValue(Value);
+
+impl FromValue for ChannelValue {
+    fn from_value(value: JsonValue<'_>) -> Result<Self, FieldError> {
+        let json = value.to_json();
+        if json.len() > MAX_COMPONENTS {
+            return Err(format!("must not be longer than {MAX_COMPONENTS} bytes.").into());
+        }
+        serde_json::from_str(&json).map(Self).map_err(|_| "is nested too deeply.".into())
     }
 }
 

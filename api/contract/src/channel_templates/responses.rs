@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
+use zajil_model::channel_template::TemplateNews;
 
 use super::{NO_STOP_BUTTON, StopButton};
 use crate::instances::InstanceName;
@@ -19,12 +20,16 @@ pub struct ListedChannelTemplate {
     pub language: Box<str>,
     /// `marketing`, `utility` or `authentication`.
     pub category: TemplateCategory,
-    /// `approved`, `pending`, `rejected`, `paused` or `disabled`.
+    /// `approved`, `pending`, `rejected`, `paused`, `disabled` or `archived`.
     pub status: TemplateStatus,
     /// How recipients take the template: `high`, `medium` or `low`. `null` until enough have got it.
     pub quality: Option<Box<str>>,
     /// Why the channel rejected the template, such as `incorrect_category`.
     pub rejection_reason: Option<Box<str>>,
+    /// The channel's own explanation of the rejection, if it gave one.
+    pub rejection_explanation: Option<Box<str>>,
+    /// The category to which the channel is going to move the template.
+    pub next_category: Option<TemplateCategory>,
     /// What you can do if the template cannot be sent, or its quality is low.
     pub remedy: Option<String>,
     /// Names that `parameters` of a message must have.
@@ -34,6 +39,46 @@ pub struct ListedChannelTemplate {
     pub components: Value,
     /// The quick replies that opt a person out.
     pub stop_buttons: Option<Vec<StopButton>>,
+}
+
+/// A new status or category of a template.
+#[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
+pub struct ChangedTemplate {
+    /// Name of the template.
+    pub name: Box<str>,
+    /// Language of the template, such as `en_US`.
+    pub language: Box<str>,
+    /// Status after the change.
+    pub status: TemplateStatus,
+    /// Status before the change. `null` if the template is new to the instance.
+    pub previous_status: Option<TemplateStatus>,
+    /// Category after the change.
+    pub category: TemplateCategory,
+    /// Category before the change. `null` if the template is new to the instance.
+    pub previous_category: Option<TemplateCategory>,
+    /// The category to which the channel is going to move the template.
+    pub next_category: Option<TemplateCategory>,
+    /// Why the channel rejected the template, such as `invalid_format`.
+    pub rejection_reason: Option<Box<str>>,
+    /// The channel's own explanation of the rejection, if it gave one.
+    pub rejection_explanation: Option<Box<str>>,
+}
+
+impl From<&TemplateNews> for ChangedTemplate {
+    fn from(news: &TemplateNews) -> Self {
+        let (now, before) = (&news.now, news.before.as_ref());
+        Self {
+            name: news.name.clone(),
+            language: news.language.clone(),
+            status: now.status.into(),
+            previous_status: before.map(|before| before.status.into()),
+            category: now.category.into(),
+            previous_category: before.map(|before| before.category.into()),
+            next_category: now.next_category.map(Into::into),
+            rejection_reason: now.rejection_reason.clone(),
+            rejection_explanation: now.rejection_explanation.clone(),
+        }
+    }
 }
 
 impl ListedChannelTemplate {

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use crate::channel_templates::ChangedTemplate;
 use crate::instances::WarningShown;
 use crate::time::ApiTime;
 use crate::words::ChangeType;
@@ -11,12 +12,12 @@ use crate::words::ChangeType;
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Change {
     /// `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`,
-    /// `recipient.opted_out` or `recipient.possibly_opted_out`.
+    /// `recipient.opted_out`, `recipient.possibly_opted_out` or `template.changed`.
     pub r#type: ChangeType,
     /// Id of the message. `GET /messages/inbound/{id}` shows an inbound one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub message_id: Option<u64>,
-    /// Id of the instance that was connected, disconnected, restricted or warned.
+    /// Id of the instance that the change is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub instance_id: Option<u64>,
     /// Id of the batch.
@@ -42,6 +43,9 @@ pub struct Change {
     /// The warning of the channel.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub warning: Option<WarningShown>,
+    /// The template that has changed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub channel_template: Option<ChangedTemplate>,
     /// Time of the change.
     pub at: ApiTime,
 }

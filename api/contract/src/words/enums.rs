@@ -1,7 +1,7 @@
 //! The enums of responses.
 
 use zajil_model::{
-    access, batch, channel_template, channel_warning, hold, instance, lifecycle, message, pace,
+    access, batch, channel_template, channel_warning, fault, hold, instance, lifecycle, message, pace,
     pairing, refusal, results, suppression, wait, webhook,
 };
 
@@ -24,12 +24,15 @@ words! {
         MessageSuppressed, MessageUnknown, MessageReceived, InstanceConnected, InstanceDisconnected,
         InstanceRestricted, InstanceWarned, BatchStarted, BatchProgress, BatchFinished,
         RecipientOptedOut, RecipientPossiblyOptedOut, EndpointTest, EndpointDisabled, EndpointGap,
+        TemplateChanged,
     }
     FailureReason: refusal::Reason {
         Throttled, Temporary, NoSuchRecipient, InvalidContent, NotAllowed, Session,
         AttemptsExhausted, Poison, NoOpenWindow, TemplateUnavailable, Restricted, InvalidToken,
         MissingPermission, PaymentRequired, Dropped, MarketingCap,
     }
+    /// What is wrong with the delivery of an instance.
+    FaultCause: fault::FaultCause { Outage, TemplateHeld, CallbacksStopped, NoCallbacks, Failing }
     HoldScope: hold::HoldScope { Account, Instance, Recipient, Template, FirstContacts, Marketing }
     MessagePriority: message::Lane { High, Normal, Bulk }
     /// What happens when the outcome of a send is unknown.
@@ -61,13 +64,14 @@ words! {
     StatusEvents: webhook::StatusEvents { Each, Final, None }
     TemplateCategory: channel_template::TemplateCategory { Marketing, Utility, Authentication }
     TemplateStatus: channel_template::TemplateStatus {
-        Approved, Pending, Rejected, Paused, Disabled,
+        Approved, Pending, Rejected, Paused, Disabled, Archived,
     }
     WaitReason: wait::WaitReason {
         Pace, Order, Offline, Cap, Schedule, Paused, Restricted, SendingHours,
     }
     WarningKind: channel_warning::WarningKind {
         BanScheduled, PolicyViolation, NumberQuality, TemplateQuality, AccountAlert,
+        TemplateCategory, TemplateStopped, UtilityRestriction, Offboarded, UnknownNotice,
     }
 
     AuditAction {
@@ -108,6 +112,7 @@ words! {
         InstanceStatus = "instance.status", InstanceWarned = "instance.warned",
         BatchStatus = "batch.status", RecipientOptedOut = "recipient.opted_out",
         RecipientPossiblyOptedOut = "recipient.possibly_opted_out",
+        TemplateChanged = "template.changed",
     }
     ConnectionStatus { Open = "open", Connecting = "connecting", Close = "close" }
     /// Result of the last attempt to post an event.

@@ -21,7 +21,7 @@ pub(super) fn add_example(button: &mut Value, example: Option<&str>) {
         return;
     };
     button["example"] = match (kind(button).as_str(), text(button, "url").split_once("{{")) {
-        ("URL", Some((start, _))) => json!([format!("{start}{}", link::encoded(example))]),
+        ("URL", Some((start, _))) => json!([format!("{start}{}", link::encoded_end(example))]),
         ("COPY_CODE", _) => json!(example),
         _ => return,
     };

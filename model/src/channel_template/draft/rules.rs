@@ -23,6 +23,7 @@ const MAX_CARD_BUTTONS: usize = 2;
 /// Meta's longest codes, such as `prs_AF`, have six characters.
 const MAX_LANGUAGE: usize = 8;
 
+const TTL: &str = "message_send_ttl_seconds";
 const OFFER: &str = "LIMITED_TIME_OFFER";
 
 /// Collects the faults of a draft.
@@ -56,7 +57,16 @@ pub(super) fn check(draft: &TemplateDraft) -> Vec<(String, String)> {
             "must be one of Meta's codes, such as ar or en_US.",
         );
     }
+    if let Some(seconds) = draft.options.get(TTL).and_then(Value::as_i64) {
+        checker.time_to_live(seconds);
+    }
     let parts = &draft.components;
+    if draft.is_from_library() {
+        if !items(parts).is_empty() {
+            checker.add("components", "must be left out: the library has the content.");
+        }
+        return checker.faults;
+    }
     if find(parts, "BODY").is_none() {
         checker.add("components", "must have one of the type BODY.");
     }
@@ -84,6 +94,19 @@ impl Checker {
     pub(super) fn add(&mut self, path: &str, error: &str) {
         self.faults
             .push((path.to_owned(), format!("The {path} field {error}")));
+    }
+
+    fn time_to_live(&mut self, seconds: i64) {
+        let (min, max) = match self.category {
+            TemplateCategory::Marketing => (43_200, 2_592_000),
+            // Stands for 30 days.
+            _ if seconds == -1 => return,
+            TemplateCategory::Utility => (30, 43_200),
+            TemplateCategory::Authentication => (30, 900),
+        };
+        if !(min..=max).contains(&seconds) {
+            self.add(TTL, &format!("must be {min} to {max} for this category."));
+        }
     }
 
     fn is_login(&self) -> bool {

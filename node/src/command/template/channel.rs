@@ -14,6 +14,7 @@ use zajil_contract::words::TemplateCategory;
 
 use super::content::{ContentArgs, Removals};
 use super::parts::Parts;
+use super::special::SpecialArgs;
 use super::stop_buttons::{self, StopButtonAction};
 use crate::client::{Client, NodeClient, entries};
 use crate::command::explain_instances;
@@ -48,8 +49,13 @@ enum ChannelAction {
     Show(Named),
     /// Submit a new template to WhatsApp's review. Needs --language and --category.
     #[command(visible_alias = "add")]
-    #[command(group(ArgGroup::new("text").args(["body", "components"]).required(true)))]
-    Create(Draft),
+    #[command(group(ArgGroup::new("text").args(["body", "components", "library"]).required(true)))]
+    Create {
+        #[command(flatten)]
+        draft: Draft,
+        #[command(flatten)]
+        special: Box<SpecialArgs>,
+    },
     /// Change the named parts of a template, and keep the others. WhatsApp reviews it again.
     ///
     /// --button replaces all buttons, and --components all parts.
@@ -87,6 +93,9 @@ struct Draft {
     /// What the template is for. It decides the price.
     #[arg(long, value_parser = TemplateCategory::WORDS.to_vec())]
     category: Option<String>,
+    /// Seconds for which Meta tries to deliver a message, such as 300 for a login code.
+    #[arg(long, value_name = "SECONDS", allow_negative_numbers = true)]
+    delivery_ttl: Option<i64>,
     #[command(flatten)]
     content: ContentArgs,
 }
@@ -99,6 +108,7 @@ macro_rules! drafted {
             .name($draft.named.name)
             .language($draft.named.language)
             .category($draft.category)
+            .given($draft.delivery_ttl, |body, ttl| body.message_send_ttl_seconds(ttl))
             .examples($content.examples)
             .components($content.parts.0)
             .given($content.stop_buttons, |body, all| body.stop_buttons(all))
@@ -109,9 +119,9 @@ pub(super) async fn run(client: &NodeClient, args: ChannelArgs, json: bool) -> R
     let template = match args.action {
         None => return list(client, args.instance.as_deref(), args.sync, json).await,
         Some(ChannelAction::Show(named)) => return show(client, &named, json).await,
-        Some(ChannelAction::Create(draft)) => {
+        Some(ChannelAction::Create { draft, special }) => {
             let content = draft.content.apply(client, Parts::default()).await?;
-            let body = drafted!(NewChannelTemplate, draft, content);
+            let body = special.add_to(drafted!(NewChannelTemplate, draft, content));
             post(client, CreateChannelTemplate::call(body)).await?
         }
         Some(ChannelAction::Edit { draft, removals }) => edit(client, draft, &removals).await?,
@@ -164,7 +174,7 @@ async fn edit(
     let mut kept = old.clone();
     removals.apply(&mut kept);
     ensure!(
-        kept != old || draft.category.is_some() || !draft.content.leave_unchanged(&old),
+        kept != old || draft.category.is_some() || draft.delivery_ttl.is_some() || !draft.content.leave_unchanged(&old),
         "this changes no part: name one, such as --body. `zajil template channel stop-button add` \
          declares a button without a review"
     );
@@ -223,6 +233,8 @@ fn text(template: &ListedChannelTemplate) -> String {
         "stop buttons",
         stop_buttons::describe(template.stop_buttons.as_deref()),
     ));
+    fields.push(("becomes", shown(&template.next_category)));
+    fields.push(("explanation", shown(&template.rejection_explanation)));
     fields.push(("to do", shown(&template.remedy)));
     output::aligned(&fields)
 }

@@ -8,7 +8,6 @@ use zajil_transport::{Notice, Quality, SessionEvent, TransportEvent};
 
 use super::post::Read;
 use crate::json::{Items, Lenient, Scalar};
-use crate::metrics::Skipped;
 use crate::profile::people_a_day;
 
 /// Seconds of a hold for which Meta names no end. If the restriction continues, Meta's next refusal
@@ -57,16 +56,12 @@ impl AccountChange<'_> {
         warning: Option<ChannelWarning>,
         read: &mut Read,
     ) {
-        let mut stated_at = None;
         let mut events = match (self.event.text(), self.message_template_name.boxed()) {
             // Whether the status, the text or the category has changed, the callback may be days
             // old. Only a new read shows the present.
             (_, name @ Some(_)) => vec![TransportEvent::Template { name }],
             ("ACCOUNT_RESTRICTION", None) => self.restrictions(read),
-            ("DISABLED_UPDATE", None) if warning.is_none() => {
-                stated_at = time.number().map(Timestamp::from_seconds);
-                self.ban(read)
-            }
+            ("DISABLED_UPDATE", None) if warning.is_none() => self.ban(read),
             ("ACCOUNT_DELETED", None) => {
                 vec![restricted(read.announced(HoldScope::Account, OPEN_END))]
             }
@@ -74,8 +69,10 @@ impl AccountChange<'_> {
         };
         events.extend(warning.map(|warning| TransportEvent::Warned(Box::new(warning))));
         if events.is_empty() {
-            return Skipped::Unknown.count();
+            return;
         }
+        let is_about_hold = events.iter().any(|event| matches!(event, TransportEvent::Session(_)));
+        let stated_at = time.number().filter(|_| is_about_hold).map(Timestamp::from_seconds);
         read.notices.push(Notice {
             account: account.into(),
             number: None,
@@ -86,11 +83,7 @@ impl AccountChange<'_> {
 
     fn restrictions(&self, read: &Read) -> Vec<TransportEvent> {
         let restriction = |info: &Restriction<'_>| {
-            let scope = match info.restriction_type.text() {
-                "RESTRICTED_BIZ_INITIATED_MESSAGING" => HoldScope::FirstContacts,
-                "RESTRICTED_CUSTOMER_INITIATED_MESSAGING" => HoldScope::Account,
-                _ => return None,
-            };
+            let scope = held_scope(info.restriction_type.text())?;
             let hold = read.announced(scope, OPEN_END);
             let until = info.expiration.number().map(Timestamp::from_seconds);
             let until = until.unwrap_or(hold.until);
@@ -112,11 +105,8 @@ impl AccountChange<'_> {
         match state {
             Some("DISABLE") => vec![restricted(read.announced(scope, OPEN_END))],
             Some("REINSTATE") => {
-                let template = None;
-                vec![TransportEvent::Session(SessionEvent::Lifted {
-                    scope,
-                    template,
-                })]
+                let lifted = |scope| TransportEvent::Session(SessionEvent::Lifted { scope, template: None });
+                vec![lifted(scope), lifted(HoldScope::FirstContacts)]
             }
             _ => Vec::new(),
         }
@@ -135,6 +125,15 @@ impl AccountChange<'_> {
             messaging_limit: limit,
             ..Quality::default()
         })]
+    }
+}
+
+/// Returns the messages that a restriction stops. All others become warnings.
+pub(super) fn held_scope(restriction: &str) -> Option<HoldScope> {
+    match restriction {
+        "RESTRICTED_BIZ_INITIATED_MESSAGING" => Some(HoldScope::FirstContacts),
+        "RESTRICTED_CUSTOMER_INITIATED_MESSAGING" => Some(HoldScope::Account),
+        _ => None,
     }
 }
 

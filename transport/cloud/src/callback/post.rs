@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use serde::Deserialize;
+use serde_json::Value;
 use serde_json::value::RawValue;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::refusal::{Failure, Reason};
@@ -18,7 +19,7 @@ use super::user_id::UserIdUpdate;
 use super::warning;
 use crate::contact::Contact;
 use crate::json::{Items, Lenient, Scalar};
-use crate::metrics::Skipped;
+use crate::metrics::{Skipped, UnreadNames};
 
 #[derive(Deserialize)]
 struct Post<'a> {
@@ -37,9 +38,12 @@ struct Entry<'a> {
 }
 
 /// A change in a callback. The fields of `value` determine what has changed. Meta also sends a name
-/// of the change in `field`, but that name is wrong even in Meta's examples.
+/// of the change in `field`, but that name is wrong even in Meta's examples. It only names
+/// what is unknown.
 #[derive(Deserialize)]
 struct Change<'a> {
+    #[serde(borrow, default)]
+    field: Scalar<'a>,
     #[serde(borrow, default)]
     value: Option<&'a RawValue>,
 }
@@ -89,7 +93,7 @@ pub(super) struct Read {
 ///
 /// # Errors
 /// The body is not JSON or has no entries.
-pub(super) fn read(body: &[u8], now: Timestamp) -> Result<Vec<Notice>, String> {
+pub(super) fn read(body: &[u8], unread: &UnreadNames, now: Timestamp) -> Result<Vec<Notice>, String> {
     let text = std::str::from_utf8(body).map_err(|error| error.to_string())?;
     let post: Post<'_> = serde_json::from_str(text).map_err(|error| error.to_string())?;
     let mut read = Read {
@@ -98,8 +102,11 @@ pub(super) fn read(body: &[u8], now: Timestamp) -> Result<Vec<Notice>, String> {
         holds: Vec::new(),
     };
     for entry in &post.entry {
-        for value in entry.changes.iter().filter_map(|change| change.value) {
-            read.change(entry, value);
+        for change in &entry.changes {
+            match change.value {
+                Some(value) => read.change(entry, change.field.text(), value, unread),
+                None => Skipped::Malformed.count(),
+            }
         }
     }
     for (account, number, hold) in std::mem::take(&mut read.holds) {
@@ -109,28 +116,48 @@ pub(super) fn read(body: &[u8], now: Timestamp) -> Result<Vec<Notice>, String> {
     Ok(read.notices)
 }
 
+impl NumberChange<'_> {
+    fn is_empty(&self) -> bool {
+        self.statuses.0.is_none()
+            && self.messages.0.is_none()
+            && self.user_preferences.0.is_none()
+            && self.user_id_update.0.is_none()
+            && self.standby.is_none()
+            && self.message_echoes.0.is_none()
+    }
+}
+
 impl Read {
-    fn change(&mut self, entry: &Entry<'_>, value: &RawValue) {
+    fn change(&mut self, entry: &Entry<'_>, field: &str, value: &RawValue, unread: &UnreadNames) {
         let account = entry.id.text();
         let Ok(change) = serde_json::from_str::<NumberChange<'_>>(value.get()) else {
             return Skipped::Malformed.count();
         };
+        let parsed = || serde_json::from_str::<Value>(value.get()).unwrap_or_default();
         let metadata = change.metadata.0.as_ref();
         match metadata.and_then(|metadata| metadata.phone_number_id.get()) {
+            // Calls and the like are about people, and may be many. So they are only counted.
+            Some(_) if change.is_empty() => {
+                let code = parsed()["errors"][0]["code"].as_u64();
+                unread.count(field, &code.map(|code| code.to_string()).unwrap_or_default());
+            }
             Some(number) => {
-                self.number_change(account, number, &change);
+                self.number_change(account, number, &change, unread);
                 match change
                     .standby
                     .map(|standby| serde_json::from_str(standby.get()))
                 {
-                    Some(Ok(standby)) => self.number_change(account, number, &standby),
+                    Some(Ok(standby)) => self.number_change(account, number, &standby, unread),
                     Some(Err(_)) => Skipped::Malformed.count(),
                     None => {}
                 }
             }
             None => match serde_json::from_str::<AccountChange<'_>>(value.get()) {
                 Ok(change) => {
-                    let warning = warning::read(value.get(), time(&entry.time, self.now), self.now);
+                    let (value, at) = (parsed(), time(&entry.time, self.now));
+                    let warning = warning::read(field, &value, at, self.now, unread);
+                    // The entry of an event about a partner has the partner's id.
+                    let account = value["waba_info"]["waba_id"].as_str().unwrap_or(account);
                     change.read(account, &entry.time, warning, self);
                 }
                 Err(_) => Skipped::Malformed.count(),
@@ -138,11 +165,11 @@ impl Read {
         }
     }
 
-    fn number_change(&mut self, account: &str, number: &str, change: &NumberChange<'_>) {
+    fn number_change(&mut self, account: &str, number: &str, change: &NumberChange<'_>, unread: &UnreadNames) {
         let mut events = Vec::new();
         for status in change.statuses.items() {
             events.extend(status.identified(&change.contacts));
-            status.read(self.now, &mut events);
+            status.read(self.now, unread, &mut events);
             if let Some((scope, hold)) = status.hold(self.now) {
                 let number = (scope != HoldScope::Account).then_some(number);
                 self.hold(account, number, hold);
@@ -156,7 +183,7 @@ impl Read {
             messages.len() == 1 && contacts.items().count() == 1 && change.statuses.0.is_none();
         for message in messages
             .iter()
-            .filter_map(|message| inbound::read(message.get(), contacts, self.now))
+            .flat_map(|message| inbound::read(message.get(), contacts, self.now))
         {
             let further = inbound::further_addresses(&message, contacts, is_only);
             events.push(TransportEvent::Inbound(Box::new(message)));
@@ -169,7 +196,7 @@ impl Read {
             .flatten()
             .for_each(|_| Skipped::Foreign.count());
         for preference in change.user_preferences.items() {
-            events.extend(preference.event(self.now));
+            events.extend(preference.event(self.now, unread));
             events.extend(
                 preference
                     .further_addresses(contacts)

@@ -9,7 +9,7 @@ use super::inbound::person;
 use super::post::time;
 use crate::contact::{Contact, addresses};
 use crate::json::{Items, Scalar};
-use crate::metrics::Skipped;
+use crate::metrics::UnreadNames;
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
@@ -45,12 +45,12 @@ impl PreferenceItem<'_> {
         (all.len() > in_event.max(1)).then_some(all)
     }
 
-    pub(super) fn event(&self, now: Timestamp) -> Option<TransportEvent> {
+    pub(super) fn event(&self, now: Timestamp, unread: &UnreadNames) -> Option<TransportEvent> {
         let stop_marketing = match (self.category.text(), self.value.text()) {
             ("marketing_messages", "stop") => true,
             ("marketing_messages", "resume") => false,
-            _ => {
-                Skipped::Unknown.count();
+            (category, value) => {
+                unread.count("user_preferences", &format!("{category}.{value}"));
                 return None;
             }
         };

@@ -16,7 +16,7 @@ use super::post::time;
 use crate::contact::{self, Contact};
 use crate::errors::{self, DROPPED, MARKETING_STOPPED, TEMPLATE_MISMATCH};
 use crate::json::{Items, Lenient, Scalar};
-use crate::metrics::Skipped;
+use crate::metrics::{Skipped, UnreadNames};
 use crate::outcome::ErrorData;
 use crate::service_errors::is_of_service;
 
@@ -71,7 +71,7 @@ const RECENT: Duration = Duration::from_secs(60);
 impl Status<'_> {
     /// Adds the events of the status. Skips a status without a message id of Zajil: another program
     /// sent that message from the same number.
-    pub(super) fn read(&self, now: Timestamp, events: &mut Vec<TransportEvent>) {
+    pub(super) fn read(&self, now: Timestamp, unread: &UnreadNames, events: &mut Vec<TransportEvent>) {
         let Some(wa_id) = self.wa_id() else {
             return Skipped::Foreign.count();
         };
@@ -82,7 +82,7 @@ impl Status<'_> {
             "read" => events.push(TransportEvent::Read { wa_id, at }),
             "played" => events.push(TransportEvent::Played { wa_id, at }),
             "failed" => self.read_failure(wa_id, now, events),
-            _ => return Skipped::Unknown.count(),
+            _ => return unread.count("statuses", self.status.text()),
         }
         events.extend(
             self.charge()

@@ -1,68 +1,195 @@
-//! Recognizes the callbacks with which Meta warns before it restricts or bans a sender.
+//! Sorts what Meta says about a business account. Only what is listed as harmless is no warning, so
+//! a notice that Meta adds later reaches the sender, too.
 
 use std::time::Duration;
 
 use serde_json::Value;
-use zajil_model::channel_warning::{ChannelWarning, WarningKind};
+use zajil_model::channel_warning::{ChannelWarning, Rejection, WarningKind, one_line};
 use zajil_model::time::Timestamp;
 
+use super::account::held_scope;
+use crate::metrics::UnreadNames;
 use crate::profile::rating;
 
 /// How far Meta's clock may be ahead. A later time is wrong, and its warning would never get old.
 const MAX_AHEAD: Duration = Duration::from_secs(3_600);
 
-/// `change` is the JSON of a change to a business account, which Meta noticed `at` this time.
-pub(super) fn read(change: &str, at: Timestamp, now: Timestamp) -> Option<ChannelWarning> {
-    let change: Value = serde_json::from_str(change).ok()?;
-    let (kind, text) = match change["message_template_name"].as_str() {
-        Some(name) => (WarningKind::TemplateQuality, of_template(name, &change)?),
-        None => of_account(&change).or_else(|| of_alert(&change["alert_info"]))?,
+/// Events that ask nothing of the sender.
+const HARMLESS: [&str; 10] = [
+    "ACCOUNT_RECONNECTED",
+    "AD_ACCOUNT_LINKED",
+    "BUSINESS_PRIMARY_LOCATION_COUNTRY_UPDATE",
+    "MM_LITE_TERMS_SIGNED",
+    "PARTNER_ADDED",
+    "PARTNER_APP_INSTALLED",
+    "PARTNER_CLIENT_CERTIFICATION_STATUS_UPDATE",
+    "PIN_CHANGED",
+    "UNFLAGGED",
+    "VOLUME_BASED_PRICING_TIER_UPDATE",
+];
+
+/// Members in which Meta explains a notice.
+const SENTENCES: [&str; 5] = ["alert_description", "description", "reason", "recommendation", "remediation"];
+
+enum Verdict {
+    Warning(WarningKind, String),
+    /// A hold, a limit or a read of the template follows from it.
+    Handled,
+    Harmless,
+    Unknown,
+}
+
+/// `change` is a change to a business account, which Meta noticed `at` this time.
+pub(super) fn read(field: &str, change: &Value, at: Timestamp, now: Timestamp, unread: &UnreadNames) -> Option<ChannelWarning> {
+    let event = change["event"].as_str().unwrap_or_default();
+    let verdict = match change["message_template_name"].as_str() {
+        Some(name) => of_template(name, event, change),
+        None if event == "ACCOUNT_RESTRICTION" => of_restriction(change, unread),
+        None => of_account(event, change),
+    };
+    if matches!(verdict, Verdict::Harmless | Verdict::Unknown) {
+        unread.count(field, change["alert_info"]["alert_type"].as_str().unwrap_or(event));
+    }
+    let (kind, text) = match verdict {
+        Verdict::Warning(kind, text) => (kind, text),
+        Verdict::Unknown => (WarningKind::UnknownNotice, quoted(&format!("Meta has sent {field}"), change)),
+        Verdict::Handled | Verdict::Harmless => return None,
     };
     let at = if at > now + MAX_AHEAD { now } else { at };
-    Some(ChannelWarning::new(kind, &text, at))
+    Some(ChannelWarning {
+        rejection: rejection(change).filter(|_| event == "REJECTED"),
+        ..ChannelWarning::new(kind, &text, at)
+    })
 }
 
-fn of_template(name: &str, change: &Value) -> Option<String> {
-    let template = format!(
-        "The template {name} ({})",
-        word(&change["message_template_language"])
-    );
-    if change["event"] == "FLAGGED" {
-        return Some(format!("{template} is flagged, and may be disabled."));
+fn of_template(name: &str, event: &str, change: &Value) -> Verdict {
+    let language = word(&change["message_template_language"]);
+    let warning = |kind, text: &str| Verdict::Warning(kind, format!("The template {name} ({language}) {text}"));
+    let quality = rating(word(&change["new_quality_score"]));
+    if let Some(quality) = quality.filter(|now| *now != "high" && change["previous_quality_score"] != "RED") {
+        return warning(WarningKind::TemplateQuality, &format!("has fallen to {quality} quality."));
     }
-    let quality = rating(word(&change["new_quality_score"]))?;
-    let has_fallen = quality != "high" && change["previous_quality_score"] != "RED";
-    has_fallen.then(|| format!("{template} has fallen to {quality} quality."))
+    let (verb, category) = match change["correct_category"].as_str() {
+        Some(category) => ("will become", category),
+        None => ("has become", word(&change["new_category"])),
+    };
+    // A move to utility lowers the price.
+    if matches!(category, "MARKETING" | "AUTHENTICATION") {
+        let when = date(&change["category_update_timestamp"]).map(|at| format!(" at {at}"));
+        let text = format!("{verb} {}{}.", category.to_lowercase(), when.unwrap_or_default());
+        return warning(WarningKind::TemplateCategory, &text);
+    }
+    match event {
+        "FLAGGED" => warning(WarningKind::TemplateQuality, "is flagged, and may be disabled."),
+        "REJECTED" | "DISABLED" | "ARCHIVED" | "LIMIT_EXCEEDED" => {
+            warning(WarningKind::TemplateStopped, &quoted("cannot be sent", change))
+        }
+        "" | "APPROVED" | "REINSTATED" | "UNARCHIVED" | "PENDING" | "IN_APPEAL" | "PAUSED" | "LOCKED"
+        | "PENDING_DELETION" | "DELETED" => Verdict::Handled,
+        _ => Verdict::Unknown,
+    }
 }
 
-fn of_account(change: &Value) -> Option<(WarningKind, String)> {
-    let ban = &change["ban_info"];
-    Some(match change["event"].as_str()? {
-        "ACCOUNT_VIOLATION" => {
+fn of_restriction(change: &Value, unread: &UnreadNames) -> Verdict {
+    let all = change["restriction_info"].as_array().map_or(&[][..], Vec::as_slice);
+    let violation = word(&change["violation_info"]["violation_type"]);
+    if all.is_empty() && (violation.ends_with("_UNBAN") || violation.ends_with("_RECOVERY")) {
+        return Verdict::Harmless;
+    }
+    let mut is_utility = violation.contains("UTILITY_TEMPLATE");
+    let mut says_more = all.is_empty();
+    for restriction in all {
+        match word(&restriction["restriction_type"]) {
+            name if name.contains("UTILITY_TEMPLATE") => is_utility = true,
+            name if held_scope(name).is_some() => says_more |= restriction["remediation"].is_string(),
+            name => {
+                unread.count("restriction_info", name);
+                says_more = true;
+            }
+        }
+    }
+    let (kind, text) = match (is_utility, says_more) {
+        (true, _) => (WarningKind::UtilityRestriction, "Meta has found marketing in utility templates"),
+        (false, true) => (WarningKind::AccountAlert, "Meta restricts the business account"),
+        (false, false) => return Verdict::Handled,
+    };
+    Verdict::Warning(kind, quoted(text, change))
+}
+
+fn of_account(event: &str, change: &Value) -> Verdict {
+    let (ban, alert) = (&change["ban_info"], &change["alert_info"]);
+    let number = word(&change["display_phone_number"]);
+    let is_limit = |member: &String| member == "current_limit" || member.starts_with("max_");
+    let (kind, text) = match (event, word(&ban["waba_ban_state"])) {
+        ("ACCOUNT_VIOLATION", _) => {
             let policy = word(&change["violation_info"]["violation_type"]);
             let text = format!("The business account has violated a policy: {policy}.");
             (WarningKind::PolicyViolation, text)
         }
-        "DISABLED_UPDATE" if ban["waba_ban_state"] == "SCHEDULE_FOR_DISABLE" => {
+        ("DISABLED_UPDATE", "SCHEDULE_FOR_DISABLE") => {
             let date = word(&ban["waba_ban_date"]);
             let text = format!("Meta will disable the business account. Date: {date}.");
             (WarningKind::BanScheduled, text)
         }
-        "FLAGGED" => {
-            let number = word(&change["display_phone_number"]);
+        ("DISABLED_UPDATE", "DISABLE" | "REINSTATE") | ("ACCOUNT_DELETED", _) => return Verdict::Handled,
+        ("FLAGGED", _) => {
             let text = format!("The number {number} is flagged for its low quality.");
             (WarningKind::NumberQuality, text)
         }
-        _ => return None,
-    })
+        ("ACCOUNT_OFFBOARDED" | "PARTNER_REMOVED" | "PARTNER_APP_UNINSTALLED", _) => {
+            (WarningKind::Offboarded, quoted("A number or an app was disconnected", change))
+        }
+        ("PIN_RESET_REQUEST" | "PIN_REQUEST_SUCCESS", _) => {
+            let text = format!("Somebody turns off two-step verification of {number}: {event}.");
+            (WarningKind::AccountAlert, text)
+        }
+        ("AUTH_INTL_PRICE_ELIGIBILITY_UPDATE", _) => {
+            let text = format!("Login codes to some countries will cost more: {event}.");
+            (WarningKind::AccountAlert, text)
+        }
+        _ if matches!(word(&alert["alert_severity"]), "CRITICAL" | "WARNING") => {
+            let text = alert["alert_description"].as_str();
+            (WarningKind::AccountAlert, text.unwrap_or(word(&alert["alert_type"])).to_owned())
+        }
+        _ if change.as_object().is_some_and(|members| members.keys().any(is_limit)) => return Verdict::Handled,
+        _ if HARMLESS.contains(&event) || alert["alert_severity"] == "INFORMATIONAL" => return Verdict::Harmless,
+        _ => return Verdict::Unknown,
+    };
+    Verdict::Warning(kind, text)
 }
 
-fn of_alert(alert: &Value) -> Option<(WarningKind, String)> {
-    let is_serious = matches!(word(&alert["alert_severity"]), "CRITICAL" | "WARNING");
-    let text = alert["alert_description"]
-        .as_str()
-        .or(alert["alert_type"].as_str())?;
-    is_serious.then(|| (WarningKind::AccountAlert, text.to_owned()))
+fn rejection(change: &Value) -> Option<Box<Rejection>> {
+    let explanation = words("", &change["rejection_info"]).join(" ");
+    Some(Box::new(Rejection {
+        name: one_line(change["message_template_name"].as_str()?),
+        // Callbacks have `en-US` where templates have `en_US`.
+        language: one_line(&change["message_template_language"].as_str()?.replace('-', "_")),
+        explanation: (!explanation.is_empty()).then(|| one_line(&explanation)),
+    }))
+}
+
+/// Ends a sentence with Meta's own words.
+fn quoted(sentence: &str, change: &Value) -> String {
+    let text = format!("{sentence}: {}", words("", change).join(", ")).replace("., ", ". ");
+    format!("{}.", text.trim_end_matches([':', ' ', '.']))
+}
+
+/// Returns codes and explanations. Other members are left out, because they may name a person.
+fn words(member: &str, value: &Value) -> Vec<String> {
+    let is_code = |text: &str| text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
+    match value {
+        Value::Array(items) => items.iter().flat_map(|item| words(member, item)).collect(),
+        Value::Object(members) => members.iter().flat_map(|(name, value)| words(name, value)).collect(),
+        _ if member == "expiration" => Vec::from_iter(date(value).map(|at| format!("until {at}"))),
+        _ if member.ends_with("name") || value == "NONE" || value == "" => Vec::new(),
+        Value::String(text) if is_code(text) || SENTENCES.contains(&member) => vec![text.clone()],
+        _ => Vec::new(),
+    }
+}
+
+fn date(seconds: &Value) -> Option<Timestamp> {
+    let seconds = seconds.as_i64().or_else(|| seconds.as_str()?.parse().ok());
+    seconds.map(Timestamp::from_seconds)
 }
 
 fn word(value: &Value) -> &str {
@@ -70,45 +197,4 @@ fn word(value: &Value) -> &str {
 }
 
 #[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::WarningKind::{AccountAlert, NumberQuality, PolicyViolation, TemplateQuality};
-    use super::*;
-
-    const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
-
-    #[test]
-    fn only_bad_news_is_a_warning() {
-        let alert = |level| json!({ "alert_info": { "alert_severity": level, "alert_type": "A" } });
-        let template = |event| json!({ "message_template_name": "offer", "event": event });
-        let quality = |before, now| {
-            json!({ "message_template_name": "offer",
-                "previous_quality_score": before, "new_quality_score": now })
-        };
-        for (change, kind) in [
-            (
-                json!({ "event": "ACCOUNT_VIOLATION" }),
-                Some(PolicyViolation),
-            ),
-            (json!({ "event": "FLAGGED" }), Some(NumberQuality)),
-            (json!({ "event": "UNFLAGGED" }), None),
-            (alert("CRITICAL"), Some(AccountAlert)),
-            (alert("INFORMATIONAL"), None),
-            (template("FLAGGED"), Some(TemplateQuality)),
-            (template("APPROVED"), None),
-            (quality("GREEN", "YELLOW"), Some(TemplateQuality)),
-            (quality("RED", "YELLOW"), None),
-            (quality("UNKNOWN", "GREEN"), None),
-        ] {
-            let warning = read(&change.to_string(), NOW, NOW);
-            assert_eq!(warning.map(|warning| warning.kind), kind, "{change}");
-        }
-    }
-
-    #[test]
-    fn time_far_ahead_counts_as_now() {
-        let warning = read(r#"{"event": "FLAGGED"}"#, NOW + MAX_AHEAD * 2, NOW);
-        assert_eq!(warning.unwrap().at, NOW);
-    }
-}
+mod tests;

@@ -16,7 +16,8 @@ use crate::token::{self, Token};
 pub(super) const CHECK: &str = "webhook";
 
 /// Fields of callbacks that Zajil reads besides `messages`. It works without them, but learns later.
-const OTHER_FIELDS: [&str; 9] = [
+/// Not listed: `standby`, which few numbers need, and `user_id_update`, which Meta may not offer.
+const OTHER_FIELDS: [&str; 10] = [
     "user_preferences",
     "message_template_status_update",
     "message_template_components_update",
@@ -25,6 +26,7 @@ const OTHER_FIELDS: [&str; 9] = [
     "phone_number_quality_update",
     "business_capability_update",
     "account_alerts",
+    "security",
     "message_template_quality_update",
 ];
 
@@ -128,7 +130,7 @@ pub(super) async fn subscribed_apps(
 }
 
 /// Reads the callback URL and the fields of an app. This needs the app secret, and so checks it.
-pub(super) async fn of_app(
+pub(crate) async fn of_app(
     graph: &Graph,
     app: &str,
     secret: &str,

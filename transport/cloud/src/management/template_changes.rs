@@ -50,7 +50,11 @@ fn body(draft: &TemplateDraft, edited: Option<&ChannelTemplate>) -> Value {
     } else {
         "POSITIONAL"
     };
-    let mut body = json!({ "components": draft.components, "parameter_format": format });
+    let mut body = Value::Object(draft.options.clone());
+    if !draft.is_from_library() {
+        body["components"] = draft.components.clone();
+        body["parameter_format"] = format.into();
+    }
     if edited.is_none() {
         body["name"] = json!(draft.name);
         body["language"] = json!(draft.language);

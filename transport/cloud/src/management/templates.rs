@@ -13,7 +13,7 @@ use crate::graph::{Graph, encoded};
 use crate::json::{Items, Lenient, Scalar};
 use crate::profile::rating;
 
-const FIELDS: &str = "id,name,language,category,status,components,rejected_reason,quality_score";
+const FIELDS: &str = "id,name,language,category,status,components,rejected_reason,quality_score,correct_category";
 
 /// Page size.
 const PAGE: usize = 200;
@@ -42,6 +42,8 @@ struct Item<'a> {
     language: Scalar<'a>,
     #[serde(borrow)]
     category: Scalar<'a>,
+    #[serde(borrow)]
+    correct_category: Scalar<'a>,
     #[serde(borrow)]
     status: Scalar<'a>,
     #[serde(borrow)]
@@ -122,18 +124,19 @@ impl Page<'_> {
 
 impl Item<'_> {
     fn read(&self) -> Option<ChannelTemplate> {
-        let category = match self.category.text() {
-            "UTILITY" => TemplateCategory::Utility,
-            "AUTHENTICATION" => TemplateCategory::Authentication,
-            // Treat unknown categories as the one with the strictest rules.
-            _ => TemplateCategory::Marketing,
+        let parse = |word: &str| {
+            let mut all = TemplateCategory::ALL.into_iter();
+            all.find(|category| word.eq_ignore_ascii_case(category.label()))
         };
+        // Treat unknown categories as the one with the strictest rules.
+        let category = parse(self.category.text()).unwrap_or(TemplateCategory::Marketing);
         let status = match self.status.text() {
             // A locked template cannot be edited, and a flagged one may be disabled later.
             "APPROVED" | "REINSTATED" | "LOCKED" | "FLAGGED" => TemplateStatus::Approved,
             "PENDING" | "IN_APPEAL" => TemplateStatus::Pending,
             "REJECTED" => TemplateStatus::Rejected,
             "PAUSED" => TemplateStatus::Paused,
+            "ARCHIVED" => TemplateStatus::Archived,
             _ => TemplateStatus::Disabled,
         };
         let reason = self
@@ -153,6 +156,8 @@ impl Item<'_> {
                 id: self.id.boxed(),
                 quality: quality.map(Into::into),
                 rejection_reason: reason.map(|reason| reason.to_ascii_lowercase().into()),
+                rejection_explanation: None,
+                next_category: parse(self.correct_category.text()).filter(|next| *next != category),
             },
         })
     }

@@ -18,7 +18,10 @@ struct TemplateChange {
     language: Option<String>,
     status: Option<Status>,
     reason: Option<String>,
+    rejection_info: Option<Value>,
     category: Option<Category>,
+    /// Announces the category of tomorrow.
+    correct_category: Option<Category>,
     quality: Option<Quality>,
     /// In Meta's format.
     components: Option<Vec<Value>>,
@@ -32,6 +35,7 @@ enum Status {
     Rejected,
     Paused,
     Disabled,
+    Archived,
     /// Only an event: the template cannot be edited, and keeps its status.
     Locked,
 }
@@ -66,11 +70,11 @@ pub(super) async fn change(State(simulator): State<Arc<Simulator>>, body: Bytes)
         let template = templates.find_mut(&request.name, request.language.as_deref());
         let unknown = || ControlError(format!("template '{}' does not exist", request.name));
         let template = template.ok_or_else(unknown)?;
-        request.apply(template)
+        request.apply(template, simulator.clock.now().as_seconds())
     };
     if events.is_empty() {
         return Err(ControlError::new(
-            "name one of status, category, quality and components",
+            "name one of status, category, correct_category, quality and components",
         ));
     }
     for (field, value) in events {
@@ -93,7 +97,7 @@ pub(super) async fn resize(State(simulator): State<Arc<Simulator>>, body: Bytes)
 
 impl TemplateChange {
     /// Returns the field and the value of each callback.
-    fn apply(self, template: &mut Template) -> Vec<(&'static str, Value)> {
+    fn apply(self, template: &mut Template, now: i64) -> Vec<(&'static str, Value)> {
         let named = template.named();
         let mut events = Vec::new();
         if let Some(components) = self.components {
@@ -102,6 +106,14 @@ impl TemplateChange {
             value["message_template_element"] =
                 json!(template.component("BODY").map(|body| &body["text"]));
             events.push(("message_template_components_update", value));
+        }
+        if let Some(category) = self.correct_category {
+            let mut value = named.clone();
+            value["new_category"] = template.0["category"].clone();
+            value["correct_category"] = json!(category);
+            value["category_update_timestamp"] = json!(now + 86_400);
+            template.0["correct_category"] = json!(category);
+            events.push(("template_category_update", value));
         }
         if let Some(category) = self.category {
             let mut value = named.clone();
@@ -119,7 +131,11 @@ impl TemplateChange {
             events.push(("message_template_quality_update", value));
         }
         if let Value::String(status) = json!(self.status) {
-            events.push(template.set_status(&status, self.reason.as_deref()));
+            let (field, mut value) = template.set_status(&status, self.reason.as_deref());
+            if let Some(info) = self.rejection_info {
+                value["rejection_info"] = info;
+            }
+            events.push((field, value));
         }
         events
     }

@@ -16,6 +16,9 @@ const NAME_WAIT: Duration = Duration::from_secs(30 * 86_400);
 impl Templates {
     pub(crate) fn create(&mut self, request: Value, now: Mono) -> Result<&mut Template, ApiError> {
         let mut template = Template(request);
+        if !template.text("library_template_name").is_empty() {
+            template.0["components"] = from_library(&template.0)?;
+        }
         check(&mut template)?;
         let is_new = self
             .find(template.text("name"), template.text("language"))
@@ -44,7 +47,7 @@ impl Templates {
         now: Mono,
     ) -> Result<&mut Template, ApiError> {
         let mut edited = self.by_id(id)?.clone();
-        for field in ["components", "category", "parameter_format"] {
+        for field in ["components", "category", "parameter_format", "message_send_ttl_seconds"] {
             if let Some(value) = request.get(field) {
                 edited.0[field] = value.clone();
             }
@@ -105,6 +108,18 @@ impl Templates {
 
 fn key(template: &Template) -> String {
     format!("{} {}", template.text("name"), template.text("language"))
+}
+
+/// Returns the components of the one template that the simulated library has.
+fn from_library(request: &Value) -> Result<Value, ApiError> {
+    let is_known = request["library_template_name"] == "delivery_update_1";
+    require(is_known && request["category"] == "UTILITY", "The library has no such template.")?;
+    let url = &request["library_template_button_inputs"][0]["url"]["base_url"];
+    require(url.is_string(), "The button needs its input.")?;
+    Ok(json!([
+        {"type": "BODY", "text": "Order {{1}} is on its way.", "example": {"body_text": [["7"]]}},
+        {"type": "BUTTONS", "buttons": [{"type": "URL", "text": "Track", "url": url}]},
+    ]))
 }
 
 /// Also gives the template the form in which Meta lists it.

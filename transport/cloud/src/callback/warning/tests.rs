@@ -1,0 +1,78 @@
+//! Tests of the notices that become warnings.
+
+use serde_json::json;
+
+use super::*;
+
+const NOW: Timestamp = Timestamp::from_seconds(1_800_000_000);
+
+fn warning(change: &Value) -> Option<ChannelWarning> {
+    read("news", change, NOW, NOW, &UnreadNames::default())
+}
+
+fn kind(change: &Value) -> &'static str {
+    warning(change).map_or("", |warning| warning.kind.label())
+}
+
+#[test]
+fn account_warns_unless_the_news_is_harmless() {
+    let event = |event: &str| json!({ "event": event });
+    let alert = |level: &str| json!({ "alert_info": { "alert_severity": level, "alert_type": "A" } });
+    let violation = |name: &str| json!({ "event": "ACCOUNT_RESTRICTION", "violation_info": { "violation_type": name } });
+    let restriction = |name: &str| json!({ "event": "ACCOUNT_RESTRICTION", "restriction_info": [{ "restriction_type": name }] });
+    for (change, expected) in [
+        (event("ACCOUNT_VIOLATION"), "policy_violation"),
+        (event("FLAGGED"), "number_quality"),
+        (event("UNFLAGGED"), ""),
+        (event("ACCOUNT_OFFBOARDED"), "offboarded"),
+        (event("PIN_RESET_REQUEST"), "account_alert"),
+        (event("DISABLED_UPDATE"), "unknown_notice"),
+        (alert("CRITICAL"), "account_alert"),
+        (alert("INFORMATIONAL"), ""),
+        (violation("UTILITY_TEMPLATE_ABUSE"), "utility_restriction"),
+        (violation("UTILITY_TEMPLATE_ABUSE_UNBAN"), ""),
+        (violation("UTILITY_TEMPLATE_ABUSE_RATE_LIMIT_RECOVERY"), ""),
+        (restriction("RESTRICTED_UTILITY_TEMPLATES"), "utility_restriction"),
+        (restriction("RATE_LIMITED_UTILITY_TEMPLATE_MESSAGING"), "utility_restriction"),
+        (restriction("RESTRICTED_BIZ_INITIATED_MESSAGING"), ""),
+        (restriction("RESTRICTED_STICKERS"), "account_alert"),
+    ] {
+        assert_eq!(kind(&change), expected, "{change}");
+    }
+}
+
+#[test]
+fn template_warns_only_with_bad_news() {
+    let quality = |before: &str, now: &str| json!({ "previous_quality_score": before, "new_quality_score": now });
+    for (mut change, expected) in [
+        (json!({ "event": "FLAGGED" }), "template_quality"),
+        (json!({ "event": "APPROVED" }), ""),
+        (json!({ "event": "ARCHIVED" }), "template_stopped"),
+        (json!({ "event": "FROZEN" }), "unknown_notice"),
+        (json!({ "new_category": "UTILITY" }), ""),
+        (json!({ "new_category": "MARKETING" }), "template_category"),
+        (json!({ "new_category": "UTILITY", "correct_category": "MARKETING" }), "template_category"),
+        (quality("GREEN", "YELLOW"), "template_quality"),
+        (quality("RED", "YELLOW"), ""),
+        (quality("UNKNOWN", "GREEN"), ""),
+    ] {
+        change["message_template_name"] = json!("offer");
+        assert_eq!(kind(&change), expected, "{change}");
+    }
+}
+
+#[test]
+fn unknown_notice_has_the_words_of_meta_and_no_person() {
+    let info = json!({ "expiration": "1800000000", "name": "SARA", "remediation": "Call\u{1b}us." });
+    let change = json!({ "event": "AUDIT", "from": "966501234567", "info": [info] });
+
+    let text = warning(&change).unwrap().text;
+
+    assert_eq!(&*text, "Meta has sent news: AUDIT, until 2027-01-15T08:00:00Z, Call us.");
+}
+
+#[test]
+fn time_far_ahead_counts_as_now() {
+    let (change, at) = (json!({ "event": "FLAGGED" }), NOW + MAX_AHEAD * 2);
+    assert_eq!(read("", &change, at, NOW, &UnreadNames::default()).unwrap().at, NOW);
+}

@@ -8,11 +8,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use zajil_model::channel_template::{ChannelTemplate, ReadCause};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
 use zajil_model::time::{Mono, Timestamp};
-use zajil_transport::ManagementError;
 
 use crate::channel_management::{ChannelError, ChannelManagement};
 use crate::directory::Directory;
@@ -21,9 +21,13 @@ use crate::runtime::EngineError;
 use crate::runtime::cache::Cache;
 use crate::runtime::context::NodeContext;
 use read::ReadLock;
+use shared_read::SharedReads;
 
+mod announced;
 mod change;
+mod news;
 pub(crate) mod read;
+mod shared_read;
 mod simulated;
 
 /// Minimum time between two reads in the background that a node asks for with the same cause. Every
@@ -33,10 +37,6 @@ const BACKGROUND_INTERVAL: Duration = Duration::from_secs(60);
 /// Maximum number of instances whose last reads a node remembers. The templates of others are read
 /// again when a message uses them.
 const CACHE_CAPACITY: usize = 20_000;
-
-/// If one callback announces changes of more templates, all are read: most accounts need one or two
-/// requests for that.
-const MAX_ANNOUNCED: usize = 4;
 
 #[derive(Clone, Debug)]
 pub struct ChannelTemplates {
@@ -50,6 +50,9 @@ pub struct ChannelTemplates {
     read_at: Arc<Cache<InstanceId, Timestamp>>,
     /// When this node last asked for a read in the background, and whether because of the age.
     asked_at: Arc<Cache<(InstanceId, bool), Mono>>,
+    shared_reads: Arc<SharedReads>,
+    /// Instances that wait to repeat a failed read.
+    repeating: Arc<Mutex<BTreeSet<InstanceId>>>,
 }
 
 impl ChannelTemplates {
@@ -67,6 +70,8 @@ impl ChannelTemplates {
             read_locks: Arc::new(Cache::new(CACHE_CAPACITY)),
             read_at: Arc::new(Cache::new(CACHE_CAPACITY)),
             asked_at: Arc::new(Cache::new(CACHE_CAPACITY)),
+            shared_reads: Arc::new(Cache::new(CACHE_CAPACITY)),
+            repeating: Arc::default(),
         }
     }
 
@@ -108,42 +113,6 @@ impl ChannelTemplates {
     ) -> Result<Vec<ChannelTemplate>, ChannelError> {
         self.read(instance, ReadCause::Asked).await?;
         Ok(self.stored(instance, None, None).await?)
-    }
-
-    /// Reads the templates whose change the channel announced. A name of `None` stands for a refusal
-    /// that suggests a change; nobody waits for that read.
-    ///
-    /// # Errors
-    /// The channel has to announce the change again.
-    pub(crate) async fn on_changed(
-        &self,
-        instance: &Arc<Instance>,
-        names: BTreeSet<Option<Box<str>>>,
-    ) -> Result<(), EngineError> {
-        if names.contains(&None) {
-            self.read_in_background(instance, ReadCause::Asked);
-        }
-        let announced = names.into_iter().flatten().map(ReadCause::Announced);
-        let mut causes: Vec<ReadCause> = announced.collect();
-        if causes.len() > MAX_ANNOUNCED {
-            causes = vec![ReadCause::Asked];
-        }
-        for cause in causes {
-            let Err(error) = self.read(instance, cause).await else {
-                continue;
-            };
-            tracing::warn!(instance = %instance.id, %error, "cannot read a changed template");
-            // A repeated callback would not repair a token. The next message causes another read.
-            if !matches!(
-                error,
-                ChannelError::Channel(ManagementError::Refused { .. })
-            ) {
-                return Err(EngineError::unavailable(
-                    "a changed template is not read yet",
-                ));
-            }
-        }
-        Ok(())
     }
 
     async fn stored(

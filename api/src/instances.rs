@@ -22,10 +22,13 @@ use view::{show_instance_detail, show_instance_status, show_instance_summary};
 mod body;
 mod changes;
 mod channel;
+mod hold_checks;
 mod commands;
+pub(crate) mod faults;
 mod linked_phone;
 pub(crate) mod lookup;
 mod pacing;
+mod proof;
 pub(crate) mod view;
 pub(crate) mod waits;
 
@@ -38,6 +41,8 @@ pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(changes::logout_instance);
     router.serve(channel::check_instance);
     router.serve(channel::register_instance);
+    router.serve(proof::record_answers);
+    router.serve(proof::run_probe);
     router.serve(pacing::get_pacing);
     router.serve(pacing::set_pacing);
     router.serve(list_instances);

@@ -12,6 +12,8 @@ use crate::message::{Message, Payload, Purpose};
 use crate::refusal::{Failure, Reason};
 use crate::time::Timestamp;
 
+pub mod review;
+
 /// Maximum number of holds of an instance: more than the templates that a business uses at the same
 /// time. If a further hold is added, the hold that ends first is dropped. The next refusal with the
 /// same scope sets the dropped hold again.
@@ -76,6 +78,16 @@ pub struct HeldContent<'a> {
     pub purpose: Purpose,
 }
 
+impl<'a> HeldContent<'a> {
+    pub fn of(message: &'a Message, purpose: Purpose) -> Self {
+        let template = match &message.payload {
+            Payload::Template(template) => Some((&*template.name, &*template.language)),
+            _ => None,
+        };
+        Self { template, purpose }
+    }
+}
+
 impl Hold {
     /// Returns the hold that follows from the refusal of `message`, or `None` if the refusal
     /// affects only this message.
@@ -120,6 +132,25 @@ impl Hold {
         self.scope == HoldScope::FirstContacts && self.failure.reason == Reason::Throttled
     }
 
+    /// Whether the hold is the channel's verdict on the sender, which can last for weeks.
+    pub fn is_restriction(&self) -> bool {
+        use HoldScope::{Account, FirstContacts, Marketing};
+        self.failure.reason == Reason::Restricted
+            && matches!(self.scope, Account | FirstContacts | Marketing)
+    }
+
+    /// Whether the channel stated the hold, instead of refusing a message.
+    pub const fn is_announced(&self) -> bool {
+        self.failure.code == 0
+    }
+
+    /// Whether the status of a template is the cause, so that a read of it shows the end. Other
+    /// causes hold a template for an hour at most.
+    pub fn is_of_stopped_template(&self, now: Timestamp) -> bool {
+        self.scope == HoldScope::Template
+            && (self.is_announced() || self.until > now + Duration::from_secs(3_600))
+    }
+
     fn affects(&self, content: &HeldContent<'_>) -> bool {
         match self.scope {
             HoldScope::Account | HoldScope::Instance => true,
@@ -146,8 +177,12 @@ pub struct Holds(Vec<Hold>);
 impl Holds {
     /// Adds a hold, or replaces the one with the same scope.
     pub fn add(&mut self, hold: Hold, now: Timestamp) {
-        self.0
-            .retain(|other| other.until > now && !other.is_same(&hold));
+        self.0.retain(|other| !other.is_same(&hold));
+        self.push(hold, now);
+    }
+
+    fn push(&mut self, hold: Hold, now: Timestamp) {
+        self.0.retain(|other| other.until > now);
         if self.0.len() >= MAX_HOLDS
             && let Some(first) = (0..self.0.len()).min_by_key(|index| self.0[*index].until)
         {
@@ -170,7 +205,7 @@ impl Holds {
 
     /// Whether a hold follows from the same failures as one of these: it has their code, and their
     /// end. Failures of the same moment arrive in any order, so the end may differ a little.
-    pub fn is_repeated_by(&self, hold: &Hold) -> bool {
+    fn is_repeated_by(&self, hold: &Hold) -> bool {
         const SAME_MOMENT: std::time::Duration = std::time::Duration::from_secs(2);
         let code = hold.failure.code;
         let is_cause =
@@ -192,11 +227,7 @@ impl Holds {
     /// Returns the hold that affects a message. If there are several, returns the one that ends
     /// last.
     pub fn of(&self, message: &Message, purpose: Purpose, now: Timestamp) -> Option<&Hold> {
-        let template = match &message.payload {
-            Payload::Template(template) => Some((&*template.name, &*template.language)),
-            _ => None,
-        };
-        self.of_content(&HeldContent { template, purpose }, now)
+        self.of_content(&HeldContent::of(message, purpose), now)
     }
 
     /// Like [`Self::of`], for all messages with this content.
@@ -217,6 +248,10 @@ impl Holds {
     pub fn of_first_contacts(&self, now: Timestamp) -> Option<&Hold> {
         let is_it = |hold: &&Hold| hold.scope == HoldScope::FirstContacts && !hold.is_own_limit();
         self.active(now).find(is_it)
+    }
+
+    pub fn restrictions(&self, now: Timestamp) -> impl Iterator<Item = &Hold> {
+        self.active(now).filter(|hold| hold.is_restriction())
     }
 
     pub fn active(&self, now: Timestamp) -> impl Iterator<Item = &Hold> {

@@ -31,8 +31,8 @@ pub struct Notice {
     pub number: Option<Box<str>>,
     /// Events in the order in which the request lists them.
     pub events: Vec<TransportEvent>,
-    /// Set if the events say whether the account is banned: when the channel said so. Of such
-    /// notices, only the latest counts, in whichever order they arrive.
+    /// Set if the events say whether the account is restricted: when the channel said so. For each
+    /// scope, only the latest counts, in whichever order they arrive.
     pub stated_at: Option<Timestamp>,
 }
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use zajil_model::address::Address;
 use zajil_model::advice::Advice;
+use zajil_model::fault::CallbackNeed;
 use zajil_model::first_contacts::Budget;
 use zajil_model::id::{AccountId, Epoch, InstanceId};
 use zajil_model::instance::{TransportKind, TransportSettings};
@@ -33,6 +34,7 @@ pub mod fields;
 pub mod management;
 pub mod media;
 pub mod metrics;
+pub mod proof;
 pub mod secrets;
 pub mod sink;
 
@@ -60,6 +62,8 @@ pub struct Outbound {
     pub wa_id: WaId,
     /// Number of the attempt, from 1.
     pub attempt: u8,
+    /// Whether the message tests a restriction. Its refusal is expected, and holds no other instance.
+    pub is_trial: bool,
     /// The message, after the check for opt-outs.
     pub message: Cleared<MessageRef>,
 }
@@ -246,8 +250,18 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
         None
     }
 
+    /// Id of the business whose daily limit an instance shares with other numbers.
+    fn business(&self, settings: &TransportSettings) -> Option<Box<str>> {
+        self.callback_route(settings).map(|route| route.account)
+    }
+
     /// Functions other than sending, if the channel has any.
     fn management(&self) -> Option<&dyn Management> {
+        None
+    }
+
+    /// Returns what `zajil instance prove` needs, if the channel has it.
+    fn prover(&self) -> Option<&dyn proof::Prover> {
         None
     }
 
@@ -260,6 +274,11 @@ pub trait TransportFactory: Send + Sync + fmt::Debug {
     /// Whether an instance can send templates whose header is a GIF.
     fn sends_gifs(&self, _settings: &TransportSettings) -> bool {
         true
+    }
+
+    /// What follows if the channel accepts messages and posts no callbacks.
+    fn callback_need(&self) -> CallbackNeed {
+        CallbackNeed::Unused
     }
 
     /// The parser for callbacks, if the channel has them.

@@ -7,6 +7,7 @@ use std::fmt;
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
+use zajil_model::hold::review::Health;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
 use zajil_model::time::Timestamp;
@@ -52,6 +53,11 @@ pub trait Management: Send + Sync + fmt::Debug {
         secrets: &Secrets,
         last_callback: Option<Timestamp>,
     ) -> Vec<Check>;
+
+    /// Whether the number may send now. `None` if the channel does not tell.
+    async fn health(&self, _settings: &TransportSettings, _secrets: &Secrets) -> Option<Health> {
+        None
+    }
 
     /// Registers the number for the channel, with the PIN of its two-step verification. Channels
     /// limit the attempts, so this makes only one.

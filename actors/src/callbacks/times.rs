@@ -1,9 +1,11 @@
-//! Times of callbacks: when one last arrived, and which word about a ban is the latest.
+//! Times of callbacks: when one last arrived, and which word about a hold is the latest.
 
 use std::time::Duration;
 
+use zajil_model::hold::Hold;
 use zajil_model::id::InstanceId;
 use zajil_storage::StoreError;
+use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::{Callbacks, Dispatched};
 
@@ -27,15 +29,22 @@ impl Callbacks {
         });
     }
 
-    /// Adds the bans and their ends to the events, except those that a later one has replaced.
+    /// Adds bans, restrictions and their ends to the events, except those that a later one has replaced.
     /// Channels repeat callbacks for days.
     pub(super) async fn add_latest_bans(
         &self,
         dispatched: &mut Dispatched,
     ) -> Result<(), StoreError> {
         for (key @ (_, instance), stated_at, events) in std::mem::take(&mut dispatched.bans) {
-            if self.directory.advance_ban_time(instance, stated_at).await? {
-                dispatched.events.entry(key).or_default().extend(events);
+            for event in events {
+                if let TransportEvent::Session(
+                    SessionEvent::Restricted(Hold { scope, .. }) | SessionEvent::Lifted { scope, .. },
+                ) = &event
+                    && !self.directory.advance_statement(instance, *scope, stated_at).await?
+                {
+                    continue;
+                }
+                dispatched.events.entry(key).or_default().push(event);
             }
         }
         Ok(())

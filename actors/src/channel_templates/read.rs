@@ -138,11 +138,7 @@ impl ChannelTemplates {
         instance: &Arc<Instance>,
         name: Option<&str>,
     ) -> Result<(), ReadError> {
-        let current = self.management.templates(instance, name).await;
-        let current = current.map_err(|error| match error {
-            ChannelError::Channel(error) => ReadError::Channel(error),
-            _ => ReadError::Engine(EngineError::unavailable("the channel cannot be used")),
-        })?;
+        let current = self.read_shared(instance, name).await?;
         let applied = self.apply(instance, name, &current).await;
         applied.map_err(ReadError::Engine)
     }
@@ -156,6 +152,7 @@ impl ChannelTemplates {
     ) -> Result<(), EngineError> {
         let directory = &self.directory;
         let stored = directory.channel_templates(instance.id, name).await?;
+        let current = &self.completed(instance, current).await?;
         let changes = TemplateChanges::between(&stored, current);
         let before = directory.moved_to_marketing(instance).await?;
         let mut moved = before.clone();
@@ -169,6 +166,8 @@ impl ChannelTemplates {
             .instances
             .on_templates(instance, current, &changes, moved)
             .await;
+        let news = changes.news(name.is_none().then_some(stored.len()));
+        Box::pin(self.report_news(instance, news)).await?;
         // Store the templates even if the actor of the instance has not taken them. It then learns
         // from the refusals of the channel which messages to hold.
         directory

@@ -1,17 +1,32 @@
-//! Times of an instance's callbacks: when the last one arrived, and the newest word about a ban.
+//! Times of an instance's callbacks: when the last one arrived, and the newest word about a hold.
 
+use std::time::Duration;
+
+use zajil_model::hold::HoldScope;
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, Table};
 
 use super::Directory;
-use crate::rows::TypedTable;
+use crate::rows::{TypedRow, TypedTable};
 
 const ARRIVED: TypedTable<InstanceId, (), Timestamp> =
     TypedTable::plain(Table::Checkpoints, "time of the last callback").named("callback");
 
 const BAN_STATED: TypedTable<InstanceId, (), Timestamp> =
     TypedTable::plain(Table::Checkpoints, "time of a ban or its end").named("ban");
+
+const RESTRICTION_STATED: TypedTable<InstanceId, (), Timestamp> =
+    TypedTable::plain(Table::Checkpoints, "time of a restriction or its end").named("restriction");
+
+/// `None` for the scopes about which channels make no statements.
+fn stated_row(instance: InstanceId, scope: HoldScope) -> Option<TypedRow<Timestamp>> {
+    match scope {
+        HoldScope::Account => Some(BAN_STATED.row(instance, ())),
+        HoldScope::FirstContacts => Some(RESTRICTION_STATED.row(instance, ())),
+        _ => None,
+    }
+}
 
 impl Directory {
     pub(crate) async fn last_callback(
@@ -26,14 +41,30 @@ impl Directory {
         ARRIVED.row(instance, ()).set(self.store(), &now).await
     }
 
-    /// Records when the channel stated a ban or its end. Returns `false` if a later statement is
-    /// known.
-    pub(crate) async fn advance_ban_time(
+    /// Records that the last statement about a scope no longer applies, so that its repeats are old.
+    pub(crate) async fn outdate_statements(
         &self,
         instance: InstanceId,
+        scope: HoldScope,
+    ) -> Result<(), StoreError> {
+        let Some(row) = stated_row(instance, scope) else {
+            return Ok(());
+        };
+        let last = row.get(self.store()).await?.unwrap_or_else(|| self.now());
+        row.set(self.store(), &(last + Duration::from_millis(1))).await
+    }
+
+    /// Records when the channel stated a hold or its end. Returns `false` if a later statement is
+    /// known.
+    pub(crate) async fn advance_statement(
+        &self,
+        instance: InstanceId,
+        scope: HoldScope,
         stated_at: Timestamp,
     ) -> Result<bool, StoreError> {
-        let row = BAN_STATED.row(instance, ());
+        let Some(row) = stated_row(instance, scope) else {
+            return Ok(true);
+        };
         if row.get(self.store()).await? > Some(stated_at) {
             return Ok(false);
         }
@@ -54,5 +85,7 @@ mod tests {
         assert_key(&arrived, Table::Checkpoints, &[ONE], &[b"callback"]);
         let stated = BAN_STATED.row(id(1), ()).key;
         assert_key(&stated, Table::Checkpoints, &[ONE], &[b"ban"]);
+        let stated = RESTRICTION_STATED.row(id(1), ()).key;
+        assert_key(&stated, Table::Checkpoints, &[ONE], &[b"restriction"]);
     }
 }

@@ -38,11 +38,14 @@ use crate::instance::actor::claims::OpenClaims;
 use crate::instance::actor::corruption::CorruptionTracker;
 pub use crate::instance::actor::daily_cap::CapReservationWritten;
 use crate::instance::actor::daily_cap::CapReservations;
+pub(crate) use crate::instance::actor::daily_cap::stored_cap_usage;
 use crate::instance::actor::daily_limit::DailyLimit;
 use crate::instance::actor::expiry_scan::ExpiryScan;
 pub use crate::instance::actor::expiry_scan::ScannedPage;
+use crate::instance::actor::faults::Faults;
 use crate::instance::actor::handle::InstanceHandle;
 use crate::instance::actor::handover::ReceivedHandover;
+use crate::instance::actor::hold_review::HoldReview;
 use crate::instance::actor::holds::ActiveHolds;
 use crate::instance::actor::housekeeping::Housekeeping;
 use crate::instance::actor::inbox::Inbox;
@@ -53,6 +56,7 @@ use crate::instance::actor::opt_outs::OptOutCheck;
 use crate::instance::actor::outbox::Outbox;
 use crate::instance::actor::outcome_buffer::OutcomeBuffer;
 use crate::instance::actor::part_rates::PartRates;
+pub use crate::instance::actor::places::Count;
 use crate::instance::actor::places::Places;
 use crate::instance::actor::queue_checks::QueueChecks;
 use crate::instance::actor::queue_reader::ChunkOrder;
@@ -78,8 +82,10 @@ mod enqueue;
 mod expiry;
 mod expiry_index;
 mod expiry_scan;
+mod faults;
 pub mod handle;
 pub mod handover;
+mod hold_review;
 mod holds;
 mod housekeeping;
 mod idle;
@@ -148,6 +154,8 @@ pub struct InstanceState {
     reads: ReadTracker,
     session: SessionManager,
     holds: ActiveHolds,
+    review: HoldReview,
+    faults: Faults,
     cap: CapReservations,
     daily_limit: DailyLimit,
     places: Places,
@@ -207,6 +215,7 @@ impl Actor for InstanceActor {
         let daily_limit = DailyLimit::read(&context, instance.id, saved.people_a_day).await?;
         let device = LinkedDevice::read(&context, &instance, saved.ban.clone()).await?;
         let moved = context.directory.moved_to_marketing(&instance).await?;
+        let faults = Faults::read(&context, &instance, saved.silence).await?;
         let mut inbox = Inbox::new(&parts);
         inbox.count_unseen(store, instance.id).await?;
         let arrived = context.handovers.take(instance.id, Some(epoch));
@@ -246,6 +255,8 @@ impl Actor for InstanceActor {
             reads: ReadTracker::default(),
             session: SessionManager::new(&me, saved.closed, device),
             holds: ActiveHolds::new(saved.holds.clone()),
+            review: HoldReview::new(&me, saved.hold_history.clone()),
+            faults,
             window: MessageWindow::new(),
             housekeeping: Housekeeping::new(mono, saved),
             me,
@@ -354,7 +365,8 @@ impl InstanceState {
             }
             InstanceMsg::FirstContacts(people) => self.limit_first_contacts(people),
             InstanceMsg::WindowsRead(windows) => self.on_windows_read(windows),
-            InstanceMsg::PlacesAnswered(answers) => self.on_places_answered(answers),
+            InstanceMsg::PlacesAnswered(count, answers) => self.on_places_answered(count, answers),
+            InstanceMsg::PeopleCounted(usage) => self.on_people_counted(usage),
             InstanceMsg::Probed(is_good) => {
                 let mono = self.me.mono();
                 self.outbox.lost_answers_mut().on_probed(is_good, mono);
@@ -362,6 +374,8 @@ impl InstanceState {
             InstanceMsg::CapWritten(written) => self.cap.on_written(*written),
             InstanceMsg::TransportEvents => self.process_events(),
             InstanceMsg::Apply(instance, reply) => self.on_apply(instance, reply),
+            InstanceMsg::ReviewHolds(reply) => self.review_now(Some(reply)),
+            InstanceMsg::HealthRead(read, reply) => self.on_health(*read, reply),
             InstanceMsg::Connect => self.session.reopen(&self.me),
             InstanceMsg::Pairing(action, reply) => {
                 requests::answer(reply, self.session.pair(&self.me, action));
@@ -413,6 +427,8 @@ impl InstanceState {
         let may_send = self.me.may_send();
         let is_braked = self.braked_until(mono).is_some();
         self.probe_when_due(mono);
+        self.review_when_due(now);
+        self.follow_faults(now, may_send);
         let has_sent = self.can_send(now, may_send) && !is_braked && self.submit_due(now, mono);
         if has_sent {
             // Answers may have arrived during the submission.
@@ -478,7 +494,7 @@ impl InstanceState {
             && !self.me.instance.held
             && !self.me.context.node.is_sending_held()
             && self.is_online(now)
-            && self.holds.of_all(now).is_none()
+            && !self.is_wholly_held(now)
             && !self.outbox.lost_answers().is_stopped()
             && self.opt_outs.are_known()
     }

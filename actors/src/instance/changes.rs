@@ -151,7 +151,13 @@ impl Instances {
             let set = move |instance: &mut Instance| instance.wanted = desired;
             let changed = instances.change_instance(account, id, set).await?;
             let connected = match desired {
-                DesiredSession::Connected => instances.connect(&changed.instance).await,
+                DesiredSession::Connected => {
+                    let connected = instances.connect(&changed.instance).await;
+                    if connected.is_ok() && instances.management.ensure_supported(&changed.instance).is_ok() {
+                        instances.review_holds(&changed.instance).await;
+                    }
+                    connected
+                }
                 DesiredSession::Disconnected | DesiredSession::LoggedOut => Ok(()),
             };
             Ok::<_, ChangeError>((changed, connected))

@@ -21,6 +21,7 @@ pub(crate) mod part_outlook;
 pub(crate) mod part_state;
 pub(crate) mod purge;
 pub(crate) mod remove;
+pub(crate) mod review_holds;
 pub(crate) mod session_status;
 pub(crate) mod unlink;
 pub(crate) mod view;

@@ -12,6 +12,8 @@ use zajil_model::refusal::Refusal;
 use zajil_model::wait::WaitReason;
 use zajil_transport::{SessionEvent, TransportEvent};
 
+mod review;
+
 const ANNA: &str = "+966501234567";
 
 async fn seconds(n: u64) {

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::support::{World, opt_out, per_second, text};
+use crate::support::whatsapp::CALL_LIMIT;
+use crate::support::{World, opt_out, per_second, simulated, text};
 use zajil_actors::opt_outs::Suppression;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateStatus};
 use zajil_model::id::MessageId;
@@ -244,4 +245,74 @@ async fn many_refusals_cause_one_read_a_minute() {
     }
 
     assert_eq!(world.whatsapp.files.template_reads(), 1 + 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn end_of_a_pause_is_found_without_a_callback() {
+    let world = world_with_offer().await;
+    world.set_offer(TemplateCategory::Utility, TemplateStatus::Paused);
+    assert!(world.announce().await);
+    let id = world.send_offer(ANNA, 0).await;
+
+    world.set_offer(TemplateCategory::Utility, TemplateStatus::Approved);
+
+    seconds(910).await;
+    assert_eq!(world.state(id).await.status, Status::Sent);
+}
+
+#[tokio::test(start_paused = true)]
+async fn throttled_reads_are_repeated_once_for_all() {
+    let world = world_with_offer().await;
+    let (code, message) = (CALL_LIMIT, "too many calls".to_owned());
+    world.whatsapp.files.fail_template_reads(ManagementError::Refused { code, message });
+    for _ in 0..3 {
+        assert!(world.announce().await);
+    }
+    seconds(90).await;
+
+    let now = (TemplateCategory::Marketing, TemplateStatus::Approved);
+    world.set_offer(now.0, now.1);
+    seconds(600).await;
+
+    assert_eq!(world.whatsapp.files.template_reads(), 1 + 3 + 2);
+    assert_eq!(world.offer().await, Some(now));
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_read_goes_on_after_its_callback_is_confirmed() {
+    let world = world_with_offer().await;
+    world.whatsapp.files.set_template_read_time(Duration::from_secs(4));
+    let now = (TemplateCategory::Marketing, TemplateStatus::Approved);
+    world.set_offer(now.0, now.1);
+
+    let confirmed = tokio::time::timeout(zajil_actors::callbacks::STORE_TIMEOUT, world.announce());
+
+    assert_eq!(confirmed.await, Ok(true));
+    seconds(3).await;
+    assert_eq!(world.offer().await, Some(now));
+}
+
+#[tokio::test(start_paused = true)]
+async fn numbers_share_a_read_only_within_account_and_business() {
+    let world = world().await;
+    world.set_offer(TemplateCategory::Utility, TemplateStatus::Approved);
+    let directory = world.engine.directory();
+    let other = directory.create_account("Other").await.unwrap().id;
+    let owners = [vec![(world.account, "7"); 20], vec![(world.account, "8"), (other, "7")]].concat();
+    let mut instances = Vec::new();
+    for (number, (account, business)) in owners.into_iter().enumerate() {
+        let mut new = simulated(&format!("shop-{number}"), per_second(1.0));
+        new.settings = new.settings.with("business", business);
+        instances.push(directory.create_instance(account, new).await.unwrap());
+    }
+
+    let changed = [TransportEvent::Template { name: Some("offer".into()) }];
+    let callbacks = world.engine.callbacks();
+    let stored = instances.iter().map(|instance| callbacks.store(instance, changed.to_vec()));
+    futures_util::future::try_join_all(stored).await.unwrap();
+
+    assert_eq!(world.whatsapp.files.template_reads(), 3);
+    for instance in instances {
+        assert_eq!(directory.channel_templates(instance.id, None).await.unwrap().len(), 1);
+    }
 }

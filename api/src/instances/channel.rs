@@ -31,7 +31,9 @@ pub(super) async fn check_instance(
         .channel_management()
         .check_instance(&instance)
         .await?;
-    let results = checks.into_iter().map(|check| InstanceCheck {
+    let holds = Box::pin(super::hold_checks::verify(&api, &instance)).await;
+    let checks = Box::pin(super::faults::add_checks(&api, &instance, checks)).await;
+    let results = checks.into_iter().chain(holds).map(|check| InstanceCheck {
         name: check.name,
         ok: check.ok,
         message: check.message,

@@ -259,6 +259,7 @@ impl Work {
             Ok(Outbound {
                 wa_id: wa_id(n),
                 attempt: 1,
+                is_trial: false,
                 message: cleared.ok().context("nobody opted out")?,
             })
         };

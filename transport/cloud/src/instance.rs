@@ -32,6 +32,7 @@ use crate::shared::Shared;
 use crate::slots::Slots;
 
 mod media;
+mod syncing;
 
 pub(crate) use media::ATTEMPT_TIMEOUT;
 
@@ -45,8 +46,9 @@ pub(crate) struct Instance {
     pub(crate) number: Arc<Number>,
     pub(crate) access: Access,
     messages: Uri,
-    /// Set if marketing templates go through the Marketing Messages API.
     marketing_messages: Option<Uri>,
+    /// Whether marketing templates go through the Marketing Messages API.
+    uses_marketing_api: bool,
     pub(crate) id: InstanceId,
     /// The phone number that was known when the instance was opened.
     phone: Option<Phone>,
@@ -54,6 +56,7 @@ pub(crate) struct Instance {
     event_queue: Arc<EventQueue>,
     slots: Slots,
     service_errors: ServiceErrors,
+    syncs: syncing::TemplateSyncs,
     is_stopped: AtomicBool,
     is_offline: AtomicBool,
     /// Whether the instance waits in the queue for reading its profile.
@@ -80,8 +83,8 @@ impl CloudTransport {
         let instance = Arc::new(Instance {
             number: shared.numbers.get(&access.number, Business { owner, id }),
             marketing_messages: access
-                .marketing_messages(&shared.graph)
-                .filter(|_| is_on(&spec.settings, MARKETING_MESSAGES)),
+                .marketing_messages(&shared.graph),
+            uses_marketing_api: is_on(&spec.settings, MARKETING_MESSAGES),
             access,
             messages,
             id: spec.instance,
@@ -90,6 +93,7 @@ impl CloudTransport {
             event_queue: Arc::new(event_queue),
             slots: Slots::new(MAX_IN_FLIGHT),
             service_errors: ServiceErrors::default(),
+            syncs: syncing::TemplateSyncs::default(),
             is_stopped: AtomicBool::new(false),
             is_offline: AtomicBool::new(false),
             is_queued: AtomicBool::new(false),
@@ -121,7 +125,9 @@ impl Transport for CloudTransport {
         let rejected = frames.split_off(instance.acquire(frames.len()));
         instance.shared.metrics.count_submitted(frames.len());
         let now = instance.shared.clock.mono();
-        if let Some((code, seconds)) = instance.shared.holds.of(&instance.number.account, now) {
+        if let Some((code, seconds)) = instance.shared.holds.of(&instance.number.account, now)
+            && !matches!(&frames[..], [only] if only.is_trial)
+        {
             let scope = HoldScope::Account;
             let refusal = Refusal::Hold { scope, seconds };
             let outcome = Outcome::Refused { refusal, code };
@@ -192,8 +198,16 @@ impl Instance {
         self.release(1);
         let is_template = matches!(frame.message.get().message().payload, Payload::Template(_));
         let now = self.shared.clock.mono();
-        let outcome = self.service_errors.note(outcome, is_template, now);
-        self.hold_account(outcome);
+        let mut outcome = self.service_errors.note(outcome, is_template, now);
+        if let Payload::Template(template) = &frame.message.get().message().payload
+            && self.marketing_messages.as_ref() == Some(self.uri_for(frame.message.get()))
+        {
+            let template = format!("{} {}", template.name, template.language);
+            outcome = self.syncs.note(template, outcome, now);
+        }
+        if !frame.is_trial {
+            self.hold_account(outcome);
+        }
         let at = self.shared.clock.now();
         self.report(events::of(&frame, outcome, particulars, at).collect());
         if outcome == Outcome::NotSent {
@@ -265,8 +279,13 @@ impl Instance {
     /// Both APIs take the same body. If the account is not enrolled for the Marketing Messages API,
     /// Meta passes the message on to the other.
     fn uri_for(&self, message: &MessageRef) -> &Uri {
+        let uses_marketing_api = |template: &str| {
+            let recorder = &self.shared.graph.recorder;
+            let of_proof = recorder.uses_marketing_api(self.id, template);
+            message.purpose() == Purpose::Marketing && of_proof.unwrap_or(self.uses_marketing_api)
+        };
         match (&self.marketing_messages, &message.message().payload) {
-            (Some(uri), Payload::Template(_)) if message.purpose() == Purpose::Marketing => uri,
+            (Some(uri), Payload::Template(template)) if uses_marketing_api(&template.name) => uri,
             _ => &self.messages,
         }
     }

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use http::Method;
 use serde_json::{Value, json};
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
+use zajil_model::hold::review::Health;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::MediaFile;
 use zajil_model::time::Timestamp;
@@ -20,7 +21,7 @@ mod download;
 mod health;
 mod number;
 mod registration;
-mod subscription;
+pub(crate) mod subscription;
 mod template_changes;
 mod templates;
 mod upload;
@@ -34,6 +35,10 @@ impl Management for CloudFactory {
         last_callback: Option<Timestamp>,
     ) -> Vec<Check> {
         diagnosis::run(&self.shared, settings, secrets, last_callback).await
+    }
+
+    async fn health(&self, settings: &TransportSettings, secrets: &Secrets) -> Option<Health> {
+        health::read(&self.shared.graph, &access(settings, secrets).ok()?).await
     }
 
     async fn register(
@@ -116,17 +121,17 @@ impl Management for CloudFactory {
     }
 }
 
-fn access(settings: &TransportSettings, secrets: &Secrets) -> Result<Access, ManagementError> {
+pub(crate) fn access(settings: &TransportSettings, secrets: &Secrets) -> Result<Access, ManagementError> {
     Access::of(settings, secrets)
         .map_err(|fault| refused(format!("{} {}", fault.field, fault.message)))
 }
 
-fn refused(message: String) -> ManagementError {
+pub(crate) fn refused(message: String) -> ManagementError {
     ManagementError::Refused { code: 0, message }
 }
 
 /// Reads an object from the Graph API.
-async fn get(
+pub(crate) async fn get(
     graph: &Graph,
     access: &Access,
     path: &str,

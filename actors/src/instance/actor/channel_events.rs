@@ -1,8 +1,6 @@
 //! Processes events that the messaging channel reports: session changes, restrictions, limits and
 //! inbound messages. Passes reports about sent messages to `outcomes`.
 
-use zajil_model::first_contacts::UNLIMITED;
-use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::instance::CloseReason;
 use zajil_model::lifecycle::MessageEvent;
 use zajil_model::refusal::Refusal;
@@ -19,6 +17,7 @@ impl InstanceState {
         let now = self.me.now();
         for (generation, EventBatch { events, permit }) in self.me.events.take() {
             for event in events {
+                self.expect_callback(&event, now);
                 self.on_event(generation, event, now);
             }
             drop(permit);
@@ -30,6 +29,7 @@ impl InstanceState {
     pub(super) fn process_reports(&mut self) {
         let (now, generation) = (self.me.now(), self.session.generation());
         for report in self.me.handle.reports.take() {
+            self.faults.on_report(&report.events);
             for event in report.events {
                 match event {
                     TransportEvent::Refused {
@@ -161,8 +161,7 @@ impl InstanceState {
                 tracing::warn!(instance = %self.me.id(), warning, "WhatsApp warns about a session");
                 self.session.explain(Some(warning));
             }
-            SessionEvent::Restricted(hold) if self.holds.was_lifted(&hold) => {}
-            SessionEvent::Restricted(hold) => self.add_hold(hold, now),
+            SessionEvent::Restricted(hold) => self.on_restricted(hold, now),
             SessionEvent::Lifted { scope, template } => {
                 let template = template
                     .as_ref()
@@ -180,10 +179,8 @@ impl InstanceState {
             self.outbox
                 .set_channel_rate(channel_rate, &self.me.instance, mono);
         }
-        match quality.people_a_day {
-            None => {}
-            Some(UNLIMITED) => self.limit_first_contacts(UNLIMITED),
-            Some(people) => self.me.share_first_contacts(people),
+        if let Some(people) = quality.people_a_day {
+            self.on_limit_stated(people);
         }
         self.me.handle.update_status(|status| {
             let current = &mut status.quality;
@@ -195,36 +192,6 @@ impl InstanceState {
         });
     }
 
-    pub(super) fn add_hold(&mut self, mut hold: Hold, now: Timestamp) {
-        hold.failure = self.me.exact(hold.failure);
-        // Every message in flight may bring the same hold.
-        let is_same = |other: &Hold| (other.scope, other.failure) == (hold.scope, hold.failure);
-        if !self.holds.saved().active(now).any(is_same) {
-            tracing::warn!(
-                instance = %self.me.id(),
-                scope = hold.scope.label(),
-                reason = hold.failure.reason.label(),
-                code = hold.failure.code,
-                "the channel restricts sending"
-            );
-        }
-        self.holds.add(hold, now);
-        self.me.publish_holds(self.holds.active(now));
-    }
-
-    /// Ends a hold (a temporary restriction by the channel) early, and sends the messages that it
-    /// delayed.
-    pub(super) fn lift_hold(
-        &mut self,
-        scope: HoldScope,
-        template: Option<(&str, &str)>,
-        now: Timestamp,
-    ) {
-        if self.holds.lift(scope, template, now) {
-            self.on_lifted(now);
-        }
-    }
-
     /// Lets the messages try again that wait for the daily limit.
     pub(super) fn lift_own_limit(&mut self) {
         if self.holds.lift_own_limit() {
@@ -233,7 +200,7 @@ impl InstanceState {
     }
 
     /// Sends the messages that a hold delayed until now.
-    fn on_lifted(&mut self, now: Timestamp) {
+    pub(super) fn on_lifted(&mut self, now: Timestamp) {
         self.me.publish_holds(self.holds.active(now));
         self.schedule.request_held_messages(now);
         self.hasten_delayed(now);

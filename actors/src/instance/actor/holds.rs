@@ -7,6 +7,8 @@ use zajil_model::hold::{Hold, HoldScope, Holds};
 use zajil_model::message::{MessageRef, Queue};
 use zajil_model::time::Timestamp;
 
+use crate::instance::actor::InstanceState;
+
 /// How long nothing is sent after the channel reported that the instance cannot send. If the
 /// channel reports before the end of this time that the instance can send again, sending continues
 /// at once.
@@ -23,8 +25,6 @@ pub(super) const MESSAGE_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 #[derive(Debug)]
 pub(super) struct ActiveHolds {
     holds: Holds,
-    /// Holds that have ended early. The channel may repeat the callbacks that caused them.
-    lifted: Holds,
     /// End of a pause after the channel reported that the instance cannot send.
     blocked_until: Option<Timestamp>,
 }
@@ -43,7 +43,6 @@ impl ActiveHolds {
     pub(super) fn new(saved: Holds) -> Self {
         Self {
             holds: saved,
-            lifted: Holds::default(),
             blocked_until: None,
         }
     }
@@ -55,25 +54,6 @@ impl ActiveHolds {
 
     pub(super) fn active(&self, now: Timestamp) -> Vec<Hold> {
         self.holds.active(now).cloned().collect()
-    }
-
-    pub(super) fn add(&mut self, hold: Hold, now: Timestamp) {
-        self.holds.add(hold, now);
-    }
-
-    /// Ends a hold early. Returns whether it existed.
-    pub(super) fn lift(
-        &mut self,
-        scope: HoldScope,
-        template: Option<(&str, &str)>,
-        now: Timestamp,
-    ) -> bool {
-        let lifted = self.holds.lift(scope, template);
-        lifted.map(|hold| self.lifted.add(hold, now)).is_some()
-    }
-
-    pub(super) fn was_lifted(&self, hold: &Hold) -> bool {
-        self.lifted.is_repeated_by(hold)
     }
 
     /// Blocks all messages for a while.
@@ -109,6 +89,58 @@ impl ActiveHolds {
     /// Ends the hold that shows the daily limit. Returns whether it existed.
     pub(super) fn lift_own_limit(&mut self) -> bool {
         self.holds.lift_own_limit()
+    }
+}
+
+impl InstanceState {
+    /// Adds a hold that the channel reported apart from a response, unless it is no news.
+    pub(super) fn on_restricted(&mut self, mut hold: Hold, now: Timestamp) {
+        hold.failure = self.me.exact(hold.failure);
+        if self.holds.saved().explain(&hold, now) {
+            self.review.on_ended(hold, now);
+        } else if !self.review.history().has_ended(&hold) {
+            self.add_hold(hold, now);
+        }
+    }
+
+    pub(super) fn add_hold(&mut self, mut hold: Hold, now: Timestamp) {
+        hold.failure = self.me.exact(hold.failure);
+        if !self.review.admits(&hold, self.holds.saved(), now) {
+            return;
+        }
+        // Every message in flight may bring the same hold.
+        let is_same = |other: &Hold| (other.scope, other.failure) == (hold.scope, hold.failure);
+        if !self.holds.saved().active(now).any(is_same) {
+            tracing::warn!(
+                account = %self.me.instance.account,
+                instance = %self.me.id(),
+                scope = hold.scope.label(),
+                reason = hold.failure.reason.label(),
+                code = hold.failure.code,
+                "the channel restricts sending"
+            );
+        }
+        self.holds.holds.add(hold, now);
+        self.me.publish_holds(self.holds.active(now));
+    }
+
+    /// Ends a hold early, and sends the messages that it delayed.
+    pub(super) fn lift_hold(
+        &mut self,
+        scope: HoldScope,
+        template: Option<(&str, &str)>,
+        now: Timestamp,
+    ) {
+        if let Some(hold) = self.holds.holds.lift(scope, template) {
+            tracing::info!(
+                account = %self.me.instance.account,
+                instance = %self.me.id(),
+                scope = scope.label(),
+                "a hold has ended"
+            );
+            self.review.on_ended(hold, now);
+            self.on_lifted(now);
+        }
     }
 }
 

@@ -28,6 +28,7 @@ pub(super) struct Housekeeping {
     saved_at: Mono,
     /// The last checkpoint that was appended. `None` if its append may have failed.
     saved: Option<InstanceCheckpoint>,
+    is_checkpoint_requested: bool,
     counted_bytes: usize,
     draining: bool,
     /// Callers that wait until nothing is in flight.
@@ -42,6 +43,7 @@ impl Housekeeping {
             busy_at: mono,
             saved_at: mono,
             saved: Some(saved),
+            is_checkpoint_requested: false,
             counted_bytes: 0,
             draining: false,
             awaiting_quiet: Vec::new(),
@@ -81,6 +83,11 @@ impl Housekeeping {
         due
     }
 
+    /// Has the checkpoint written at the end of this turn, if it has changed.
+    pub(super) const fn request_checkpoint(&mut self) {
+        self.is_checkpoint_requested = true;
+    }
+
     /// Whether close reason, holds or limit differ from the last checkpoint. If so, a checkpoint
     /// is written even if there is nothing else to append. For example, another client may have
     /// replaced this session. If the next actor did not know that, it would open the session again,
@@ -92,6 +99,9 @@ impl Housekeeping {
         people_a_day: Option<u32>,
         mono: Mono,
     ) -> bool {
+        if std::mem::take(&mut self.is_checkpoint_requested) {
+            return true;
+        }
         if let Some(saved) = &self.saved {
             return (saved.closed, saved.people_a_day) != (closed, people_a_day)
                 || saved.holds != *holds;

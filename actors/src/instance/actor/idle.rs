@@ -32,7 +32,9 @@ impl InstanceState {
         sooner(self.outbox.lost_answers().probes_at());
         sooner(self.awaited_reports.front().map(|(by, _)| from_wall(*by)));
         sooner(self.session.wakes_at(&self.me).map(from_wall));
+        sooner(self.faults.wakes_at(now).map(from_wall));
         sooner(self.holds.wakes_at(now).map(from_wall));
+        sooner(self.reviews_at(now).map(from_wall));
         sooner(self.inbox.gates_change_at().map(from_wall));
         sooner(self.part_rates.wakes_at().map(from_wall));
         sooner(self.window.next_expiry().map(from_wall));
@@ -81,6 +83,7 @@ impl InstanceState {
             && self.inbox.is_empty()
             && self.places.is_idle()
             && self.schedule.is_empty()
+            && !self.watches_holds()
             && !self.me.handle.missed(Lane::High)
             && !self.me.handle.missed(Lane::Normal)
     }

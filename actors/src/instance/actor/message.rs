@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 use zajil_model::channel_template::MovedToMarketing;
+use zajil_model::hold::review::{HealthRead, Verdict};
+use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;
@@ -19,6 +21,7 @@ use crate::instance::actor::daily_cap::CapReservationWritten;
 use crate::instance::actor::expiry_scan::ScannedPage;
 use crate::instance::actor::handover::InstanceHandover;
 use crate::instance::actor::inbox::LoadedChunks;
+use crate::instance::actor::places::Count;
 use crate::instance::actor::schedule::DueMessages;
 use crate::instance::{InstanceFigures, InstanceView, PairingAction, PairingRefusal, PairingView};
 use crate::opt_outs::SuppressionSet;
@@ -60,12 +63,17 @@ pub enum InstanceMsg {
     /// Maximum number of first contacts in 24 hours: people to whom the instance writes although
     /// they have not written to it.
     FirstContacts(u32),
+    /// The used part of the daily limit of the business.
+    PeopleCounted(Option<FirstContactUsage>),
     /// For each of these messages, until when its recipient's window is open.
     WindowsRead(Vec<(MessageId, Option<Timestamp>)>),
-    /// For each of these messages, whether it has a place in the marketing cap, if that is known.
-    PlacesAnswered(Vec<(MessageId, Option<bool>)>),
+    /// For each of these messages, whether it has a place in the count, if that is known.
+    PlacesAnswered(Count, Vec<(MessageId, Option<bool>)>),
     /// Whether the channel has answered a probe.
     Probed(bool),
+    /// An operator wants the restrictions verified. Replies when those that have ended are lifted.
+    ReviewHolds(oneshot::Sender<Option<Verdict>>),
+    HealthRead(Box<HealthRead>, Option<oneshot::Sender<Option<Verdict>>>),
     CapWritten(Box<CapReservationWritten>),
     /// Events of a transport have arrived.
     TransportEvents,

@@ -79,6 +79,7 @@ impl OptOutCheck {
         Some(Outbound {
             wa_id,
             attempt: prepared.attempt,
+            is_trial: false,
             message: cleared,
         })
     }

@@ -42,6 +42,7 @@ impl InstanceState {
         event: MessageEvent,
     ) {
         self.outcome(id, at, event);
+        self.follow_trial(id, event);
         let was_submitted = self.outbox.remove_in_flight(id).is_some();
         if !was_submitted
             && let Some(prepared) = self
@@ -62,6 +63,7 @@ impl InstanceState {
         code: u32,
         now: Timestamp,
     ) {
+        let was_trial = self.fails_trial(id);
         if let Refusal::Throttled { wait_ms } = refusal {
             let mono = self.me.mono();
             self.outbox.on_throttled(throttle_wait(wait_ms), mono);
@@ -97,7 +99,9 @@ impl InstanceState {
             } => {
                 let failure = self.me.exact(failure);
                 let message = prepared.ready.item.message.message();
-                if let Some(hold) = Hold::from_refusal(scope, message, failure, until) {
+                if let Some(hold) = Hold::from_refusal(scope, message, failure, until)
+                    && !(was_trial && self.holds.saved().explain(&hold, now))
+                {
                     self.add_hold(hold, now);
                 }
                 self.put_back(prepared, failure, until, now);

@@ -155,16 +155,15 @@ impl InstanceState {
         now: Timestamp,
     ) -> Option<WindowEntry<QueuedMessage>> {
         ready.item.is_delayed = false;
-        let held_until = self
-            .holds
-            .of(&ready.item.message, now)
-            .map(|hold| hold.until);
+        let held_until = self.held_until(&ready.item.message, now);
+        let held_until = held_until.or_else(|| self.silenced_until(&ready, now));
         let admission = held_until.map_or_else(|| self.admit(&mut ready, now), Admission::Full);
         let delayed = match admission {
             Admission::Granted => return Some(ready),
             Admission::Reading(until) => Delayed::InQueue(until),
             Admission::Full(until) => Delayed::new(ready.queue, until, now),
         };
+        self.watch_delay(&ready.item.message, delayed, now);
         self.delay(ready, delayed, now);
         None
     }

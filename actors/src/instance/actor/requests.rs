@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use tokio::sync::oneshot;
-use zajil_model::hold::HoldScope;
 use zajil_model::id::MessageId;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
@@ -31,13 +30,8 @@ impl InstanceState {
         let settings_changed = before.settings != self.me.instance.settings
             || before.secrets != self.me.instance.secrets;
         if settings_changed || before.wanted != self.me.instance.wanted {
-            // Lift the holds (temporary restrictions by the channel). New settings may have removed
-            // their causes, and so may the person who reconnects the instance. If a cause remains,
-            // the next refusal adds its hold again.
             self.me.context.media.forget_failed_uploads(self.me.id());
-            for scope in [HoldScope::Instance, HoldScope::Account] {
-                self.lift_hold(scope, None, now);
-            }
+            self.reconsider_holds(now);
         }
         self.session.want(&self.me, settings_changed);
         self.apply_budget();
@@ -92,6 +86,7 @@ impl InstanceState {
             waiting: self.instance_wait(),
             errors: errors.cloned().collect(),
             holds,
+            faults: self.faults.current(now),
             quality: status.quality,
             phone: status.phone,
             first_contacts,

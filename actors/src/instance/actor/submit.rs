@@ -16,13 +16,14 @@ impl InstanceState {
     pub(super) fn submit_due(&mut self, now: Timestamp, mono: Mono) -> bool {
         let (mut frames, mut careful, mut submitted) = (Vec::new(), None, false);
         while let Some(prepared) = self.outbox.next_due(mono) {
-            let Some(frame) = self.check_again(&prepared, now) else {
+            let Some(mut frame) = self.check_again(&prepared, now) else {
                 continue;
             };
-            if !self.use_place(&prepared.ready, now) {
+            if self.is_restricted(&prepared.ready.item.message, now) || !self.use_place(&prepared.ready, now) {
                 self.requeue(prepared, now);
                 continue;
             }
+            frame.is_trial = self.begins_trial(&prepared.ready.item.message, now);
             self.measure_waits(&prepared, now, mono);
             if now.since(prepared.counted_at) > GRACE {
                 self.part_rates

@@ -11,6 +11,7 @@ use bytes::Bytes;
 use futures_util::TryStreamExt as _;
 use parking_lot::Mutex;
 use zajil_model::channel_template::ChannelTemplate;
+use zajil_model::hold::review::Health;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::message::{MediaFile, Payload};
@@ -41,6 +42,8 @@ struct Inside {
     /// Error of reads of templates. `None` if they succeed.
     template_error: Option<ManagementError>,
     template_reads: usize,
+    template_read_time: Duration,
+    health: Option<Health>,
 }
 
 /// Clones share the files.
@@ -96,6 +99,14 @@ impl ChannelFiles {
     /// Makes reads of templates fail until [`set_template`](Self::set_template) is called.
     pub(crate) fn fail_template_reads(&self, error: ManagementError) {
         self.inside.lock().template_error = Some(error);
+    }
+
+    pub(crate) fn set_template_read_time(&self, time: Duration) {
+        self.inside.lock().template_read_time = time;
+    }
+
+    pub(crate) fn set_health(&self, health: Option<Health>) {
+        self.inside.lock().health = health;
     }
 
     pub(crate) fn template_reads(&self) -> usize {
@@ -162,12 +173,18 @@ impl Management for ChannelFiles {
         Ok(())
     }
 
+    async fn health(&self, _: &TransportSettings, _: &Secrets) -> Option<Health> {
+        self.inside.lock().health
+    }
+
     async fn templates(
         &self,
         _: &TransportSettings,
         _: &Secrets,
         name: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ManagementError> {
+        let time = self.inside.lock().template_read_time;
+        tokio::time::sleep(time).await;
         let mut inside = self.inside.lock();
         inside.template_reads += 1;
         if let Some(error) = &inside.template_error {

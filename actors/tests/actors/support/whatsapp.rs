@@ -10,15 +10,16 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio_util::task::TaskTracker;
 use zajil_model::advice::{Advice, Resend};
+use zajil_model::fault::CallbackNeed;
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::instance::{TransportKind, TransportSettings};
 use zajil_model::phone::Phone;
-use zajil_model::refusal::Failure;
+use zajil_model::refusal::{Failure, Reason};
 use zajil_model::time::{Clock, Mono};
 use zajil_model::wa_id::WaId;
 use zajil_simulator::{Script, SimulatorFactory};
 use zajil_transport::{
-    Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode, Transport,
+    CallbackRoute, Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode, Transport,
     TransportEvent, TransportFactory, TransportSpec,
 };
 
@@ -27,6 +28,9 @@ use super::phone;
 
 /// Code of the failure after which a person must not get the message again for a day.
 pub(crate) const PERSON_LIMITED: u32 = 49;
+
+/// Code of a refusal because of too many requests.
+pub(crate) const CALL_LIMIT: u32 = 80_008;
 
 const DAY: Duration = Duration::from_secs(86_400);
 
@@ -61,6 +65,7 @@ struct Inside {
     report_timeout: Duration,
     reply_window: Option<Duration>,
     stores_files: bool,
+    callback_need: CallbackNeed,
     /// Nodes that crashed. Their messages are ignored.
     crashed_nodes: HashSet<u64>,
 }
@@ -161,6 +166,10 @@ impl WhatsApp {
     /// Ends every attempt without an outcome, as a gateway does that responds with 502.
     pub(crate) fn set_gateway_down(&self, is_down: bool) {
         self.inside.lock().is_gateway_down = is_down;
+    }
+
+    pub(crate) fn set_callback_need(&self, need: CallbackNeed) {
+        self.inside.lock().callback_need = need;
     }
 
     /// Lets an outage affect only messages.
@@ -296,7 +305,22 @@ impl TransportFactory for WhatsApp {
         if failure.code == PERSON_LIMITED {
             advice.resend = Resend::After(DAY);
         }
+        if failure.code == CALL_LIMIT {
+            advice.reason = Reason::Throttled;
+        }
         advice
+    }
+
+    fn callback_route(&self, settings: &TransportSettings) -> Option<CallbackRoute> {
+        Some(CallbackRoute {
+            app: "app".into(),
+            account: settings.get("business")?.into(),
+            number: settings.get("number").unwrap_or_default().into(),
+        })
+    }
+
+    fn callback_need(&self) -> CallbackNeed {
+        self.inside.lock().callback_need
     }
 
     fn management(&self) -> Option<&dyn Management> {

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use zajil_model::time::Mono;
 
+use crate::deviation::Deviation;
 use crate::graph::ApiError;
 
 /// Messages per second of a number that the WhatsApp Business app uses, too.
@@ -24,6 +25,10 @@ pub(crate) struct Setup {
     pub(crate) status: String,
     /// Entities of `health_status`, in Meta's format.
     pub(crate) health: Vec<Value>,
+    /// What `health_status` says of the account under an enforced restriction.
+    pub(crate) restricted_health: String,
+    /// Whether reads of the account's templates and apps are refused.
+    pub(crate) is_call_limit_reached: bool,
     pub(crate) is_on_biz_app: bool,
     /// "Require App Secret": requests need `appsecret_proof`.
     pub(crate) requires_proof: bool,
@@ -33,6 +38,7 @@ pub(crate) struct Setup {
     pub(crate) requires_marketing_api: bool,
     /// Fields of callbacks to which the app has subscribed. `None`: all.
     pub(crate) webhook_fields: Option<Vec<String>>,
+    pub(crate) deviation: Option<Deviation>,
 }
 
 /// PINs and recent attempts to register, by number.
@@ -55,11 +61,14 @@ impl Default for Setup {
         Self {
             status: "CONNECTED".to_owned(),
             health: vec![number],
+            restricted_health: "BLOCKED".to_owned(),
+            is_call_limit_reached: false,
             is_on_biz_app: false,
             requires_proof: false,
             approves_templates: true,
             requires_marketing_api: false,
             webhook_fields: None,
+            deviation: None,
         }
     }
 }

@@ -15,6 +15,7 @@ use crate::graph::ApiError;
 use crate::ledger::{Ledger, LedgerLine};
 use crate::limits::Limiter;
 use crate::media::MediaStore;
+use crate::restrictions::Restrictions;
 use crate::script::GraphScript;
 use crate::setup::{Registrations, Setup};
 use crate::templates::Templates;
@@ -31,6 +32,7 @@ pub(crate) struct Simulator {
     pub(crate) numbers: u32,
     pub(crate) script: RwLock<Arc<GraphScript>>,
     pub(crate) setup: RwLock<Setup>,
+    pub(crate) restrictions: RwLock<Restrictions>,
     pub(crate) registrations: Mutex<Registrations>,
     pub(crate) templates: RwLock<Templates>,
     pub(crate) limiter: Mutex<Limiter>,
@@ -77,6 +79,7 @@ impl Simulator {
             numbers: parts.numbers,
             script: RwLock::new(Arc::new(parts.script)),
             setup: RwLock::default(),
+            restrictions: RwLock::default(),
             registrations: Mutex::default(),
             templates: RwLock::new(Templates::builtin()),
             limiter: Mutex::default(),

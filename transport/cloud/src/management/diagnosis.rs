@@ -10,7 +10,7 @@ use zajil_transport::{Check, ManagementError, Secrets};
 
 use super::subscription::{self, Setup};
 use super::{get, number};
-use crate::errors::INVALID_TOKEN;
+use crate::errors::{CALL_LIMITS, INVALID_TOKEN};
 use crate::fields::{self, APP_ID, APP_SECRET, Access, VERIFY_TOKEN};
 use crate::graph::MAX_ANSWER;
 use crate::outcome::PROOF;
@@ -69,7 +69,7 @@ pub(super) async fn run(
     let app = app.filter(|_| of_app.is_some() && secrets.get(VERIFY_TOKEN).is_some());
     checks.push(match (app, subscribed) {
         (None, _) => no_callbacks(),
-        (_, Err(error)) => no_business_account(&error),
+        (_, Err(error)) => call_limit(&error).unwrap_or_else(|| no_business_account(&error)),
         (Some(app), Ok(subscribed)) => Setup {
             app,
             number: &number,
@@ -99,6 +99,9 @@ fn settings_faults(settings: &TransportSettings, secrets: &Secrets) -> Vec<Check
 
 /// Returns the check that explains why the phone number cannot be read.
 async fn no_access(shared: &Shared, access: &Access, error: &ManagementError) -> Check {
+    if let Some(check) = call_limit(error) {
+        return check;
+    }
     match error {
         ManagementError::Unreachable(reason) => {
             let cause = shared.graph.connection_error().await;
@@ -209,6 +212,15 @@ fn no_callbacks() -> Check {
     let message = "Receipts and replies cannot arrive: the webhook is not set up.".to_owned();
     let remedy = "Set app_id, app_secret and verify_token of this instance.";
     bad(subscription::CHECK, message, remedy)
+}
+
+fn call_limit(error: &ManagementError) -> Option<Check> {
+    let is_reached =
+        matches!(error, ManagementError::Refused { code, .. } if CALL_LIMITS.contains(code));
+    let message = format!("The check is incomplete, because Meta limits requests: {error}");
+    let remedy = "Check again within an hour, and change no setting. If it recurs, look for other \
+                  programs that use the app or the business account.";
+    is_reached.then(|| bad("connection", message, remedy))
 }
 
 fn no_business_account(error: &ManagementError) -> Check {

@@ -3,9 +3,13 @@
 use std::ops::Range;
 
 use serde::Deserialize;
+use zajil_model::hold::review;
 use zajil_transport::Check;
 
 use super::diagnosis::{bad, good};
+use super::get;
+use crate::fields::Access;
+use crate::graph::{Graph, MAX_ANSWER};
 use crate::json::{Items, Scalar};
 
 const CHECK: &str = "health";
@@ -16,6 +20,8 @@ const CALLING: Range<u32> = 138_000..139_000;
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Health<'a> {
+    #[serde(borrow)]
+    can_send_message: Scalar<'a>,
     #[serde(borrow)]
     entities: Items<Entity<'a>>,
 }
@@ -42,6 +48,25 @@ struct Problem<'a> {
     error_description: Scalar<'a>,
     #[serde(borrow)]
     possible_solution: Scalar<'a>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Answer<'a> {
+    #[serde(borrow)]
+    health_status: Health<'a>,
+}
+
+/// Reads Meta's summary, which is the worst status of the number, its account, business and app.
+pub(super) async fn read(graph: &Graph, access: &Access) -> Option<review::Health> {
+    let path = format!("{}?fields=health_status", access.number);
+    let body = get(graph, access, &path, MAX_ANSWER).await.ok()?;
+    let answer: Answer<'_> = serde_json::from_slice(&body).ok()?;
+    match answer.health_status.can_send_message.text() {
+        "AVAILABLE" => Some(review::Health::Available),
+        "LIMITED" => Some(review::Health::Limited),
+        "BLOCKED" => Some(review::Health::Blocked),
+        _ => None,
+    }
 }
 
 impl Health<'_> {

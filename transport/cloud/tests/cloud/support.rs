@@ -344,6 +344,7 @@ pub(crate) fn frame_with(id: u32, payload: Payload) -> Outbound {
     Outbound {
         wa_id: wa_id(id),
         attempt: 1,
+        is_trial: false,
         message: cleared.unwrap(),
     }
 }

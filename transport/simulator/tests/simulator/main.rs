@@ -82,6 +82,7 @@ fn frames(instance: InstanceId, first: u64, count: u64) -> Vec<Outbound> {
         Outbound {
             wa_id,
             attempt: 1,
+            is_trial: false,
             message,
         }
     };

@@ -198,6 +198,7 @@ impl Rig {
                 .submit(vec![Outbound {
                     wa_id,
                     attempt: 1,
+                    is_trial: false,
                     message
                 }])
                 .is_empty()

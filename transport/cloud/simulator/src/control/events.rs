@@ -6,6 +6,7 @@ use axum::extract::State;
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use zajil_model::time::Timestamp;
 
 use super::inbound::{receiver, sender};
 use super::{Answer, ok, parse};
@@ -54,13 +55,22 @@ pub(super) async fn preferences(State(simulator): State<Arc<Simulator>>, body: B
 struct Restriction {
     restriction: String,
     for_s: u32,
+    #[serde(default)]
+    enforced: bool,
 }
 
-/// Simulates that Meta restricts the account for some time. The simulator still accepts messages.
-/// To refuse them as well, add a fault rule.
+/// Simulates that Meta restricts the account for some time. A time of 0 reverses an enforced
+/// restriction without a callback.
 pub(super) async fn account(State(simulator): State<Arc<Simulator>>, body: Bytes) -> Answer {
     let request: Restriction = parse(&body)?;
     let until = simulator.clock.now().as_seconds() + i64::from(request.for_s);
+    if request.enforced {
+        let (kind, end) = (request.restriction.clone(), Timestamp::from_seconds(until));
+        simulator.restrictions.write().insert(kind, end);
+        if request.for_s == 0 {
+            return ok(&json!({"success": true}));
+        }
+    }
     let restriction = json!({"restriction_type": request.restriction, "expiration": until});
     let value = json!({"event": "ACCOUNT_RESTRICTION", "restriction_info": [restriction]});
     simulator.notify("account_update", value);

@@ -105,6 +105,11 @@ fn describe(simulator: &Simulator, number: u32) -> Value {
         simulator.is_registered(number),
         simulator.setup.read().clone(),
     );
+    let tier = match simulator.script.read().limits.people_a_day {
+        None => "TIER_UNLIMITED".to_owned(),
+        Some(people) if people.is_multiple_of(1_000) => format!("TIER_{}K", people / 1_000),
+        Some(people) => format!("TIER_{people}"),
+    };
     let is_upgraded = simulator.script.read().limits.per_second >= HIGH_THROUGHPUT;
     json!({
         "id": phone_number_id(number),
@@ -116,9 +121,9 @@ fn describe(simulator: &Simulator, number: u32) -> Value {
         "code_verification_status": "VERIFIED",
         "name_status": "APPROVED",
         "platform_type": "CLOUD_API",
-        "whatsapp_business_manager_messaging_limit": "TIER_UNLIMITED",
+        "whatsapp_business_manager_messaging_limit": tier,
         "is_on_biz_app": setup.is_on_biz_app,
-        "health_status": setup.health_status(),
+        "health_status": simulator.health_status(),
         "webhook_configuration": subscription::of_number(simulator),
     })
 }
@@ -131,6 +136,7 @@ pub(super) async fn templates(
     Query(query): Parameters,
 ) -> Result<Response, ApiError> {
     check_account(&target.id)?;
+    simulator.check_call_limit()?;
     let (after, limit) = page(&query)?;
     let host = headers
         .get(header::HOST)

@@ -134,7 +134,7 @@ fn status_and_title(code: u32) -> (StatusCode, &'static str) {
         368 => (403, "Temporarily blocked for policies violations"),
         2200 => (400, "Callback verification failed"),
         2500 => (400, "Unknown path components"),
-        80007 => (400, "Rate limit issues"),
+        80007 | 80008 => (400, "Rate limit issues"),
         130429 => (400, "Rate limit hit"),
         130472 => (400, "User's number is part of an experiment"),
         130497 => (

@@ -14,7 +14,7 @@ use crate::credentials::APP_ID;
 use crate::simulator::{Simulator, check_account};
 
 /// Fields that an app shows if it has subscribed to all.
-const ALL_FIELDS: [&str; 10] = [
+const ALL_FIELDS: [&str; 11] = [
     "messages",
     "user_preferences",
     "message_template_status_update",
@@ -24,6 +24,7 @@ const ALL_FIELDS: [&str; 10] = [
     "phone_number_quality_update",
     "business_capability_update",
     "account_alerts",
+    "security",
     "message_template_quality_update",
 ];
 
@@ -73,6 +74,7 @@ pub(super) async fn list(
     Path(target): Path<Target>,
 ) -> Result<Response, ApiError> {
     check_account(&target.id)?;
+    simulator.check_call_limit()?;
     let receivers = simulator.callbacks.receivers.lock();
     let mut app = json!({"whatsapp_business_api_data": {"id": APP_ID, "name": "Zajil simulator"}});
     if let Some(uri) = &receivers.messages {

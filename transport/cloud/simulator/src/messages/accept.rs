@@ -11,6 +11,7 @@ use super::message::{Message, Step};
 use super::person::Person;
 use super::{content, template};
 use crate::callbacks::Update;
+use crate::deviation::Deviation;
 use crate::dice::{Dice, fingerprint};
 use crate::graph::ApiError;
 use crate::script::Fault;
@@ -43,7 +44,11 @@ pub(super) fn accept(
         _ if is_marketing_api => return Err(ApiError::new(134_100)),
         category => category,
     };
-    let faults = select_faults(simulator, number, request, &person);
+    simulator.check_restrictions(category != "service")?;
+    let mut faults = select_faults(simulator, number, request, &person);
+    if lacks_file(simulator, number, request) {
+        faults.add(Fault::Failed { code: 131_053 });
+    }
     faults.refusal()?;
     let script = simulator.script.read().clone();
     let mut limits = script.limits;
@@ -63,7 +68,8 @@ pub(super) fn accept(
         wamid: simulator.wamids.next(&person.address()),
         number,
         person,
-        callback: request["biz_opaque_callback_data"].as_str().map(Into::into),
+        callback: request["biz_opaque_callback_data"].as_str().filter(|_| !simulator.deviates(Deviation::NoCallbackData)).map(Into::into),
+        shows_pricing: !simulator.deviates(Deviation::NoPricing),
         category,
         steps: steps(simulator, &plan),
         reported: faults.has(Fault::StatusFirst).then(CancellationToken::new),
@@ -109,13 +115,17 @@ fn check_content(
     }
     let kind = request["type"].as_str().unwrap_or("text");
     content::check(kind, request)?;
-    if let Some((kind, id)) = file(request) {
+    if let Some((kind, id)) = file(request) && !simulator.deviates(Deviation::LateFileError) {
         check_file(simulator, number, kind, id)?;
     }
     if kind != "template" {
         return Ok("service");
     }
-    let template = template::check(&simulator.templates.read(), &request["template"])?;
+    let template = template::check(&simulator.templates.read(), &request["template"]);
+    let template = template.map_err(|error| match error.code {
+        132_000 if simulator.deviates(Deviation::OtherParameterCode) => ApiError::new(100),
+        _ => error,
+    })?;
     if template.category() == "authentication" && person.phone.is_none() {
         return Err(ApiError::new(131_062));
     }
@@ -127,6 +137,17 @@ pub(super) fn file(request: &Value) -> Option<(&str, &str)> {
     let holder = template::header_parameter(&request["template"]).unwrap_or(request);
     let kind = holder["type"].as_str()?;
     Some((kind, holder[kind]["id"].as_str()?))
+}
+
+/// Meta fetches a link only after it has accepted the message. Those under `.invalid` are dead.
+fn lacks_file(simulator: &Simulator, number: u32, request: &Value) -> bool {
+    if let Some((kind, id)) = file(request) {
+        let is_late = simulator.deviates(Deviation::LateFileError);
+        return is_late && check_file(simulator, number, kind, id).is_err();
+    }
+    let holder = template::header_parameter(&request["template"]).unwrap_or(request);
+    let link = holder[holder["type"].as_str().unwrap_or_default()]["link"].as_str();
+    link.is_some_and(|link| link.contains(".invalid/"))
 }
 
 /// Checks that the number has uploaded the file of a message.

@@ -1,0 +1,129 @@
+//! Holds of the Cloud API end when their cause has, and old callbacks bring none back.
+
+use anyhow::Result;
+use http::Method;
+use serde_json::{Value, json};
+use zajil_graph_simulator::credentials::{APP_SECRET, WABA_ID};
+use zajil_model::lifecycle::Status;
+use zajil_tests::cloud_api::{CloudScenario, appointment_template, post_signed_webhook};
+use zajil_tests::customer::{TextMessage, ids};
+use zajil_tests::eventually;
+use zajil_tests::load::phone_number;
+use zajil_tests::wait::seconds;
+
+const OF_TEMPLATES: &str = "RESTRICTED_BIZ_INITIATED_MESSAGING";
+
+async fn manage(scenario: &CloudScenario, action: &str) -> Value {
+    let path = format!("/instances/{}/{action}", scenario.instance);
+    let (operator, account) = (&scenario.operator, scenario.account.id);
+    operator.dashboard(account, Method::POST, &path, Some(json!({}))).await.data()
+}
+
+async fn failed_checks(scenario: &CloudScenario) -> String {
+    let checks = manage(scenario, "check").await;
+    let checks = checks["checks"].as_array().into_iter().flatten();
+    checks.filter(|check| check["ok"] == false).map(Value::to_string).collect()
+}
+
+async fn start(setup: Value) -> Result<CloudScenario> {
+    let scenario = CloudScenario::start_default().await?;
+    scenario.cloud_api.command(Method::PUT, "setup", &setup).await;
+    Ok(scenario)
+}
+
+async fn restrict(scenario: &CloudScenario, days: u32) {
+    let body = json!({ "restriction": OF_TEMPLATES, "for_s": days * 86_400, "enforced": true });
+    scenario.cloud_api.command(Method::POST, "account", &body).await;
+}
+
+async fn held_template(scenario: &CloudScenario) -> u64 {
+    restrict(scenario, 30).await;
+    eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
+    ids(&scenario.send_template(&phone_number(1), &appointment_template()).await)[0]
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_names_a_restriction_and_ends_it_after_the_appeal() -> Result<()> {
+    let scenario = start(json!({})).await?;
+    let id = held_template(&scenario).await;
+    let failed = failed_checks(&scenario).await;
+    assert!(failed.contains("All templates wait") && failed.contains("confirms"), "{failed}");
+
+    restrict(&scenario, 0).await;
+
+    assert_eq!(failed_checks(&scenario).await, "");
+    scenario.customer.await_read(id, seconds(20)).await;
+    assert_eq!(scenario.cloud_api.request_count(), 1);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn refused_trial_holds_no_reply() -> Result<()> {
+    let scenario = start(json!({ "restricted_health": "LIMITED" })).await?;
+    let id = held_template(&scenario).await;
+    scenario.cloud_api.receive_text(&phone_number(2), "Hello").await;
+
+    manage(&scenario, "connect").await;
+
+    eventually(seconds(20), 1, async || scenario.cloud_api.request_count()).await;
+    assert!(failed_checks(&scenario).await.contains("One message was tried"));
+    let body = TextMessage::to(&phone_number(2), "Welcome").body(scenario.instance);
+    let is_accepted = async || scenario.customer.post("/messages/send", &body).await.status == 201;
+    eventually(seconds(20), true, is_accepted).await;
+    eventually(seconds(20), 1, async || scenario.customer.count(Status::Read).await).await;
+    assert!(!scenario.customer.status(id).await.is_settled());
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn repeated_restriction_stays_ended() -> Result<()> {
+    let scenario = start(json!({})).await?;
+    let info = json!({ "restriction_type": OF_TEMPLATES, "expiration": 4_000_000_000_u32 });
+    let restriction = json!({ "event": "ACCOUNT_RESTRICTION", "restriction_info": [info] });
+    let end = json!({ "event": "DISABLED_UPDATE", "ban_info": { "waba_ban_state": "REINSTATE" } });
+    let holds_after = async |value: &Value, time: i64| {
+        let change = json!({ "field": "account_update", "value": value });
+        let entry = json!({ "id": WABA_ID, "time": 1_700_000_000 + time, "changes": [change] });
+        let body = json!({ "entry": [entry] }).to_string();
+        post_signed_webhook(&scenario.node, APP_SECRET, &body).await.expect_status(200);
+        scenario.holds().await.len()
+    };
+
+    assert_eq!(holds_after(&restriction, 1).await, 1);
+    assert_eq!(holds_after(&end, 2).await, 0);
+    assert_eq!(holds_after(&restriction, 1).await, 0);
+    assert_eq!(holds_after(&restriction, 3).await, 1);
+    assert_eq!(holds_after(&end, 2).await, 1);
+    // The end is stored in the background, so a repeat can overtake it.
+    eventually(seconds(20), 0, async || {
+        manage(&scenario, "check").await;
+        holds_after(&restriction, 3).await
+    })
+    .await;
+    assert_eq!(holds_after(&restriction, 4).await, 1);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn advised_option_sends_what_waited_for_it() -> Result<()> {
+    let scenario = start(json!({ "requires_marketing_api": true })).await?;
+    let offer = json!({ "name": "autumn_offer", "parameters": { "1": "Sara", "2": "20 %" } });
+    let id = ids(&scenario.send_template(&phone_number(1), &offer).await)[0];
+    eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
+
+    let command = format!("instance options {} marketing_messages=true", scenario.instance);
+    scenario.run_command(&command, &[]).await?;
+
+    scenario.customer.await_read(id, seconds(20)).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_blames_no_setting_for_the_limit_of_calls() -> Result<()> {
+    let scenario = start(json!({ "is_call_limit_reached": true })).await?;
+
+    let failed = failed_checks(&scenario).await;
+
+    assert!(failed.contains("Meta limits requests") && !failed.contains("waba_id"), "{failed}");
+    Ok(())
+}

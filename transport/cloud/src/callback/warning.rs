@@ -29,7 +29,13 @@ const HARMLESS: [&str; 10] = [
 ];
 
 /// Members in which Meta explains a notice.
-const SENTENCES: [&str; 5] = ["alert_description", "description", "reason", "recommendation", "remediation"];
+const SENTENCES: [&str; 5] = [
+    "alert_description",
+    "description",
+    "reason",
+    "recommendation",
+    "remediation",
+];
 
 enum Verdict {
     Warning(WarningKind, String),
@@ -40,7 +46,13 @@ enum Verdict {
 }
 
 /// `change` is a change to a business account, which Meta noticed `at` this time.
-pub(super) fn read(field: &str, change: &Value, at: Timestamp, now: Timestamp, unread: &UnreadNames) -> Option<ChannelWarning> {
+pub(super) fn read(
+    field: &str,
+    change: &Value,
+    at: Timestamp,
+    now: Timestamp,
+    unread: &UnreadNames,
+) -> Option<ChannelWarning> {
     let event = change["event"].as_str().unwrap_or_default();
     let verdict = match change["message_template_name"].as_str() {
         Some(name) => of_template(name, event, change),
@@ -48,11 +60,17 @@ pub(super) fn read(field: &str, change: &Value, at: Timestamp, now: Timestamp, u
         None => of_account(event, change),
     };
     if matches!(verdict, Verdict::Harmless | Verdict::Unknown) {
-        unread.count(field, change["alert_info"]["alert_type"].as_str().unwrap_or(event));
+        unread.count(
+            field,
+            change["alert_info"]["alert_type"].as_str().unwrap_or(event),
+        );
     }
     let (kind, text) = match verdict {
         Verdict::Warning(kind, text) => (kind, text),
-        Verdict::Unknown => (WarningKind::UnknownNotice, quoted(&format!("Meta has sent {field}"), change)),
+        Verdict::Unknown => (
+            WarningKind::UnknownNotice,
+            quoted(&format!("Meta has sent {field}"), change),
+        ),
         Verdict::Handled | Verdict::Harmless => return None,
     };
     let at = if at > now + MAX_AHEAD { now } else { at };
@@ -64,10 +82,17 @@ pub(super) fn read(field: &str, change: &Value, at: Timestamp, now: Timestamp, u
 
 fn of_template(name: &str, event: &str, change: &Value) -> Verdict {
     let language = word(&change["message_template_language"]);
-    let warning = |kind, text: &str| Verdict::Warning(kind, format!("The template {name} ({language}) {text}"));
+    let warning = |kind, text: &str| {
+        Verdict::Warning(kind, format!("The template {name} ({language}) {text}"))
+    };
     let quality = rating(word(&change["new_quality_score"]));
-    if let Some(quality) = quality.filter(|now| *now != "high" && change["previous_quality_score"] != "RED") {
-        return warning(WarningKind::TemplateQuality, &format!("has fallen to {quality} quality."));
+    if let Some(quality) =
+        quality.filter(|now| *now != "high" && change["previous_quality_score"] != "RED")
+    {
+        return warning(
+            WarningKind::TemplateQuality,
+            &format!("has fallen to {quality} quality."),
+        );
     }
     let (verb, category) = match change["correct_category"].as_str() {
         Some(category) => ("will become", category),
@@ -76,22 +101,32 @@ fn of_template(name: &str, event: &str, change: &Value) -> Verdict {
     // A move to utility lowers the price.
     if matches!(category, "MARKETING" | "AUTHENTICATION") {
         let when = date(&change["category_update_timestamp"]).map(|at| format!(" at {at}"));
-        let text = format!("{verb} {}{}.", category.to_lowercase(), when.unwrap_or_default());
+        let text = format!(
+            "{verb} {}{}.",
+            category.to_lowercase(),
+            when.unwrap_or_default()
+        );
         return warning(WarningKind::TemplateCategory, &text);
     }
     match event {
-        "FLAGGED" => warning(WarningKind::TemplateQuality, "is flagged, and may be disabled."),
-        "REJECTED" | "DISABLED" | "ARCHIVED" | "LIMIT_EXCEEDED" => {
-            warning(WarningKind::TemplateStopped, &quoted("cannot be sent", change))
-        }
-        "" | "APPROVED" | "REINSTATED" | "UNARCHIVED" | "PENDING" | "IN_APPEAL" | "PAUSED" | "LOCKED"
-        | "PENDING_DELETION" | "DELETED" => Verdict::Handled,
+        "FLAGGED" => warning(
+            WarningKind::TemplateQuality,
+            "is flagged, and may be disabled.",
+        ),
+        "REJECTED" | "DISABLED" | "ARCHIVED" | "LIMIT_EXCEEDED" => warning(
+            WarningKind::TemplateStopped,
+            &quoted("cannot be sent", change),
+        ),
+        "" | "APPROVED" | "REINSTATED" | "UNARCHIVED" | "PENDING" | "IN_APPEAL" | "PAUSED"
+        | "LOCKED" | "PENDING_DELETION" | "DELETED" => Verdict::Handled,
         _ => Verdict::Unknown,
     }
 }
 
 fn of_restriction(change: &Value, unread: &UnreadNames) -> Verdict {
-    let all = change["restriction_info"].as_array().map_or(&[][..], Vec::as_slice);
+    let all = change["restriction_info"]
+        .as_array()
+        .map_or(&[][..], Vec::as_slice);
     let violation = word(&change["violation_info"]["violation_type"]);
     if all.is_empty() && (violation.ends_with("_UNBAN") || violation.ends_with("_RECOVERY")) {
         return Verdict::Harmless;
@@ -101,7 +136,9 @@ fn of_restriction(change: &Value, unread: &UnreadNames) -> Verdict {
     for restriction in all {
         match word(&restriction["restriction_type"]) {
             name if name.contains("UTILITY_TEMPLATE") => is_utility = true,
-            name if held_scope(name).is_some() => says_more |= restriction["remediation"].is_string(),
+            name if held_scope(name).is_some() => {
+                says_more |= restriction["remediation"].is_string()
+            }
             name => {
                 unread.count("restriction_info", name);
                 says_more = true;
@@ -109,8 +146,14 @@ fn of_restriction(change: &Value, unread: &UnreadNames) -> Verdict {
         }
     }
     let (kind, text) = match (is_utility, says_more) {
-        (true, _) => (WarningKind::UtilityRestriction, "Meta has found marketing in utility templates"),
-        (false, true) => (WarningKind::AccountAlert, "Meta restricts the business account"),
+        (true, _) => (
+            WarningKind::UtilityRestriction,
+            "Meta has found marketing in utility templates",
+        ),
+        (false, true) => (
+            WarningKind::AccountAlert,
+            "Meta restricts the business account",
+        ),
         (false, false) => return Verdict::Handled,
     };
     Verdict::Warning(kind, quoted(text, change))
@@ -131,14 +174,17 @@ fn of_account(event: &str, change: &Value) -> Verdict {
             let text = format!("Meta will disable the business account. Date: {date}.");
             (WarningKind::BanScheduled, text)
         }
-        ("DISABLED_UPDATE", "DISABLE" | "REINSTATE") | ("ACCOUNT_DELETED", _) => return Verdict::Handled,
+        ("DISABLED_UPDATE", "DISABLE" | "REINSTATE") | ("ACCOUNT_DELETED", _) => {
+            return Verdict::Handled;
+        }
         ("FLAGGED", _) => {
             let text = format!("The number {number} is flagged for its low quality.");
             (WarningKind::NumberQuality, text)
         }
-        ("ACCOUNT_OFFBOARDED" | "PARTNER_REMOVED" | "PARTNER_APP_UNINSTALLED", _) => {
-            (WarningKind::Offboarded, quoted("A number or an app was disconnected", change))
-        }
+        ("ACCOUNT_OFFBOARDED" | "PARTNER_REMOVED" | "PARTNER_APP_UNINSTALLED", _) => (
+            WarningKind::Offboarded,
+            quoted("A number or an app was disconnected", change),
+        ),
         ("PIN_RESET_REQUEST" | "PIN_REQUEST_SUCCESS", _) => {
             let text = format!("Somebody turns off two-step verification of {number}: {event}.");
             (WarningKind::AccountAlert, text)
@@ -149,10 +195,20 @@ fn of_account(event: &str, change: &Value) -> Verdict {
         }
         _ if matches!(word(&alert["alert_severity"]), "CRITICAL" | "WARNING") => {
             let text = alert["alert_description"].as_str();
-            (WarningKind::AccountAlert, text.unwrap_or(word(&alert["alert_type"])).to_owned())
+            (
+                WarningKind::AccountAlert,
+                text.unwrap_or(word(&alert["alert_type"])).to_owned(),
+            )
         }
-        _ if change.as_object().is_some_and(|members| members.keys().any(is_limit)) => return Verdict::Handled,
-        _ if HARMLESS.contains(&event) || alert["alert_severity"] == "INFORMATIONAL" => return Verdict::Harmless,
+        _ if change
+            .as_object()
+            .is_some_and(|members| members.keys().any(is_limit)) =>
+        {
+            return Verdict::Handled;
+        }
+        _ if HARMLESS.contains(&event) || alert["alert_severity"] == "INFORMATIONAL" => {
+            return Verdict::Harmless;
+        }
         _ => return Verdict::Unknown,
     };
     Verdict::Warning(kind, text)
@@ -163,7 +219,11 @@ fn rejection(change: &Value) -> Option<Box<Rejection>> {
     Some(Box::new(Rejection {
         name: one_line(change["message_template_name"].as_str()?),
         // Callbacks have `en-US` where templates have `en_US`.
-        language: one_line(&change["message_template_language"].as_str()?.replace('-', "_")),
+        language: one_line(
+            &change["message_template_language"]
+                .as_str()?
+                .replace('-', "_"),
+        ),
         explanation: (!explanation.is_empty()).then(|| one_line(&explanation)),
     }))
 }
@@ -176,11 +236,19 @@ fn quoted(sentence: &str, change: &Value) -> String {
 
 /// Returns codes and explanations. Other members are left out, because they may name a person.
 fn words(member: &str, value: &Value) -> Vec<String> {
-    let is_code = |text: &str| text.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
+    let is_code = |text: &str| {
+        text.bytes()
+            .all(|byte| byte.is_ascii_uppercase() || byte == b'_')
+    };
     match value {
         Value::Array(items) => items.iter().flat_map(|item| words(member, item)).collect(),
-        Value::Object(members) => members.iter().flat_map(|(name, value)| words(name, value)).collect(),
+        Value::Object(members) => members
+            .iter()
+            .flat_map(|(name, value)| words(name, value))
+            .collect(),
         _ if member == "expiration" => Vec::from_iter(date(value).map(|at| format!("until {at}"))),
+        // Beside a verdict, it would read as its reason.
+        _ if member == "message_template_category" => Vec::new(),
         _ if member.ends_with("name") || value == "NONE" || value == "" => Vec::new(),
         Value::String(text) if is_code(text) || SENTENCES.contains(&member) => vec![text.clone()],
         _ => Vec::new(),

@@ -9,11 +9,12 @@ groups:
       # Objective: in 30 days, at most 0.1 % of requests get a 5xx response. At 14.4 times this
       # rate, an hour uses up 2 % of the failures that are allowed in 30 days. The condition for the
       # last 5 minutes ends the alert soon after the problem is solved.
+      # Callbacks are left out: in a campaign, they are nearly all requests.
       - alert: ZajilRequestsFailFast
         expr: |
-          sum(rate(zajil_http_requests_total{code=~"5.."}[1h])) > 14.4 * 0.001 * sum(rate(zajil_http_requests_total[1h]))
-          and sum(rate(zajil_http_requests_total{code=~"5.."}[5m])) > 14.4 * 0.001 * sum(rate(zajil_http_requests_total[5m]))
-          and sum(increase(zajil_http_requests_total[1h])) > 1000
+          sum(rate(zajil_http_requests_total{route!~"/webhooks/.*",code=~"5.."}[1h])) > 14.4 * 0.001 * sum(rate(zajil_http_requests_total{route!~"/webhooks/.*"}[1h]))
+          and sum(rate(zajil_http_requests_total{route!~"/webhooks/.*",code=~"5.."}[5m])) > 14.4 * 0.001 * sum(rate(zajil_http_requests_total{route!~"/webhooks/.*"}[5m]))
+          and sum(increase(zajil_http_requests_total{route!~"/webhooks/.*"}[1h])) > 1000
         labels: { severity: page }
         annotations:
           summary: More than 1.4 % of requests have returned 5xx for an hour.
@@ -22,14 +23,26 @@ groups:
 
       - alert: ZajilRequestsFailSlowly
         expr: |
-          sum(rate(zajil_http_requests_total{code=~"5.."}[1d])) > 3 * 0.001 * sum(rate(zajil_http_requests_total[1d]))
-          and sum(rate(zajil_http_requests_total{code=~"5.."}[2h])) > 3 * 0.001 * sum(rate(zajil_http_requests_total[2h]))
-          and sum(increase(zajil_http_requests_total[1d])) > 1000
+          sum(rate(zajil_http_requests_total{route!~"/webhooks/.*",code=~"5.."}[1d])) > 3 * 0.001 * sum(rate(zajil_http_requests_total{route!~"/webhooks/.*"}[1d]))
+          and sum(rate(zajil_http_requests_total{route!~"/webhooks/.*",code=~"5.."}[2h])) > 3 * 0.001 * sum(rate(zajil_http_requests_total{route!~"/webhooks/.*"}[2h]))
+          and sum(increase(zajil_http_requests_total{route!~"/webhooks/.*"}[1d])) > 1000
         labels: { severity: ticket }
         annotations:
           summary: More than 0.3 % of requests have returned 5xx for a day.
           description: At this rate, the error budget of 30 days lasts ten days.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilrequestsfailslowly"
+
+      # A node refuses some callbacks at the peak of a campaign, and Meta repeats them.
+      - alert: ZajilCallbacksFail
+        expr: |
+          sum(rate(zajil_http_requests_total{route=~"/webhooks/.*",code=~"5.."}[10m])) > 0.1 * sum(rate(zajil_http_requests_total{route=~"/webhooks/.*"}[10m]))
+          and sum(increase(zajil_http_requests_total{route=~"/webhooks/.*"}[10m])) > 100
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "More than 10 % of the callbacks get a 5xx response."
+          description: Meta repeats them, so statuses, replies and opt-outs arrive late.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcallbacksfail"
 
       # Objective: 99 % of send requests are accepted within 250 ms.
       - alert: ZajilSendsAcceptedSlowly
@@ -45,19 +58,67 @@ groups:
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilsendsacceptedslowly"
 
       # Objective: 99 % of messages are sent within 30 s after rate limit and schedule allow it.
+      # The histogram has only those that were sent, so add those that are late and still wait.
       - alert: ZajilMessagesStartLate
         expr: |
-          sum(rate(zajil_excess_wait_seconds_bucket{le="30"}[30m])) < 0.99 * sum(rate(zajil_excess_wait_seconds_count[30m]))
-          and sum(increase(zajil_excess_wait_seconds_count[30m])) > 100
+          sum(increase(zajil_excess_wait_seconds_bucket{le="30"}[30m]))
+            < 0.99 * (sum(increase(zajil_excess_wait_seconds_count[30m])) + (sum(zajil_queue_late_messages) or vector(0)) > 100)
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
-          description: The configured rate is not the cause. Check CPU, store latency and instance sessions.
+          description: The configured rate is not the cause. Check `zajil status`, then CPU and store latency.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesstartlate"
 
   - name: zajil-delivery
     rules:
+      # Nodes judge each instance by itself, so that healthy ones hide nothing.
+      # After a restart, a node needs a minute to find an outage again. The maximum bridges that.
+      - alert: ZajilOutage
+        expr: max_over_time(sum(zajil_instances_faulty{cause="outage"})[2m:15s]) > 0
+        for: 6m
+        labels: { severity: page }
+        annotations:
+          summary: "Nothing leaves {{ $value }} instances, because WhatsApp cannot be reached or fails."
+          description: Their messages wait and may expire. `zajil status` names the instances.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajiloutage"
+
+      - alert: ZajilCallbacksStopped
+        expr: sum(zajil_instances_faulty{cause="callbacks_stopped"}) > 0
+        for: 3m
+        labels: { severity: page }
+        annotations:
+          summary: "The callbacks of {{ $value }} instances have stopped."
+          description: No STOP is heard, and by default their marketing waits. `zajil status` names the instances.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilcallbacksstopped"
+
+      - alert: ZajilMessagesFail
+        expr: sum(zajil_instances_faulty{cause="failing"}) > 0
+        for: 3m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Nearly all messages of {{ $value }} instances fail."
+          description: The command `zajil status` names them, and `zajil instance show NAME` the error.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilmessagesfail"
+
+      - alert: ZajilNoCallbacks
+        expr: sum(zajil_instances_faulty{cause="no_callbacks"}) > 0
+        for: 3m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $value }} instances send messages, and have never had a callback."
+          description: No STOP is heard, and their marketing goes on. `zajil status` names the instances.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilnocallbacks"
+
+      - alert: ZajilTemplateHeld
+        expr: sum(zajil_instances_faulty{cause="template_held"}) > 0
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "Messages of {{ $value }} instances wait for a template that WhatsApp does not send."
+          description: The command `zajil status` names the instances, and `zajil instance check NAME` the template.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajiltemplateheld"
+
       # This alert also fires if all instances with waiting messages are paused, or may send less
       # than one message in ten minutes.
       - alert: ZajilNothingIsSent

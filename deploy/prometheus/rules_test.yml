@@ -98,7 +98,7 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
-              description: The configured rate is not the cause. Check CPU, store latency and instance sessions.
+              description: The configured rate is not the cause. Check `zajil status`, then CPU and store latency.
               runbook_url: docs/ALERTS.md#zajilmessagesstartlate
 
   - name: ZajilMessagesStartLate is silent when 0.5 % do
@@ -108,6 +108,185 @@ tests:
       - { series: 'zajil_excess_wait_seconds_count{instance="a"}', values: 0+1000x60 }
     alert_rule_test:
       - { eval_time: 50m, alertname: ZajilMessagesStartLate, exp_alerts: [] }
+
+  - name: ZajilOutage fires after 6 minutes, also across a takeover
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="outage",instance="a"}', values: 1 1 0x9 }
+      - { series: 'zajil_instances_faulty{cause="outage",instance="b"}', values: 0 0 0 1x9 }
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ZajilOutage
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: Nothing leaves 1 instances, because WhatsApp cannot be reached or fails.
+              description: Their messages wait and may expire. `zajil status` names the instances.
+              runbook_url: docs/ALERTS.md#zajiloutage
+
+  - name: ZajilOutage ignores a short fault, and other causes
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="outage",instance="a"}', values: 0x6 1 1 1 }
+      - { series: 'zajil_instances_faulty{cause="failing",instance="a"}', values: 1x9 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ZajilOutage, exp_alerts: [] }
+
+  - name: ZajilCallbacksStopped fires after 3 minutes, also if the instance moves
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="callbacks_stopped",instance="a"}', values: 1 1 0x9 }
+      - { series: 'zajil_instances_faulty{cause="callbacks_stopped",instance="b"}', values: 0 0 1x9 }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ZajilCallbacksStopped
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: The callbacks of 1 instances have stopped.
+              description: No STOP is heard, and by default their marketing waits. `zajil status` names the instances.
+              runbook_url: docs/ALERTS.md#zajilcallbacksstopped
+
+  - name: ZajilCallbacksStopped ignores a short fault, and other causes
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="callbacks_stopped",instance="a"}', values: 0x6 1 1 1 }
+      - { series: 'zajil_instances_faulty{cause="outage",instance="a"}', values: 1x9 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ZajilCallbacksStopped, exp_alerts: [] }
+
+  - name: ZajilMessagesFail fires after 3 minutes, also if the instance moves
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="failing",instance="a"}', values: 1 1 0x9 }
+      - { series: 'zajil_instances_faulty{cause="failing",instance="b"}', values: 0 0 1x9 }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ZajilMessagesFail
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: Nearly all messages of 1 instances fail.
+              description: The command `zajil status` names them, and `zajil instance show NAME` the error.
+              runbook_url: docs/ALERTS.md#zajilmessagesfail
+
+  - name: ZajilMessagesFail ignores a short fault, and other causes
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="failing",instance="a"}', values: 0x6 1 1 1 }
+      - { series: 'zajil_instances_faulty{cause="outage",instance="a"}', values: 1x9 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ZajilMessagesFail, exp_alerts: [] }
+
+  - name: ZajilNoCallbacks fires after 3 minutes, also if the instance moves
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="no_callbacks",instance="a"}', values: 1 1 0x9 }
+      - { series: 'zajil_instances_faulty{cause="no_callbacks",instance="b"}', values: 0 0 1x9 }
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: ZajilNoCallbacks
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: 1 instances send messages, and have never had a callback.
+              description: No STOP is heard, and their marketing goes on. `zajil status` names the instances.
+              runbook_url: docs/ALERTS.md#zajilnocallbacks
+
+  - name: ZajilNoCallbacks ignores a short fault, and other causes
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="no_callbacks",instance="a"}', values: 0x6 1 1 1 }
+      - { series: 'zajil_instances_faulty{cause="outage",instance="a"}', values: 1x9 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ZajilNoCallbacks, exp_alerts: [] }
+
+  - name: ZajilTemplateHeld fires after 5 minutes, also if the instance moves
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="template_held",instance="a"}', values: 1 1 0x9 }
+      - { series: 'zajil_instances_faulty{cause="template_held",instance="b"}', values: 0 0 1x9 }
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: ZajilTemplateHeld
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: Messages of 1 instances wait for a template that WhatsApp does not send.
+              description: The command `zajil status` names the instances, and `zajil instance check NAME` the template.
+              runbook_url: docs/ALERTS.md#zajiltemplateheld
+
+  - name: ZajilTemplateHeld ignores a short fault, and other causes
+    interval: 1m
+    input_series:
+      - { series: 'zajil_instances_faulty{cause="template_held",instance="a"}', values: 0x6 1 1 1 }
+      - { series: 'zajil_instances_faulty{cause="outage",instance="a"}', values: 1x9 }
+    alert_rule_test:
+      - { eval_time: 9m, alertname: ZajilTemplateHeld, exp_alerts: [] }
+
+  - name: ZajilRequestsFailFast fires although callbacks succeed
+    interval: 1m
+    input_series:
+      - { series: 'zajil_http_requests_total{route="/webhooks/{channel}/{app}",code="200"}', values: 0+9000x90 }
+      - { series: 'zajil_http_requests_total{route="/integration/v1/webhooks/{id}",code="503"}', values: 0+50x90 }
+    alert_rule_test:
+      - eval_time: 70m
+        alertname: ZajilRequestsFailFast
+        exp_alerts:
+          - exp_labels: { severity: page }
+            exp_annotations:
+              summary: More than 1.4 % of requests have returned 5xx for an hour.
+              description: At this rate, the error budget of 30 days lasts two days.
+              runbook_url: docs/ALERTS.md#zajilrequestsfailfast
+
+  - name: ZajilRequestsFailFast ignores callbacks
+    interval: 1m
+    input_series:
+      - { series: 'zajil_http_requests_total{route="/webhooks/{channel}/{app}",code="200"}', values: 0+80x90 }
+      - { series: 'zajil_http_requests_total{route="/webhooks/{channel}/{app}",code="503"}', values: 0+20x90 }
+      - { series: 'zajil_http_requests_total{route="/integration/v1/webhooks/{id}",code="200"}', values: 0+50x90 }
+    alert_rule_test:
+      - { eval_time: 70m, alertname: ZajilRequestsFailFast, exp_alerts: [] }
+
+  - name: ZajilCallbacksFail fires at 20 %
+    interval: 1m
+    input_series:
+      - { series: 'zajil_http_requests_total{route="/webhooks/{channel}/{app}",code="200"}', values: 0+80x90 }
+      - { series: 'zajil_http_requests_total{route="/webhooks/{channel}/{app}",code="503"}', values: 0+20x90 }
+      - { series: 'zajil_http_requests_total{route="/integration/v1/webhooks/{id}",code="200"}', values: 0+50x90 }
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: ZajilCallbacksFail
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: More than 10 % of the callbacks get a 5xx response.
+              description: Meta repeats them, so statuses, replies and opt-outs arrive late.
+              runbook_url: docs/ALERTS.md#zajilcallbacksfail
+
+  - name: ZajilCallbacksFail ignores the requests of customers
+    interval: 1m
+    input_series:
+      - { series: 'zajil_http_requests_total{route="/webhooks/{channel}/{app}",code="200"}', values: 0+90x90 }
+      - { series: 'zajil_http_requests_total{route="/integration/v1/webhooks/{id}",code="503"}', values: 0+50x90 }
+    alert_rule_test:
+      - { eval_time: 30m, alertname: ZajilCallbacksFail, exp_alerts: [] }
+
+  - name: ZajilMessagesStartLate fires while late messages still wait
+    interval: 1m
+    input_series:
+      - { series: 'zajil_excess_wait_seconds_bucket{le="30"}', values: 500x20 }
+      - { series: 'zajil_excess_wait_seconds_count', values: 500x20 }
+      - { series: 'zajil_queue_late_messages', values: 5768x20 }
+    alert_rule_test:
+      - eval_time: 10m
+        alertname: ZajilMessagesStartLate
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: More than 1 % of messages are sent over 30 s later than pacing and schedule allow.
+              description: The configured rate is not the cause. Check `zajil status`, then CPU and store latency.
+              runbook_url: docs/ALERTS.md#zajilmessagesstartlate
 
   - name: ZajilNothingIsSent fires when messages wait and none is submitted
     interval: 1m

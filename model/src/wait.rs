@@ -83,8 +83,10 @@ pub enum WaitDetail {
     Hold(Hold),
     /// See [`STALLED_AFTER`].
     Stalled,
-    /// The counts of the marketing cap cannot be read. Known from format 4 on.
+    /// The counts of the marketing cap or daily limit cannot be read. Known from format 4 on.
     CapUnread,
+    /// Marketing waits until callbacks arrive again. Known from format 4 on.
+    CallbacksStopped,
 }
 
 impl WaitStatus {

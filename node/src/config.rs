@@ -142,6 +142,7 @@ impl Config {
                 base_url: text("cloud.base_url").to_owned(),
                 api_version: text("cloud.api_version").to_owned(),
                 proxy: layers.optional("cloud.proxy"),
+                marketing_needs_callbacks: text("cloud.marketing_needs_callbacks") == "true",
                 tls_ca: layers.optional("cloud.tls_ca").map(PathBuf::from),
             },
             #[cfg(feature = "web")]

@@ -12,6 +12,7 @@ use tokio_util::task::TaskTracker;
 use zajil_cluster::ShardLocation;
 use zajil_model::batch::audience::Audience;
 use zajil_model::batch::{BatchRules, CommandError, WrongState};
+use zajil_model::fault::Fault;
 use zajil_model::id::{BatchId, Epoch, InstanceId, Shard};
 use zajil_model::instance::Instance;
 use zajil_model::message::OnAmbiguous;
@@ -164,6 +165,9 @@ pub struct BatchView {
     /// Expected completion. `None` if the batch is paused or has ended, or if rows wait for
     /// something whose end is not known.
     pub eta: Option<Timestamp>,
+    /// Rows that are expected to expire before their turn.
+    #[serde(default)]
+    pub expiring: u64,
     /// For each instance: its rows outside of the sending hours, and its other unsettled rows.
     #[serde(default)]
     pub waiting: Vec<PartWait>,
@@ -189,6 +193,8 @@ pub struct PartWait {
     pub instance: InstanceId,
     pub rows: u64,
     pub wait: WaitStatus,
+    #[serde(default)]
+    pub faults: Vec<Fault>,
     pub error: Option<ChannelError>,
 }
 

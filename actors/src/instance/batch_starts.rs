@@ -40,6 +40,11 @@ impl BatchStarts {
         Self(states)
     }
 
+    pub(super) fn is_paused(&self, queue: Queue) -> bool {
+        let part = queue.batch().and_then(|batch| self.0.get(&batch)?.as_ref());
+        part.is_some_and(|part| part.phase == PartPhase::Paused)
+    }
+
     /// `None` for a draft. Rows that wait for the sending hours or the rate of their batch are not late.
     pub(super) fn due_since(&self, queue: Queue, now: Timestamp) -> Option<Timestamp> {
         let Some(part) = self.0.get(&queue.batch()?)? else {

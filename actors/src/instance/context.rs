@@ -13,9 +13,11 @@ use zajil_transport::TransportEvent;
 
 use super::actor::handover::ReceivedHandovers;
 use super::actor::status_reports::StatusReports;
+use super::fault_watches::FaultWatches;
 use super::timeline::Timelines;
 use super::totals::TotalsByInstance;
 use crate::channel::Channels;
+use crate::daily_limit::DailyLimits;
 use crate::devices::Devices;
 use crate::directory::Directory;
 use crate::identity::Identity;
@@ -50,6 +52,7 @@ pub struct InstanceContext {
     pub media: MediaLibrary,
     pub opt_outs: OptOutList,
     pub(crate) marketing_caps: MarketingCaps,
+    pub(crate) daily_limits: DailyLimits,
     pub(crate) identity: Identity,
     pub(crate) recent_links: RecentLinks,
     /// State that former owners of shards handed over.
@@ -62,6 +65,7 @@ pub struct InstanceContext {
     pub reports: mpsc::Sender<Report>,
     pub callback_brake: Mutex<CallbackBrake>,
     pub(crate) status_reports: StatusReports,
+    pub(crate) faults: FaultWatches,
     pub totals: TotalsByInstance,
     pub(crate) timelines: Timelines,
     pub counted_reports: Mutex<CountedReports>,
@@ -90,6 +94,7 @@ impl InstanceContext {
         Self {
             timer: start_timer(),
             append_timer: start_timer(),
+            daily_limits: DailyLimits::new(node.clone(), directory.clone()),
             channels: directory.channels().clone(),
             directory,
             devices: Arc::new(devices),
@@ -104,6 +109,7 @@ impl InstanceContext {
             reports,
             callback_brake: Mutex::default(),
             status_reports: StatusReports::default(),
+            faults: FaultWatches::default(),
             totals: TotalsByInstance::default(),
             timelines: Timelines::default(),
             counted_reports: Mutex::default(),

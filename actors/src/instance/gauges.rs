@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
+use rustc_hash::FxHashSet;
+use zajil_model::fault::FaultCause;
 use zajil_model::hold::{Hold, HoldScope};
+use zajil_model::id::InstanceId;
 use zajil_model::instance::SessionState;
 use zajil_model::lifecycle::Status;
 use zajil_model::message::MessageRef;
@@ -28,6 +31,9 @@ const COUNT_INTERVAL: Duration = Duration::from_secs(300);
 /// it.
 const COUNT_RETRY_DELAY: Duration = Duration::from_secs(5);
 
+/// Wait from which a message misses the objective of being sent in time.
+const LATE_AFTER: Duration = Duration::from_secs(30);
+
 impl Instances {
     /// Updates the gauges. Call this before each scrape.
     pub(crate) async fn observe_gauges(&self) {
@@ -35,6 +41,10 @@ impl Instances {
         let (mut sessions, mut damaged) = ([0; 3], 0);
         let (mut restricted, now) = ([0; HoldScope::ALL.len()], context.node.clock.now());
         let (mut blocked, mut stalled) = ([0; Reason::NEED_REPAIR.len()], 0);
+        let mut faults = context.faults.all(now);
+        faults.retain(|(instance, _)| context.node.ownership.owns(instance.shard()));
+        let delaying = faults.iter().filter(|(_, fault)| fault.delays);
+        let mut stopped: FxHashSet<InstanceId> = delaying.map(|(instance, _)| *instance).collect();
         for handle in self.registry.all() {
             let status = handle.status();
             for (count, scope) in restricted.iter_mut().zip(HoldScope::ALL) {
@@ -45,7 +55,19 @@ impl Instances {
                 let has_it = |hold: &Hold| hold.until > now && hold.failure.reason == reason;
                 *count += usize::from(status.holds.iter().any(has_it));
             }
-            stalled += usize::from(handle.is_stalled(context.node.clock.mono()));
+            let is_stalled = handle.is_stalled(context.node.clock.mono());
+            stalled += usize::from(is_stalled);
+            let is_lasting = |hold: &Hold| {
+                hold.is_restriction() || Reason::NEED_REPAIR.contains(&hold.failure.reason)
+            };
+            if is_stalled
+                || status
+                    .holds
+                    .iter()
+                    .any(|hold| hold.until > now && is_lasting(hold))
+            {
+                stopped.insert(handle.instance());
+            }
             let index = match status.session {
                 SessionState::Open => 0,
                 SessionState::Connecting => 1,
@@ -62,6 +84,12 @@ impl Instances {
             restricted,
             blocked,
             stalled,
+            faulty: FaultCause::ALL.map(|cause| {
+                faults
+                    .iter()
+                    .filter(|(_, fault)| fault.cause == cause)
+                    .count()
+            }),
             window_bytes: self.window_bytes(),
             wake_ups: self.wake_ups(),
             shards: context.node.ownership.owned(),
@@ -76,7 +104,7 @@ impl Instances {
                 .node
                 .metrics
                 .gauges
-                .set_backlog(self.backlog(work).await),
+                .set_backlog(self.backlog(work, &stopped).await),
             Err(error) => tracing::warn!(%error, "cannot read the backlog"),
         }
     }
@@ -128,7 +156,24 @@ impl Instances {
         drafts
     }
 
-    async fn backlog(&self, mut work: Vec<QueueBacklog>) -> Backlog {
+    /// Counts the pending messages of instances that cannot send, without those that would wait anyway.
+    async fn count_late(&self, work: &[QueueBacklog], stopped: &FxHashSet<InstanceId>) -> u64 {
+        let (mut late, now) = (work.to_vec(), self.node.clock.now());
+        late.retain(|queue| {
+            stopped.contains(&queue.instance) && now.since(queue.since) > LATE_AFTER
+        });
+        let starts = BatchStarts::read(&*self.node.store, &late).await;
+        late.retain(|queue| !starts.is_paused(queue.queue));
+        late.iter()
+            .map(|queue| queue.counts[Status::Pending as usize])
+            .sum()
+    }
+
+    async fn backlog(
+        &self,
+        mut work: Vec<QueueBacklog>,
+        stopped: &FxHashSet<InstanceId>,
+    ) -> Backlog {
         let drafts = self.remove_drafts(&mut work).await;
         let mut messages = [0; 3];
         for queue in &work {
@@ -150,6 +195,7 @@ impl Instances {
         Backlog {
             messages,
             drafts,
+            late: self.count_late(&work, stopped).await,
             oldest: oldest.map_or(Duration::ZERO, |oldest| now.since(oldest)),
         }
     }

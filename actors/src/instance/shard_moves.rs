@@ -46,6 +46,7 @@ impl Instances {
     /// Ends the actors of a shard at once.
     pub(crate) async fn close_shard(&self, shard: Shard) {
         self.registry.close_shard(shard).await;
+        self.context.faults.forget_shard(shard);
     }
 
     /// Drops the state that the former owner of a shard handed over, and that of its devices.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use zajil_model::fault::Fault;
 use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, InstanceId};
@@ -22,6 +23,8 @@ pub struct InstanceView {
     pub restricted_until: Option<Timestamp>,
     #[serde(default)]
     pub holds: Vec<Hold>,
+    #[serde(default)]
+    pub faults: Vec<Fault>,
     #[serde(default)]
     pub quality: Quality,
     /// `None` until the channel reports it.

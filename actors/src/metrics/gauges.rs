@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use metrics::{Gauge, Unit, describe_gauge, gauge};
+use zajil_model::fault::FaultCause;
 use zajil_model::hold::HoldScope;
 use zajil_model::instance::{CloseReason, SessionState};
 use zajil_model::refusal::Reason;
@@ -13,6 +14,8 @@ const DAMAGED: &str = "zajil_instances_damaged";
 const RESTRICTED: &str = "zajil_instances_restricted";
 const BLOCKED: &str = "zajil_instances_blocked";
 const STALLED: &str = "zajil_instances_stalled";
+const FAULTY: &str = "zajil_instances_faulty";
+const LATE: &str = "zajil_queue_late_messages";
 const DEVICES: &str = "zajil_linked_phones";
 const WINDOW_BYTES: &str = "zajil_window_bytes";
 const WAKE_UPS: &str = "zajil_wake_ups_waiting";
@@ -31,6 +34,8 @@ pub struct Gauges {
     restricted: [Gauge; HoldScope::ALL.len()],
     blocked: [Gauge; Reason::NEED_REPAIR.len()],
     stalled: Gauge,
+    faulty: [Gauge; FaultCause::ALL.len()],
+    late: Gauge,
     devices: Vec<(SessionState, Gauge)>,
     window_bytes: Gauge,
     wake_ups: Gauge,
@@ -62,6 +67,8 @@ pub struct LocalGauges {
     /// Running instances with a hold for each of [`Reason::NEED_REPAIR`].
     pub blocked: [usize; Reason::NEED_REPAIR.len()],
     pub stalled: usize,
+    /// Instances with each of [`FaultCause::ALL`], whether they run or not.
+    pub faulty: [usize; FaultCause::ALL.len()],
     /// Size of all send windows.
     pub window_bytes: usize,
     /// Pending wake-ups of actors.
@@ -76,6 +83,8 @@ pub struct Backlog {
     pub messages: [u64; 3],
     /// Messages of batches that were not started yet. They do not count as backlog.
     pub drafts: u64,
+    /// Pending messages of instances that cannot send them.
+    pub late: u64,
     /// Waiting time of the oldest message that is due.
     pub oldest: Duration,
 }
@@ -112,6 +121,16 @@ impl Gauges {
             WINDOW_BYTES,
             Unit::Bytes,
             "size of the messages in the send windows of all instances"
+        );
+        describe_gauge!(
+            FAULTY,
+            Unit::Count,
+            "instances on which nothing leaves, nothing comes back or nearly all fails, by cause"
+        );
+        describe_gauge!(
+            LATE,
+            Unit::Count,
+            "pending messages in queues that are over 30 s old, on instances that a fault or a restriction stops"
         );
         describe_gauge!(WAKE_UPS, Unit::Count, "pending wake-ups of instance actors");
         describe_gauge!(
@@ -153,6 +172,8 @@ impl Gauges {
             restricted: HoldScope::ALL.map(|scope| gauge!(RESTRICTED, "scope" => scope.label())),
             blocked: Reason::NEED_REPAIR.map(|reason| gauge!(BLOCKED, "reason" => reason.label())),
             stalled: gauge!(STALLED),
+            faulty: FaultCause::ALL.map(|cause| gauge!(FAULTY, "cause" => cause.label())),
+            late: gauge!(LATE),
             window_bytes: gauge!(WINDOW_BYTES),
             wake_ups: gauge!(WAKE_UPS),
             queue: ["scheduled", "pending", "processing"]
@@ -184,6 +205,9 @@ impl Gauges {
         for (gauge, count) in self.blocked.iter().zip(local.blocked) {
             gauge.set(count as f64);
         }
+        for (gauge, count) in self.faulty.iter().zip(local.faulty) {
+            gauge.set(count as f64);
+        }
         self.stalled.set(local.stalled as f64);
         self.window_bytes.set(local.window_bytes as f64);
         self.wake_ups.set(local.wake_ups as f64);
@@ -201,6 +225,7 @@ impl Gauges {
         for (gauge, count) in self.queue.iter().zip(backlog.messages) {
             gauge.set(count as f64);
         }
+        self.late.set(backlog.late as f64);
         self.drafts.set(backlog.drafts as f64);
         self.oldest.set(backlog.oldest.as_secs_f64());
     }

@@ -17,12 +17,14 @@ use crate::support::{Frame, World, per_second};
 
 mod auto_pause;
 mod daily_limit;
+mod faults;
 mod identity;
 mod listing;
 mod marketing_cap;
 mod results;
 mod retries;
 mod rules;
+mod silence;
 mod waits;
 
 const RATE: f64 = 80.0;

@@ -1,11 +1,13 @@
 //! Instances: the WhatsApp numbers of an account.
 
+mod faults;
 mod linked_phone;
 mod pacing;
 mod requests;
 mod responses;
 mod routes;
 
+pub use faults::*;
 pub use linked_phone::*;
 pub use pacing::*;
 pub use requests::*;

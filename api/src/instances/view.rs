@@ -14,6 +14,7 @@ use zajil_model::hold::Hold;
 use zajil_model::instance::{Instance, SessionState};
 use zajil_model::phone::Phone;
 
+use super::faults::show_faults;
 use super::linked_phone::{remedy, show_ban, show_first_contacts};
 use super::waits::show_wait;
 use crate::state::ApiState;
@@ -49,6 +50,7 @@ pub(crate) fn show_instance_summary(
             .into_iter()
             .flatten()
             .chain(holds)
+            .chain(status.faults.iter().map(|fault| fault.cause.label()))
             .map(str::to_owned)
             .collect(),
         id: instance.id.get(),
@@ -111,6 +113,7 @@ pub(super) fn show_instance_detail(
             let remedy = remedy(view).map(str::to_owned).or(shown.remedy);
             Wait { remedy, ..shown }
         }),
+        faults: show_faults(&view.faults, advice),
         quality: view.quality.rating.clone(),
         messaging_limit: view.quality.messaging_limit.clone(),
         first_contacts: show_first_contacts(view, advice),

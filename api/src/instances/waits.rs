@@ -7,6 +7,8 @@ use zajil_model::hold::Hold;
 use zajil_model::refusal::{ChannelError, Failure};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
 
+use super::faults::{MARKETING_WAITS, REPAIR_CALLBACKS};
+
 pub(crate) fn show_wait(
     wait: &WaitStatus,
     error: Option<&ChannelError>,
@@ -50,8 +52,9 @@ pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
             "Messages are due, but none was sent for a minute, and no reason is known."
         }
         (Some(WaitDetail::CapUnread), _) => {
-            "Marketing waits, because the counts of the marketing cap cannot be read."
+            "Messages wait, because the counts of the marketing cap or daily limit cannot be read."
         }
+        (Some(WaitDetail::CallbacksStopped), _) => MARKETING_WAITS,
         (None, WaitReason::Pace) => "Messages go out in turn, at the rate of the instance.",
         (None, WaitReason::Order) => "An earlier message to the same person comes first.",
         (None, WaitReason::Offline) => {
@@ -78,6 +81,7 @@ pub(crate) fn remedy(
         (Some(WaitDetail::CapUnread), _) => Some(
             "It continues by itself. If not, `zajil status` shows the node or store that fails.",
         ),
+        (Some(WaitDetail::CallbacksStopped), _) => Some(REPAIR_CALLBACKS),
         (None, WaitReason::Offline) => Some("`zajil instance show NAME` names the reason."),
         (None, WaitReason::Paused) => {
             Some("Start or resume the batch. If it runs already: `zajil instance resume NAME`.")

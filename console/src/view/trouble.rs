@@ -1,7 +1,7 @@
 //! Why messages fail or wait, and why rows of a list are refused.
 
 use zajil_contract::batches::FailedRows;
-use zajil_contract::instances::{HoldShown, WarningShown};
+use zajil_contract::instances::{DeliveryFault, HoldShown, WarningShown};
 use zajil_contract::lists::RefusedRowBody;
 use zajil_contract::messages::MessageFailure;
 use zajil_contract::time::ApiTime;
@@ -72,6 +72,16 @@ impl AsTrouble for HoldShown {
             sentences: ["", self.detail.or_empty(), ""],
             trace_id: self.trace_id.or_empty(),
             until: Some(self.until),
+        }
+    }
+}
+
+impl AsTrouble for DeliveryFault {
+    fn trouble(&self) -> Trouble<'_> {
+        Trouble {
+            reason: self.cause.as_str(),
+            sentences: [&self.message, "", &self.remedy],
+            ..Trouble::default()
         }
     }
 }

@@ -16,7 +16,7 @@ use zajil_tests::wait::seconds;
 const MAX_CONCURRENT_TASKS: usize = 16;
 
 /// Metrics that operators rely on. All of them exist before the first event.
-const FAMILIES: [&str; 86] = [
+const FAMILIES: [&str; 88] = [
     "process_cpu_seconds_total counter",
     "process_open_fds gauge",
     "process_resident_memory_bytes gauge",
@@ -46,10 +46,13 @@ const FAMILIES: [&str; 86] = [
     "zajil_cloud_api_version_end_time_seconds gauge",
     "zajil_cloud_ending_tokens_total counter",
     "zajil_cloud_webhook_skipped_total counter",
+    "zajil_cloud_unread_notices_total counter",
     "zajil_instances_restricted gauge",
     "zajil_instances_blocked gauge",
     "zajil_channel_warnings_total counter",
     "zajil_instances_stalled gauge",
+    "zajil_instances_faulty gauge",
+    "zajil_queue_late_messages gauge",
     "zajil_batch_auto_pauses_total counter",
     "zajil_batch_responses_total counter",
     "zajil_billable_messages_total counter",

@@ -21,6 +21,8 @@ pub struct CloudConfig {
     pub proxy: Option<String>,
     /// PEM file with authorities to trust besides the public ones.
     pub tls_ca: Option<PathBuf>,
+    /// Whether the marketing of a number waits while its callbacks have stopped.
+    pub marketing_needs_callbacks: bool,
 }
 
 /// Leaves out the proxy, whose URL may contain a password.
@@ -41,6 +43,7 @@ impl Default for CloudConfig {
             api_version: DEFAULT_API_VERSION.to_owned(),
             proxy: None,
             tls_ca: None,
+            marketing_needs_callbacks: true,
         }
     }
 }

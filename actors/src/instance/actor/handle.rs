@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU32, AtomicU64, Ordering};
 
 use parking_lot::{Mutex, RwLock};
 use ractor::ActorRef;
+use zajil_model::fault::Fault;
 use zajil_model::hold::Hold;
 use zajil_model::id::{AccountId, InstanceId, MessageId, Shard};
 use zajil_model::instance::{CloseReason, SessionState};
@@ -38,6 +39,9 @@ pub struct SessionStatus {
     pub restricted_until: Option<Timestamp>,
     #[serde(default)]
     pub holds: Vec<Hold>,
+    /// Empty in the status of a handle, because faults outlive it.
+    #[serde(default)]
+    pub faults: Vec<Fault>,
     #[serde(default)]
     pub quality: Quality,
     pub phone: Option<Phone>,
@@ -135,6 +139,7 @@ impl InstanceHandle {
                 since: now,
                 restricted_until: None,
                 holds: Vec::new(),
+                faults: Vec::new(),
                 quality: Quality::default(),
                 phone: None,
             }),

@@ -10,8 +10,12 @@ impl InstanceState {
     /// Counts a lost answer. Where the channel detects repeated ids, that costs no message.
     pub(super) fn on_answer_lost(&mut self) {
         let mono = self.me.mono();
+        if self.claims.are_taken() {
+            self.faults.on_answer_lost(self.me.now());
+        }
         if self.claims.are_taken() && self.outbox.lost_answers_mut().on_lost(mono) {
             tracing::warn!(
+                account = %self.me.instance.account,
                 instance = %self.me.id(),
                 "the channel reports no outcomes; sending stops until a probe and a message succeed"
             );

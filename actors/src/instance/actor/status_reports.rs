@@ -171,6 +171,7 @@ mod tests {
             since: NOW,
             restricted_until: None,
             holds,
+            faults: Vec::new(),
             quality: Quality::default(),
             phone: None,
         }

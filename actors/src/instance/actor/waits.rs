@@ -35,6 +35,7 @@ impl InstanceState {
                 self.place_wait(Purpose::Marketing)
                     .filter(|_| !self.places.is_idle())
             })
+            .or_else(|| self.limit_wait())
             .or_else(|| self.stall())
     }
 
@@ -73,6 +74,8 @@ impl InstanceState {
             next_attempt_at: record.state.next_at.max(Some(hold.until)),
             ..WaitStatus::held(&hold)
         });
+        let silenced = self.silence_wait(self.opt_outs.purpose_of(&message));
+        let held = held.or(silenced.filter(|_| !is_on_its_way && message.due_at() <= now));
         let scheduled = WaitStatus::new(WaitReason::Schedule, record.state.next_at);
         if record.state.status == Status::Scheduled {
             return held.or(Some(scheduled));
@@ -86,6 +89,7 @@ impl InstanceState {
         }
         let uncounted = self
             .place_wait(self.opt_outs.purpose_of(&message))
+            .or_else(|| self.limit_wait().filter(|_| self.is_limited(&message)))
             .filter(|_| !is_on_its_way);
         if let Some(wait) = self.obstacle(self.me.may_send()).or(held).or(uncounted) {
             return Some(wait);
@@ -116,7 +120,9 @@ impl InstanceState {
         let wait = obstacle
             .filter(|wait| !is_connecting || wait.reason != WaitReason::Offline)
             .or_else(|| hold.or(limited.as_ref()).map(WaitStatus::held))
+            .or_else(|| self.silence_wait(content.purpose))
             .or_else(|| self.place_wait(content.purpose))
+            .or_else(|| self.limit_wait().filter(|_| is_limited))
             .or_else(|| Some(self.paced(None)).filter(|wait| wait.detail.is_some()));
         let restriction = hold.filter(|hold| hold.until > now + BRIEF_HOLD);
         PartOutlook {
@@ -126,14 +132,16 @@ impl InstanceState {
             on_their_way: self.outbox.busy().max(self.claims.open()) as u64,
             cap: self.cap.usage().map(|usage| usage.at(now)),
             people: usage,
+            places_ahead: self.places_ahead(),
             reports_until: self.awaited_reports.back().map(|(by, _)| *by),
             restriction: restriction.map(|hold| hold.failure),
             is_rated_low: status.quality.rating.as_deref() == Some(LOW_RATING),
             opt_outs: self.me.totals.opt_outs(),
+            faults: self.faults.current(now),
         }
     }
 
-    fn obstacle(&self, may_send: bool) -> Option<WaitStatus> {
+    pub(super) fn obstacle(&self, may_send: bool) -> Option<WaitStatus> {
         let (now, instance) = (self.me.now(), &self.me.instance);
         if instance.paused || instance.held || self.me.context.node.is_sending_held() {
             return Some(WaitStatus::new(WaitReason::Paused, None));

@@ -38,6 +38,7 @@ impl OwnerRequest for RemoveInstance {
         let applied = ApplyInstance(Arc::new(stopped)).execute(instances).await?;
         instances.context.directory.forget_instance(&instance);
         instances.context.totals.forget(instance.id);
+        instances.context.faults.forget(instance.id);
         instances.delete_channel_ids(&instance);
         Ok(if purged.is_confirmed() {
             applied

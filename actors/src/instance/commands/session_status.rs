@@ -49,8 +49,12 @@ impl Instances {
 
     /// Returns the status that this node knows.
     pub(in crate::instance) fn known_status(&self, instance: &Instance) -> SessionStatus {
+        let faults = self.context.faults.of(instance.id, self.node.clock.now());
         if let Some(handle) = self.registry.running(instance.id) {
-            return handle.status();
+            return SessionStatus {
+                faults,
+                ..handle.status()
+            };
         }
         // Except for a device, an instance without an actor connects when it has something to send.
         let session = match instance.wanted {
@@ -73,6 +77,7 @@ impl Instances {
             since: instance.created_at,
             restricted_until: None,
             holds: Vec::new(),
+            faults,
             quality: Quality::default(),
             phone: instance.phone,
         }

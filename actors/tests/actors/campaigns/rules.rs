@@ -22,7 +22,7 @@ const RIYADH: &str = "+96650";
 const CAIRO: &str = "+20100";
 const SAO_PAULO: &str = "+551198";
 
-fn hours(from: u16, to: u16) -> BatchRules {
+pub(super) fn hours(from: u16, to: u16) -> BatchRules {
     let windows = vec![Window {
         days: [true; 7],
         from,
@@ -40,7 +40,7 @@ fn hours(from: u16, to: u16) -> BatchRules {
     }
 }
 
-fn per_minute(count: f64) -> BatchRules {
+pub(super) fn per_minute(count: f64) -> BatchRules {
     BatchRules {
         rate: Some(BatchRate {
             count,

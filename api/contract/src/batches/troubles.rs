@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::instances::{InstanceName, Wait};
+use crate::instances::{DeliveryFault, InstanceName, Wait};
 use crate::time::ApiTime;
 use crate::words::{FailureReason, PauseRule, PausedBy};
 
@@ -37,9 +37,21 @@ pub struct BatchWait {
     pub instance: InstanceName,
     /// Number of its rows without a final status.
     pub rows: u64,
+    /// Faults in the delivery of the instance.
+    #[serde(default)]
+    pub faults: Vec<DeliveryFault>,
     /// Their wait.
     #[serde(flatten)]
     pub wait: Wait,
+}
+
+impl BatchWait {
+    /// Returns the fault that the rows wait for, if `reason` alone would mislead.
+    pub fn stopping_fault(&self) -> Option<&DeliveryFault> {
+        self.faults
+            .iter()
+            .find(|fault| fault.message == self.wait.message)
+    }
 }
 
 /// Rows that have failed with one reason and error code.

@@ -9,7 +9,7 @@ use zajil_model::hold::Hold;
 use zajil_model::instance::Instance;
 use zajil_model::refusal::ChannelError;
 
-use super::{Ban, FirstContacts, Pacing};
+use super::{Ban, DeliveryFault, FirstContacts, Pacing};
 use crate::time::ApiTime;
 use crate::words::{
     CloseReason, ConnectionStatus, FailureReason, HoldScope, WaitReason, WarningKind,
@@ -88,6 +88,8 @@ pub struct TransportSettings {
     pub appsecret_proof: Option<String>,
     /// `true` if marketing templates go through Meta's Marketing Messages API.
     pub marketing_messages: Option<String>,
+    /// The `waba_id` of other numbers of the portfolio, whose daily limit this number shares.
+    pub limit_waba_id: Option<String>,
     /// Makes a simulator a linked phone, and says how its pairings end, such as `paired`.
     pub pairing: Option<String>,
     /// People without a chat to whom a linked phone writes in a minute. Default: 5.
@@ -113,8 +115,8 @@ pub struct InstanceSummary {
     /// Each `kind` among the `channel_warnings` of the instance.
     #[schema(required = false, value_type = Vec<String>)]
     pub warning_kinds: Vec<WarningKind>,
-    /// What stops messages: `paused`, `suspended`, the `reason` of a closed connection, and that of
-    /// each hold.
+    /// What stops messages: `paused`, `suspended`, the `reason` of a closed connection and of each
+    /// hold, and the `cause` of each fault.
     #[schema(required = false)]
     pub problems: Vec<String>,
     /// Time at which the instance was created.
@@ -162,6 +164,9 @@ pub struct InstanceDetail {
     pub channel_warnings: Option<Vec<WarningShown>>,
     /// What keeps the instance from sending any message.
     pub waiting: Option<Wait>,
+    /// Faults in the delivery of the instance.
+    #[serde(default)]
+    pub faults: Vec<DeliveryFault>,
     /// Quality rating of the number, in the channel's own words.
     pub quality: Option<Box<str>>,
     /// Number of people to whom the number may write first within a day, in the channel's own

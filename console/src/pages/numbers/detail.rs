@@ -60,7 +60,11 @@ impl NumberPage<'_> {
     fn troubles(&self) -> Vec<Trouble<'_>> {
         let holds = self.number.holds.iter().map(AsTrouble::trouble);
         let warnings = self.number.channel_warnings.iter().flatten();
-        holds.chain(warnings.map(AsTrouble::trouble)).collect()
+        let faults = self.number.faults.iter().map(AsTrouble::trouble);
+        faults
+            .chain(holds)
+            .chain(warnings.map(AsTrouble::trouble))
+            .collect()
     }
 
     fn waiting(&self) -> u64 {

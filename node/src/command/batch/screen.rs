@@ -55,6 +55,7 @@ pub(super) fn text(detail: &BatchDetail) -> String {
     }
     paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance)));
     paragraphs.extend(obstacles(detail).map(waiting));
+    paragraphs.extend(detail.waiting.iter().flat_map(faults));
     if let rows @ 1.. = detail.held_back {
         paragraphs.push(format!(
             "WhatsApp holds {rows} sent rows back, to see how the first recipients react. It then \
@@ -108,6 +109,7 @@ fn waiting(waiting: &BatchWait) -> String {
         instance,
         rows,
         wait,
+        ..
     } = waiting;
     let hold = wait.hold.as_ref();
     let details = lines(&[
@@ -120,6 +122,22 @@ fn waiting(waiting: &BatchWait) -> String {
     let (name, message) = (shown(&instance.name), shown(&wait.message));
     let code = code(hold.map(|hold| hold.channel_code));
     format!("{rows} rows of {name} wait: {message}{code}\n{details}")
+}
+
+/// Returns the faults of an instance that the wait of its rows does not name.
+fn faults(rows: &BatchWait) -> impl Iterator<Item = String> {
+    let others = rows
+        .faults
+        .iter()
+        .filter(|fault| fault.message != rows.wait.message);
+    others.map(|fault| {
+        let details = lines(&[to_do(Some(&fault.remedy), Some(&rows.instance.name))]);
+        format!(
+            "{}: {}\n{details}",
+            shown(&rows.instance.name),
+            shown(&fault.message)
+        )
+    })
 }
 
 fn failure(rows: &FailedRows, instance: Option<&str>) -> String {

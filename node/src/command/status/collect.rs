@@ -107,6 +107,7 @@ async fn add_account(
     let of_today = client.call(GetStats::call().from(today)).await?.data;
     add_statuses(&mut overview.today, &of_today);
     for instance in instances {
+        let problems = problems::of_summary(&instance);
         let line = InstanceLine {
             account_id: account.id,
             account: shown(&account.name),
@@ -116,7 +117,7 @@ async fn add_account(
             waiting: backlogs.get(&instance.id).copied().unwrap_or_default(),
             in_flight: None,
             rate_now: None,
-            problems: Vec::from_iter(instance.warning_kinds.iter().map(problems::of_warning)),
+            problems,
         };
         count(&mut overview.sessions, &shown(&line.session), 1);
         overview.waiting += line.waiting;

@@ -1,9 +1,9 @@
 //! Why an instance sends nothing or little, in a few words for `zajil status`.
 
 use zajil_contract::batches::BatchSummary;
-use zajil_contract::instances::{HoldShown, InstanceDetail};
+use zajil_contract::instances::{HoldShown, InstanceDetail, InstanceSummary};
 use zajil_contract::words::{
-    BatchState, ConnectionStatus, FailureReason, HoldScope, WaitReason, WarningKind,
+    BatchState, ConnectionStatus, FailureReason, FaultCause, HoldScope, WaitReason, WarningKind,
 };
 
 use crate::output::{shown, shown_time};
@@ -11,18 +11,32 @@ use crate::output::{shown, shown_time};
 /// The channel of linked phones. The node may have it even if this program does not.
 const LINKED_PHONE: &str = "web";
 
-/// Returns why the rows of a batch may wait although their instance could send.
+/// Hours and a rate are no problems: such a batch ends by itself.
 pub(super) fn of_batch(batch: &BatchSummary) -> Option<String> {
-    let why = match batch.state {
-        BatchState::Paused => "is paused",
-        BatchState::Running if batch.sending_hours.is_some() => "has sending hours",
-        BatchState::Running if batch.rate.is_some() => "has a rate",
-        _ => return None,
-    };
-    Some(format!("batch {} {why}", batch.id))
+    (batch.state == BatchState::Paused).then(|| format!("batch {} is paused", batch.id))
 }
 
-pub(super) fn of_warning(kind: &WarningKind) -> String {
+/// Returns what is known of every instance, and brings it to the top of the list.
+pub(super) fn of_summary(instance: &InstanceSummary) -> Vec<String> {
+    let faults =
+        instance
+            .problems
+            .iter()
+            .filter_map(|problem| match FaultCause::from(problem.as_str()) {
+                FaultCause::Outage => Some("outage: nothing leaves"),
+                FaultCause::TemplateHeld => Some("messages wait for their template"),
+                FaultCause::CallbacksStopped => Some("callbacks have stopped: no STOP is heard"),
+                FaultCause::NoCallbacks => Some("never had a callback: no STOP is heard"),
+                FaultCause::Failing => Some("nearly all messages fail, or all of a template"),
+                FaultCause::Newer(_) => None,
+            });
+    faults
+        .map(str::to_owned)
+        .chain(instance.warning_kinds.iter().map(of_warning))
+        .collect()
+}
+
+fn of_warning(kind: &WarningKind) -> String {
     format!("WhatsApp warns: {}", spaced(kind.as_str()))
 }
 

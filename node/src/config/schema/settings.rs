@@ -285,6 +285,13 @@ pub const SETTINGS: &[Setting] = &[
         "Version of Meta's Graph API. Change it only if Meta ends this version before you can \
          update Zajil.",
     ),
+    setting(
+        "cloud.marketing_needs_callbacks",
+        ValueKind::Choice(&["true", "false"]),
+        "true",
+        "Whether the marketing of a number waits while its callbacks have stopped. With `false` it \
+         goes on, although no STOP is heard.",
+    ),
     secret(
         "cloud.proxy",
         "HTTP proxy for all connections to Meta: `http://HOST:PORT` or \

@@ -1,0 +1,263 @@
+//! Tells the [watch](zajil_model::fault) of an instance what becomes of its messages, and logs the
+//! faults that follow.
+
+use std::hash::BuildHasher;
+use std::time::Duration;
+
+use rustc_hash::FxBuildHasher;
+use zajil_model::fault::{CallbackNeed, FailureRun, Fault, FaultCause, SavedSilence};
+use zajil_model::hold::{HeldContent, Hold, HoldScope};
+use zajil_model::id::MessageId;
+use zajil_model::instance::{CloseReason, Instance, SessionState};
+use zajil_model::lifecycle::MessageEvent;
+use zajil_model::message::{MessageRef, Purpose};
+use zajil_model::refusal::{Failure, Reason};
+use zajil_model::send_window::BlockedBy;
+use zajil_model::time::Timestamp;
+use zajil_model::wait::WaitReason;
+use zajil_transport::TransportEvent;
+
+use crate::directory::DirectoryError;
+use crate::instance::actor::InstanceState;
+use crate::instance::actor::holds::Delayed;
+use crate::instance::context::InstanceContext;
+use crate::instance::fault_watches::SharedWatch;
+use marketing_wait::MarketingWait;
+
+mod marketing_wait;
+
+/// A status does not say what kind of message it is about, so a sample of the single service messages
+/// is remembered. A template gets a quarter, which is more than a run of failures.
+const MAX_FOLLOWED: usize = 48;
+
+/// Time after which a message without an outcome gives way. Its phone may be off.
+const FOLLOWED_FOR: Duration = Duration::from_secs(120);
+
+#[derive(Debug)]
+pub(super) struct Faults {
+    watch: SharedWatch,
+    need: CallbackNeed,
+    /// The causes at the last turn.
+    logged: Vec<FaultCause>,
+    followed: Vec<Followed>,
+    marketing: Option<Box<MarketingWait>>,
+}
+
+#[derive(Debug)]
+struct Followed {
+    id: MessageId,
+    template: u64,
+    until: Timestamp,
+}
+
+impl Faults {
+    pub(super) async fn read(
+        context: &InstanceContext,
+        instance: &Instance,
+        saved: Option<SavedSilence>,
+    ) -> Result<Self, DirectoryError> {
+        let channel = context.channels.get(instance.transport);
+        let need = channel
+            .map(|channel| channel.callback_need())
+            .unwrap_or_default();
+        let watch = context.faults.open(instance.id);
+        if need != CallbackNeed::Unused {
+            let last_callback = context.directory.last_callback(instance.id).await?;
+            watch.lock().silence.resume(saved, last_callback);
+        }
+        watch.lock().silence.need = need;
+        Ok(Self {
+            watch,
+            need,
+            logged: Vec::new(),
+            followed: Vec::new(),
+            marketing: None,
+        })
+    }
+
+    pub(super) fn current(&self, now: Timestamp) -> Vec<Fault> {
+        self.watch.lock().faults(now).collect()
+    }
+
+    pub(super) fn saved(&self, now: Timestamp) -> Option<SavedSilence> {
+        self.watch.lock().silence.saved(now)
+    }
+
+    pub(super) fn wakes_at(&self, now: Timestamp) -> Option<Timestamp> {
+        self.watch.lock().next_begin(now)
+    }
+
+    /// Only a status counts: Meta has a subscription for each kind of event, and STOP comes with that
+    /// of the statuses.
+    pub(super) fn on_report(&self, events: &[TransportEvent]) {
+        use TransportEvent::{Acked, Played, Read, Received, Refused};
+        let is_status = |event: &TransportEvent| {
+            matches!(
+                event,
+                Acked { .. } | Received { .. } | Read { .. } | Played { .. } | Refused { .. }
+            )
+        };
+        if events.iter().any(is_status) {
+            self.watch.lock().silence.on_callback();
+        }
+    }
+
+    pub(super) fn on_answer_lost(&self, now: Timestamp) {
+        let failure = Failure {
+            reason: Reason::Temporary,
+            code: 0,
+        };
+        self.watch.lock().failures.on_failure(failure, now);
+        self.watch.lock().outage.extend(Some(now), now);
+    }
+}
+
+impl InstanceState {
+    /// Notes the ack in a response. If the status has overtaken it, no callback is outstanding.
+    pub(super) fn expect_callback(&self, event: &TransportEvent, now: Timestamp) {
+        if self.faults.need != CallbackNeed::Unused
+            && let TransportEvent::Acked { wa_id, .. } = event
+            && let Some(id) = self.me.message_of(*wa_id)
+            && self.window.blocked_reason(id) != BlockedBy::Absent
+        {
+            self.faults.watch.lock().silence.on_ack(now);
+        }
+    }
+
+    /// Follows a message that is about to leave, if it is a single service message and there is room.
+    pub(super) fn watch_attempt(&mut self, message: &MessageRef, now: Timestamp) {
+        if message.chunk().queue.batch().is_none() && message.purpose() == Purpose::Service {
+            let (followed, id) = (&mut self.faults.followed, message.id());
+            let template = FxBuildHasher
+                .hash_one(HeldContent::of(message.message(), Purpose::Service).template);
+            followed.retain(|other| other.id != id && now < other.until);
+            let same = followed
+                .iter()
+                .filter(|other| other.template == template)
+                .count();
+            if same < MAX_FOLLOWED / 4 && followed.len() < MAX_FOLLOWED {
+                followed.push(Followed {
+                    id,
+                    template,
+                    until: now + FOLLOWED_FOR,
+                });
+            }
+        }
+    }
+
+    /// Notes an event of a message that is no repetition.
+    pub(super) fn watch_outcome(&mut self, id: MessageId, event: MessageEvent) {
+        let (mut watch, now) = (self.faults.watch.lock(), self.me.now());
+        let is_ack = matches!(event, MessageEvent::Acked | MessageEvent::HeldBack);
+        if is_ack && !self.outbox.lost_answers().is_outage() {
+            watch.outage.end();
+        }
+        let failure = match (event, watch.silence.hears(now)) {
+            (MessageEvent::Failed(failure) | MessageEvent::Rejected(failure), _) => Some(failure),
+            // Where callbacks arrive, a message can still fail after its ack.
+            (MessageEvent::Delivered, true) => None,
+            (_, false) if is_ack => None,
+            (MessageEvent::Refused { failure, .. }, _) if is_passing(failure) => {
+                return watch.outage.extend(Some(now), now);
+            }
+            _ => return,
+        };
+        let advice = |failure| {
+            self.me
+                .context
+                .channels
+                .advice(self.me.instance.transport, failure)
+        };
+        let count = |run: &mut FailureRun| match failure {
+            Some(failure) if advice(failure).is_about_person => {}
+            Some(failure) => run.on_failure(failure, now),
+            None => run.on_success(),
+        };
+        count(&mut watch.failures);
+        if let Some(at) = self.faults.followed.iter().position(|other| other.id == id) {
+            count(watch.failures_of(self.faults.followed.swap_remove(at).template));
+        }
+    }
+
+    /// Notes a delay. The message comes back at its end, unless it was cancelled or has expired.
+    pub(super) fn watch_delay(&self, message: &MessageRef, delayed: Delayed, now: Timestamp) {
+        let (Delayed::InQueue(until) | Delayed::InSchedule(until)) = delayed;
+        if self.holds.of(message, now).is_some_and(is_of_template) {
+            self.faults.watch.lock().template.extend(Some(until), now);
+        }
+    }
+
+    pub(super) fn follow_faults(&mut self, now: Timestamp, may_send: bool) {
+        let is_down = self.is_channel_down(now, may_send);
+        let mut watch = self.faults.watch.lock();
+        if is_down {
+            watch.outage.extend(None, now);
+        } else {
+            watch.outage.interrupt(now);
+        }
+        if !self.holds.saved().active(now).any(is_of_template) {
+            watch.template.interrupt(now);
+        }
+        // A node of version 0.3 could not decode why the messages wait.
+        watch.silence.need = match self.faults.need {
+            CallbackNeed::Required if !self.me.context.node.is_upgraded() => CallbackNeed::Expected,
+            need => need,
+        };
+        let causes: Vec<_> = watch.faults(now).map(|fault| fault.cause).collect();
+        let trial_at = watch.silence.trial_at(now);
+        drop(watch);
+        self.follow_silence(trial_at, now);
+        if causes != self.faults.logged {
+            self.log_faults(causes);
+            self.housekeeping.request_checkpoint();
+        }
+    }
+
+    fn log_faults(&mut self, causes: Vec<FaultCause>) {
+        let (account, instance) = (self.me.instance.account, self.me.id());
+        for cause in causes
+            .iter()
+            .filter(|cause| !self.faults.logged.contains(cause))
+        {
+            tracing::warn!(%account, %instance, cause = cause.label(), "delivery has a fault");
+        }
+        for cause in self
+            .faults
+            .logged
+            .iter()
+            .filter(|cause| !causes.contains(cause))
+        {
+            tracing::info!(%account, %instance, cause = cause.label(), "a fault of delivery has ended");
+        }
+        self.faults.logged = causes;
+    }
+
+    /// Whether messages wait for the channel itself, and not for a limit, a verdict or a person.
+    fn is_channel_down(&self, now: Timestamp, may_send: bool) -> bool {
+        let is_of_service = |hold: &Hold| hold.failure.reason == Reason::Temporary;
+        let Some(wait) = self.obstacle(may_send) else {
+            // Errors without a clear cause hold only their template.
+            return self.holds.saved().active(now).any(is_of_service);
+        };
+        let is_offline = || match self.me.handle.status().session {
+            SessionState::Closed { reason } => reason == CloseReason::Offline,
+            SessionState::Open | SessionState::Connecting => true,
+        };
+        // Restrictions and credentials have alerts of their own.
+        let is_unexplained = |hold: &Hold| {
+            !hold.is_restriction() && !Reason::NEED_REPAIR.contains(&hold.failure.reason)
+        };
+        // Messages of paused queues have no expiry.
+        (self.window.next_expiry().is_some() || !self.outbox.is_empty() || self.inbox.has_unread())
+            && (wait.hold().is_some_and(is_unexplained)
+                || (wait.reason == WaitReason::Offline && is_offline()))
+    }
+}
+
+const fn is_passing(failure: Failure) -> bool {
+    matches!(failure.reason, Reason::Throttled | Reason::Temporary)
+}
+
+fn is_of_template(hold: &Hold) -> bool {
+    hold.scope == HoldScope::Template
+}

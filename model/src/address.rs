@@ -9,7 +9,7 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use serde::de::{self, Visitor};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::invisible::is_invisible;
 use crate::phone::{Country, InvalidPhone, Phone};
@@ -28,7 +28,8 @@ const GROUP: &str = "@g.us";
 /// Maximum length of a hidden id or a group's id without its end. Those in use have up to 26.
 const MAX_CHAT_ID: usize = 40;
 
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(untagged)]
 pub enum Address {
     Phone(Phone),
     User(UserId),
@@ -37,7 +38,8 @@ pub enum Address {
 /// An id that a channel assigns. The Cloud API has business-scoped ones, such as
 /// `US.13491208655302741918`. Linked phones have hidden ids, such as `100000000000001@lid`, and ids
 /// of groups, such as `120363000000000001@g.us`; these two are stored from format 3 on.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(transparent)]
 pub struct UserId(Arc<str>);
 
 /// The text is neither a phone number nor a user id.
@@ -191,15 +193,6 @@ impl fmt::Debug for Address {
     }
 }
 
-impl Serialize for Address {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        match self {
-            Self::Phone(phone) => phone.serialize(serializer),
-            Self::User(id) => id.serialize(serializer),
-        }
-    }
-}
-
 impl<'de> Deserialize<'de> for Address {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         deserializer.deserialize_any(AddressVisitor)
@@ -248,12 +241,6 @@ impl FromStr for UserId {
         (is_valid || is_chat_id(text))
             .then(|| Self(text.into()))
             .ok_or(InvalidAddress::User)
-    }
-}
-
-impl Serialize for UserId {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_str(&self.0)
     }
 }
 

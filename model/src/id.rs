@@ -43,11 +43,7 @@ impl Shard {
 
     /// Returns the shard that owns an entity, by a fixed hash (SplitMix64) of its id.
     pub const fn of(entity: u64) -> Self {
-        let mut x = entity.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        x ^= x >> 31;
-        Self((x % SHARDS as u64) as u16)
+        Self((mix(entity) % SHARDS as u64) as u16)
     }
 
     pub const fn number(self) -> u16 {
@@ -270,6 +266,14 @@ impl MessageId {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct RequestId(pub u128);
+
+/// Scatters the bits of a number (SplitMix64). The result is the same in every version.
+pub(crate) const fn mix(seed: u64) -> u64 {
+    let mut x = seed.wrapping_add(0x9E37_79B9_7F4A_7C15);
+    x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
+    x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
+    x ^ (x >> 31)
+}
 
 #[cfg(test)]
 mod tests {

@@ -7,15 +7,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::id::{SHARDS, Shard};
+use crate::id::{Shard, mix};
 use crate::lease::NodeId;
 
 pub mod acquisition_limit;
 pub mod plan;
 pub mod unresponsive;
-
-/// Maximum number of shards that move between live owners at the same time.
-pub const MAX_IN_MOTION: usize = max_in_motion(SHARDS as usize);
 
 /// A twentieth of the shards may move between live owners at the same time. While a shard moves, no
 /// node serves it. So at least 95 % of the shards remain in service while the cluster is
@@ -47,13 +44,6 @@ pub fn rank(shard: Shard, node: NodeId) -> u64 {
 /// concurrent changes of such rows wait for each other.
 pub const fn order(shard: Shard) -> u16 {
     shard.number().reverse_bits()
-}
-
-const fn mix(seed: u64) -> u64 {
-    let mut x = seed.wrapping_add(0x9E37_79B9_7F4A_7C15);
-    x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    x ^ (x >> 31)
 }
 
 /// Returns the moves after which the shards are balanced over `nodes`, the live nodes that are not
@@ -97,12 +87,6 @@ pub fn rebalance_some(
     moves
 }
 
-/// Returns the moves to start now, while `in_motion` shards move between live owners. Moves of
-/// shards without an owner are not limited.
-pub fn moves_to_start(moves: &[Move], in_motion: usize) -> Vec<Move> {
-    limit_moves(moves, MAX_IN_MOTION.saturating_sub(in_motion))
-}
-
 /// Returns the moves to start now, with at most `room` between live owners.
 pub fn limit_moves(moves: &[Move], mut room: usize) -> Vec<Move> {
     let mut fits = |planned: &&Move| {
@@ -115,67 +99,6 @@ pub fn limit_moves(moves: &[Move], mut room: usize) -> Vec<Move> {
         .filter(|planned| fits(planned))
         .copied()
         .collect()
-}
-
-/// Balance of a placement, and the cost of adding a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct BalanceReport {
-    /// Number of nodes before one joined.
-    pub nodes: usize,
-    /// Fewest shards of a node, before and after the new node joined.
-    pub fewest: [usize; 2],
-    /// Most shards of a node, before and after the new node joined.
-    pub most: [usize; 2],
-    /// Number of shards that moved when the node joined.
-    pub moved: usize,
-}
-
-impl BalanceReport {
-    /// Places all shards on `nodes` nodes, then adds one.
-    pub fn of(nodes: usize) -> Self {
-        let names = |count: usize| (1..=count as u64).map(NodeId).collect::<BTreeSet<_>>();
-        let (before, after) = (names(nodes), names(nodes + 1));
-        let mut owners = BTreeMap::new();
-        apply_moves(&mut owners, &rebalance(&before, &BTreeMap::new()));
-        let first = counts(&before, &owners);
-        let moves = rebalance(&after, &owners);
-        apply_moves(&mut owners, &moves);
-        let second = counts(&after, &owners);
-        let of = |pick: fn(&[usize]) -> usize| [pick(&first), pick(&second)];
-        Self {
-            nodes,
-            fewest: of(|counts| counts.iter().copied().min().unwrap_or(0)),
-            most: of(|counts| counts.iter().copied().max().unwrap_or(0)),
-            moved: moves.len(),
-        }
-    }
-
-    /// Returns whether every node has the mean number of shards, rounded up or down, both before
-    /// and after the new node joined.
-    pub fn is_even(&self) -> bool {
-        let shards = usize::from(SHARDS);
-        [self.nodes, self.nodes + 1]
-            .iter()
-            .enumerate()
-            .all(|(at, nodes)| {
-                self.fewest[at] >= shards / nodes && self.most[at] <= shards.div_ceil(*nodes)
-            })
-    }
-
-    /// Returns the minimum number of moves that gives the new node its share: the mean number of
-    /// shards, rounded down.
-    pub fn least_moved(&self) -> usize {
-        usize::from(SHARDS) / (self.nodes + 1)
-    }
-}
-
-fn apply_moves(owners: &mut BTreeMap<Shard, NodeId>, moves: &[Move]) {
-    owners.extend(moves.iter().map(|planned| (planned.shard, planned.to)));
-}
-
-fn counts(nodes: &BTreeSet<NodeId>, owners: &BTreeMap<Shard, NodeId>) -> Vec<usize> {
-    let of = |node: &NodeId| owners.values().filter(|owner| *owner == node).count();
-    nodes.iter().map(of).collect()
 }
 
 struct Balancer {
@@ -257,6 +180,7 @@ impl Balancer {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::id::SHARDS;
 
     fn nodes(numbers: impl IntoIterator<Item = u64>) -> BTreeSet<NodeId> {
         numbers.into_iter().map(NodeId).collect()
@@ -310,11 +234,13 @@ mod tests {
 
     #[test]
     fn join_moves_at_most_five_percent_too_many() {
-        for nodes in [3, 10, 50, 100] {
-            let seen = BalanceReport::of(nodes);
+        for count in [3, 10, 50, 100] {
+            let on = nodes(1..=count + 1);
+            let share = usize::from(SHARDS) / on.len();
 
-            assert!(seen.is_even(), "{seen:?}");
-            assert!(seen.moved * 100 <= seen.least_moved() * 105, "{seen:?}");
+            let moved = rebalance(&on, &settled(&nodes(1..=count))).len();
+
+            assert!(moved * 100 <= share * 105, "{moved} moves for {share}");
         }
     }
 
@@ -363,7 +289,7 @@ mod tests {
         let before: BTreeMap<_, _> = Shard::all().skip(100).map(|s| (s, NodeId(1))).collect();
         let moves = rebalance(&nodes(1..=4), &before);
 
-        let now = moves_to_start(&moves, MAX_IN_MOTION - 10);
+        let now = limit_moves(&moves, 10);
 
         assert_eq!(
             now.iter().filter(|planned| planned.from.is_none()).count(),

@@ -121,10 +121,6 @@ pub struct QuotaWindow {
 }
 
 impl QuotaWindow {
-    pub fn new() -> Self {
-        Self::default()
-    }
-
     /// Restores the window from storage. Everything that the last owner reserved counts as used.
     pub fn recovered(saved: Option<QuotaReservation>) -> Self {
         Self {

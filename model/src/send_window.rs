@@ -19,7 +19,6 @@
 //! removing many messages scan the whole window.
 
 use std::collections::{BTreeSet, hash_map::Entry};
-use std::time::Duration;
 
 use rustc_hash::FxHashMap;
 
@@ -259,11 +258,6 @@ impl<T> SendWindow<T> {
         self.queues.len_of(queue)
     }
 
-    /// Returns how many messages were ready to be sent at the last update of the window.
-    pub fn ready_count(&self) -> usize {
-        self.queues.ready_count()
-    }
-
     /// Returns how many messages of one queue were ready to be sent at the last update of the
     /// window.
     pub fn ready_count_of(&self, queue: Queue) -> usize {
@@ -371,20 +365,6 @@ impl<T> SendWindow<T> {
         for at in self.recipients.of(|other| other == queue) {
             self.remove_from_queue(at, false);
             self.pause_entry(at);
-        }
-    }
-
-    /// Postpones the expiry of all waiting messages of a queue, because the time to live stops
-    /// while a batch is paused. The owner must update messages in flight itself.
-    pub fn postpone_expiry(&mut self, queue: Queue, by: Duration) {
-        for at in self.recipients.of(|other| other == queue) {
-            let slot = self.recipients.slot_mut(at);
-            let (before, order) = (slot.entry.expires_at, slot.order);
-            slot.entry.expires_at = before + by;
-            if slot.state != SlotState::Paused {
-                self.expiries.remove((before, order));
-                self.expiries.insert((before + by, order), at);
-            }
         }
     }
 

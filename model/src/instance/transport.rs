@@ -7,6 +7,8 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
+use crate::blob::Blob;
+
 /// Maximum length of a transport name. Names are stored inline, so that the type is `Copy`.
 const MAX_NAME: usize = 15;
 
@@ -105,52 +107,23 @@ impl TransportSettings {
 }
 
 /// Secrets of an instance, encrypted with a key that is not in the store.
-#[derive(Clone, Default, PartialEq, Eq)]
-pub struct SealedSecrets(Box<[u8]>);
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct SealedSecrets(Blob);
 
 impl SealedSecrets {
     /// Wraps secrets that are already encrypted.
     pub fn new(bytes: Vec<u8>) -> Self {
-        Self(bytes.into())
+        Self(Blob(bytes))
     }
 
     /// Returns the encrypted bytes; empty if there are no secrets.
     pub fn as_bytes(&self) -> &[u8] {
-        &self.0
+        &self.0.0
     }
 
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-}
-
-impl fmt::Debug for SealedSecrets {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "SealedSecrets({} bytes)", self.0.len())
-    }
-}
-
-impl Serialize for SealedSecrets {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(&self.0)
-    }
-}
-
-impl<'de> Deserialize<'de> for SealedSecrets {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        struct Bytes;
-        impl de::Visitor<'_> for Bytes {
-            type Value = SealedSecrets;
-
-            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-                f.write_str("bytes")
-            }
-
-            fn visit_bytes<E>(self, bytes: &[u8]) -> Result<SealedSecrets, E> {
-                Ok(SealedSecrets(bytes.into()))
-            }
-        }
-        deserializer.deserialize_bytes(Bytes)
+        self.as_bytes().is_empty()
     }
 }
 

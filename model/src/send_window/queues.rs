@@ -76,10 +76,6 @@ impl Queues {
         self.state(queue).map_or(0, |state| state.len)
     }
 
-    pub(super) fn ready_count(&self) -> usize {
-        self.ready.iter().sum()
-    }
-
     pub(super) fn ready_count_of(&self, queue: Queue) -> usize {
         self.state(queue).map_or(0, |state| state.ready.len())
     }

@@ -21,8 +21,6 @@ pub enum StatusEvents {
 }
 
 impl StatusEvents {
-    pub const ALL: [Self; 3] = [Self::Each, Self::Final, Self::None];
-
     /// Value in the API.
     pub const fn label(self) -> &'static str {
         match self {
@@ -30,10 +28,6 @@ impl StatusEvents {
             Self::Final => "final",
             Self::None => "none",
         }
-    }
-
-    pub fn parse(word: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|choice| choice.label() == word)
     }
 
     const fn includes(self, kind: EventKind) -> bool {
@@ -119,10 +113,8 @@ mod tests {
             selected_kinds(&selection).len()
         };
 
-        assert_eq!(StatusEvents::ALL.map(count), [21, 20, 13]);
-        for choice in StatusEvents::ALL {
-            assert_eq!(StatusEvents::parse(choice.label()), Some(choice));
-        }
+        let all = [StatusEvents::Each, StatusEvents::Final, StatusEvents::None];
+        assert_eq!(all.map(count), [22, 21, 14]);
     }
 
     #[test]

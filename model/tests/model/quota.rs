@@ -30,7 +30,7 @@ fn allowed(window: &mut QuotaWindow, now: Timestamp, limit: u64) -> (u64, Timest
 
 #[test]
 fn window_lasts_an_hour_from_its_first_request() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
 
     let first = allowed(&mut window, at(10), 2);
     let second = allowed(&mut window, at(3_609), 2);
@@ -43,7 +43,7 @@ fn window_lasts_an_hour_from_its_first_request() {
 
 #[test]
 fn used_up_quota_returns_steadily() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     (0..1_000).for_each(|_| assert!(take(&mut window, at(0), 1_000).allowed));
 
     let refused = take(&mut window, at(0), 1_000);
@@ -58,7 +58,7 @@ fn used_up_quota_returns_steadily() {
 
 #[test]
 fn requests_taken_early_are_missing_from_the_next_hour() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     (0..10).for_each(|_| assert!(take(&mut window, at(0), 10).allowed));
     (0..5).for_each(|_| assert!(take(&mut window, at(1_800), 10).allowed));
     let mut idle = window.clone();
@@ -72,7 +72,7 @@ fn requests_taken_early_are_missing_from_the_next_hour() {
 
 #[test]
 fn request_is_allowed_at_the_stated_reset() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     let opened = at(0) + Duration::from_millis(300);
 
     let reset = take(&mut window, opened, 1).reset;
@@ -84,7 +84,7 @@ fn request_is_allowed_at_the_stated_reset() {
 
 #[test]
 fn no_request_is_allowed_before_its_reservation_is_durable() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     let asked = QuotaReservation {
         start: at(0),
         upto: 50,
@@ -107,7 +107,7 @@ fn no_request_is_allowed_before_its_reservation_is_durable() {
 
 #[test]
 fn next_reservation_is_requested_before_it_is_needed() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     (0..24).for_each(|_| assert!(take(&mut window, at(0), 1_000).allowed));
     assert_eq!(window.needs_reservation(at(0), 1_000), None);
 
@@ -123,7 +123,7 @@ fn next_reservation_is_requested_before_it_is_needed() {
 
 #[test]
 fn fully_reserved_window_needs_no_more_reservations() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
 
     let answers: Vec<Quota> = (0..60).map(|_| take(&mut window, at(0), 55)).collect();
 
@@ -163,7 +163,7 @@ fn key_with_high_limit_survives_many_crashes() {
 
 #[test]
 fn graceful_stop_passes_on_the_exact_count() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     assert_eq!(window.handover(at(0)), None);
     (0..7).for_each(|_| assert!(take(&mut window, at(0), 1_000).allowed));
 
@@ -186,7 +186,7 @@ fn graceful_stop_passes_on_the_exact_count() {
 
 #[test]
 fn changed_limit_applies_immediately() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     (0..10).for_each(|_| assert!(take(&mut window, at(0), 1_000).allowed));
 
     let lowered = take(&mut window, at(1), 5);
@@ -204,7 +204,7 @@ fn changed_limit_applies_immediately() {
 
 #[test]
 fn peek_counts_no_request() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     take(&mut window, at(0), 10);
 
     let seen = Quota {
@@ -222,7 +222,7 @@ fn peek_counts_no_request() {
 
 #[test]
 fn late_reservation_of_an_earlier_window_is_ignored() {
-    let mut window = QuotaWindow::new();
+    let mut window = QuotaWindow::default();
     take(&mut window, at(0), 10);
     let late = QuotaReservation {
         start: at(0),
@@ -238,7 +238,7 @@ fn late_reservation_of_an_earlier_window_is_ignored() {
 
 #[test]
 fn zero_limit_is_refused_without_a_write() {
-    let answer = QuotaWindow::new().take(at(0), 0);
+    let answer = QuotaWindow::default().take(at(0), 0);
 
     let refused = Quota {
         allowed: false,
@@ -287,7 +287,7 @@ proptest! {
         steps in proptest::collection::vec(step(), 1..600),
         limit in 1..120_u64,
     ) {
-        let (mut window, mut stored, mut asked) = (QuotaWindow::new(), None, None);
+        let (mut window, mut stored, mut asked) = (QuotaWindow::default(), None, None);
         let (mut now, mut first, mut served) = (at(0), None, 0);
 
         for step in steps {
@@ -331,7 +331,7 @@ proptest! {
         gaps in proptest::collection::vec(0..60_u64, 1..400),
         limit in 1..300_u64,
     ) {
-        let (mut window, mut now) = (QuotaWindow::new(), at(0));
+        let (mut window, mut now) = (QuotaWindow::default(), at(0));
         let (mut opened, mut used) = (None, 0);
         let (mut fixed, mut served) = (0, 0);
 

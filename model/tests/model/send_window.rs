@@ -50,7 +50,6 @@ enum Step {
     Remove(usize),
     RemoveWhere(u64, usize),
     Pause(u64, bool),
-    Postpone(u64, u64),
     Pass(u64),
 }
 
@@ -66,8 +65,7 @@ fn step() -> impl Strategy<Value = Step> {
         2 => (any::<usize>(), delay).prop_map(|(which, delay)| Step::Retry(which, delay)),
         1 => any::<usize>().prop_map(Step::Remove),
         1 => (queue.clone(), any::<usize>()).prop_map(|(q, upto)| Step::RemoveWhere(q, upto)),
-        1 => (queue.clone(), any::<bool>()).prop_map(|(q, paused)| Step::Pause(q, paused)),
-        1 => (queue, 0..100_u64).prop_map(|(q, by)| Step::Postpone(q, by)),
+        1 => (queue, any::<bool>()).prop_map(|(q, paused)| Step::Pause(q, paused)),
         3 => (0..20_u64).prop_map(Step::Pass),
     ]
 }
@@ -197,14 +195,6 @@ impl Comparison {
             Step::Pause(number, paused) => {
                 self.window.set_paused(queue(number), paused);
                 self.reference.pause(queue(number), paused);
-            }
-            Step::Postpone(number, by) => {
-                let by = Duration::from_millis(by);
-                self.window.postpone_expiry(queue(number), by);
-                let of = |w: &&mut Waiting| w.ready.queue == queue(number);
-                for waiting in self.reference.waiting.iter_mut().filter(of) {
-                    waiting.ready.expires_at = waiting.ready.expires_at + by;
-                }
             }
             Step::Pass(by) => self.now += by,
         }

@@ -1,6 +1,7 @@
 //! Error type of all [`Store`](crate::Store) implementations.
 
 use std::borrow::Cow;
+use std::fmt::Display;
 
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, Shard};
@@ -43,6 +44,22 @@ pub enum StoreError {
     /// A bug in the caller.
     #[error("invalid call: {0}")]
     Invalid(Cow<'static, str>),
+}
+
+impl StoreError {
+    pub fn io(operation: &'static str, reason: impl Display) -> Self {
+        Self::Io {
+            operation: operation.into(),
+            reason: reason.to_string(),
+        }
+    }
+
+    pub fn corrupt(what: &'static str, detail: impl Display) -> Self {
+        Self::Corrupt {
+            what: what.into(),
+            detail: detail.to_string(),
+        }
+    }
 }
 
 #[cfg(test)]

@@ -13,7 +13,6 @@
     allow(dead_code, reason = "the CQL store uses more of the shared modules")
 )]
 
-mod blob;
 mod change_feed;
 mod codec;
 #[cfg(feature = "cql")]
@@ -35,7 +34,6 @@ mod staged;
 mod store;
 pub mod transfer;
 
-pub use blob::Blob;
 pub use change_feed::{
     ChangeFeed, FEED_RETENTION, FeedItem, FeedKey, FeedQuery, FeedStream, LoggedEvent,
 };
@@ -59,3 +57,4 @@ pub use row::{Condition, Row, RowKey, RowWrite, Table, WriteResult};
 pub use row_store::RowStore;
 pub use staged::{StageError, StagedFolder};
 pub use store::{Health, Store};
+pub use zajil_model::blob::Blob;

@@ -37,10 +37,7 @@ struct MemoryChunks(RwLock<BTreeMap<u64, Arc<Chunk>>>);
 
 impl ChunkSource for MemoryChunks {
     fn chunk(&self, lsn: u64, _len: u32) -> Result<Arc<Chunk>, StoreError> {
-        let missing = || StoreError::Corrupt {
-            what: "log".into(),
-            detail: format!("no record {lsn}"),
-        };
+        let missing = || StoreError::corrupt("log", format!("no record {lsn}"));
         self.0.read().get(&lsn).cloned().ok_or_else(missing)
     }
 }

@@ -67,6 +67,18 @@ pub struct ListRequest {
     pub limit: usize,
 }
 
+impl ListRequest {
+    /// Creates a request that skips no message.
+    pub const fn new(filter: ListFilter, before: Option<MessageId>, limit: usize) -> Self {
+        Self {
+            filter,
+            before,
+            skip: 0,
+            limit,
+        }
+    }
+}
+
 /// A page of messages, newest first.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ListPage {

@@ -68,10 +68,7 @@ pub fn time_of_mark(value: &[u8]) -> Result<Timestamp, StoreError> {
     let text = String::from_utf8_lossy(value);
     text.parse()
         .map(Timestamp::from_micros)
-        .map_err(|_| StoreError::Corrupt {
-            what: "time of the restore".into(),
-            detail: text.into_owned(),
-        })
+        .map_err(|_| StoreError::corrupt("time of the restore", text))
 }
 
 /// Returns the key of the row with the time of the last restore or import. It outlasts the hold. A

@@ -35,6 +35,19 @@ impl<'a> Reader<'a> {
         Self { rest: bytes, what }
     }
 
+    /// Like [`Self::new`], for data whose first byte must be `version`.
+    pub(crate) fn versioned(
+        what: &'static str,
+        version: u8,
+        bytes: &'a [u8],
+    ) -> Result<Self, StoreError> {
+        let mut reader = Self::new(what, bytes);
+        if reader.byte()? != version {
+            return Err(reader.fault("unknown version"));
+        }
+        Ok(reader)
+    }
+
     pub(crate) fn fault(&self, detail: impl Into<String>) -> StoreError {
         StoreError::Corrupt {
             what: self.what.into(),

@@ -308,10 +308,7 @@ impl<'a> RequestTimer<'a> {
 /// Returns whether the condition of a write held. That is the first column of the response; the
 /// other columns vary.
 pub(super) fn applied(result: QueryResult) -> Result<bool, StoreError> {
-    let corrupt = |detail: String| StoreError::Corrupt {
-        what: "response to a conditional write".into(),
-        detail,
-    };
+    let corrupt = |detail: String| StoreError::corrupt("response to a conditional write", detail);
     let rows = result
         .into_rows_result()
         .map_err(|error| corrupt(error.to_string()))?;

@@ -238,10 +238,7 @@ async fn force_write(db: &CqlDatabase, change: &RowIntent) -> Result<(), StoreEr
             }
         }
     }
-    Err(StoreError::Io {
-        operation: "write rows".into(),
-        reason: "too many concurrent writes".to_owned(),
-    })
+    Err(StoreError::io("write rows", "too many concurrent writes"))
 }
 
 /// Restores the old values of rows, except those that another write has changed since.
@@ -264,10 +261,10 @@ async fn conflict(db: &CqlDatabase, rows: &[RowWrite]) -> Result<WriteResult, St
             return Ok(WriteResult::Conflict { key, current });
         }
     }
-    Err(StoreError::Io {
-        operation: "write rows".into(),
-        reason: "another write changed them at the same time".to_owned(),
-    })
+    Err(StoreError::io(
+        "write rows",
+        "another write changed them at the same time",
+    ))
 }
 
 async fn begin(db: &CqlDatabase, changes: &[RowIntent]) -> Result<IntentId, StoreError> {

@@ -167,10 +167,7 @@ impl ChunkSource for CqlChunkSource {
         } = &self.0;
         let read = retry_until_success(lifetime, "read the log", move || read_one(db, lsn));
         let payload = handle.block_on(read)?;
-        let missing = |detail: String| StoreError::Corrupt {
-            what: "log".into(),
-            detail,
-        };
+        let missing = |detail: String| StoreError::corrupt("log", detail);
         let payload = payload.ok_or_else(|| missing(format!("no record {lsn}")))?;
         match codec::decode(&payload)? {
             (_, Record::Accept(chunk)) => Ok(chunk),

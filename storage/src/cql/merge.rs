@@ -121,10 +121,5 @@ fn part(request: &ListRequest, shard: Shard, before: Option<MessageId>) -> ListR
     filter
         .instances
         .retain(|instance| instance.shard() == shard);
-    ListRequest {
-        filter,
-        before,
-        skip: 0,
-        limit: request.limit.max(1),
-    }
+    ListRequest::new(filter, before, request.limit.max(1))
 }

@@ -365,10 +365,10 @@ impl CqlInner {
         };
         match timeout_at(until, answer).await {
             Ok(answer) => answer,
-            Err(_) => Err(StoreError::Io {
-                operation: "read a projection".into(),
-                reason: "the database does not respond".to_owned(),
-            }),
+            Err(_) => Err(StoreError::io(
+                "read a projection",
+                "the database does not respond",
+            )),
         }
     }
 

@@ -60,10 +60,7 @@ pub(super) fn encode(changes: &KvChanges) -> Vec<u8> {
 }
 
 pub(super) fn decode(bytes: &[u8]) -> Result<KvChanges, StoreError> {
-    let mut reader = Reader::new("flush", bytes);
-    if reader.byte()? != VERSION {
-        return Err(reader.fault("unknown version"));
-    }
+    let mut reader = Reader::versioned("flush", VERSION, bytes)?;
     let plain = lz4_flex::decompress_size_prepended(reader.rest());
     let plain = plain.map_err(|error| reader.fault(error.to_string()))?;
     let mut reader = Reader::new("flush", &plain);

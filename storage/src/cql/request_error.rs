@@ -51,10 +51,7 @@ impl RequestError {
 
     /// Converts the error for callers of the store.
     pub(super) fn of(self, operation: &'static str) -> StoreError {
-        StoreError::Io {
-            operation: operation.into(),
-            reason: self.reason,
-        }
+        StoreError::io(operation, self.reason)
     }
 }
 

@@ -43,10 +43,9 @@ impl CqlInner {
             let (shard, epoch) = (serving.open.context.shard, serving.open.epoch);
             let retired = tokio::select! {
                 biased;
-                problem = wait_stalled(&serving.open.context.lifetime) => Err(StoreError::Io {
-                    operation: "apply retention".into(),
-                    reason: format!("shard {shard} {problem}"),
-                }),
+                problem = wait_stalled(&serving.open.context.lifetime) => {
+                    Err(StoreError::io("apply retention", format!("shard {shard} {problem}")))
+                }
                 retired = self.retire_shard(&serving, now, retention) => retired,
             };
             self.check()?;

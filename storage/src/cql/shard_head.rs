@@ -124,10 +124,8 @@ impl ShardHead {
             varint::put(&mut out, last_flush.at as u64);
             varint::put(&mut out, next as u64);
         }
-        let seals = rmp_serde::to_vec_named(&self.seals).map_err(|error| StoreError::Corrupt {
-            what: "seals".into(),
-            detail: error.to_string(),
-        })?;
+        let seals = rmp_serde::to_vec_named(&self.seals)
+            .map_err(|error| StoreError::corrupt("seals", error))?;
         varint::put_bytes(&mut out, &seals);
         Ok(out)
     }
@@ -286,10 +284,7 @@ pub(super) async fn acquire(
         tokio::time::sleep(pause).await;
         pause = next_backoff(pause);
     }
-    Err(StoreError::Io {
-        operation: "acquire a shard".into(),
-        reason: last_error,
-    })
+    Err(StoreError::io("acquire a shard", last_error))
 }
 
 /// Tries once to update a head. The inner error means that the outcome is unknown.

@@ -1,7 +1,6 @@
 //! Reads all data of a CQL store for an export.
 
 use std::collections::BTreeMap;
-use std::fmt;
 use std::ops::ControlFlow;
 use std::sync::Arc;
 use std::time::Duration;
@@ -102,15 +101,10 @@ async fn source(shared: &Arc<CqlInner>) -> Result<ExportSource, StoreError> {
 /// Table, partition, sort key and value of a row.
 type Columns = (i8, Vec<u8>, Vec<u8>, Option<Vec<u8>>);
 
+#[derive(Debug)]
 struct CqlRows {
     db: Arc<CqlDatabase>,
     handle: Handle,
-}
-
-impl fmt::Debug for CqlRows {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("CqlRows").finish_non_exhaustive()
-    }
 }
 
 impl RowSource for CqlRows {
@@ -120,10 +114,7 @@ impl RowSource for CqlRows {
         let mut take = |(table, partition, sort, value): Columns| {
             // Deleted rows may still exist, without a value.
             let Some(value) = value else { return Ok(()) };
-            let unknown = || StoreError::Corrupt {
-                what: "row".into(),
-                detail: format!("table {table}"),
-            };
+            let unknown = || StoreError::corrupt("row", format!("table {table}"));
             let table = u8::try_from(table).ok().and_then(Table::from_number);
             let key = RowKey::new(table.ok_or_else(unknown)?, partition, sort);
             if idempotency::is_owner_row(&key) {

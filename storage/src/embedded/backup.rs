@@ -14,7 +14,7 @@ use std::path::Path;
 
 use super::fjall_kv::FjallKv;
 use super::projector;
-use super::shared::StoreInner;
+use super::shared::{StoreInner, failed};
 use crate::StoreError;
 use crate::codec::varint;
 use crate::kv::KvSpace;
@@ -48,13 +48,6 @@ const FRAME_BYTES: usize = 1 << 20;
 
 /// Maximum size of a frame. A larger length means that the file is damaged.
 pub(super) const FRAME_LIMIT: usize = 64 << 20;
-
-fn failed(operation: &'static str) -> impl FnOnce(io::Error) -> StoreError {
-    move |error| StoreError::Io {
-        operation: operation.into(),
-        reason: error.to_string(),
-    }
-}
 
 pub(super) fn segment_name(number: u64) -> String {
     format!("{number:012}.seg")
@@ -90,7 +83,7 @@ impl Frames {
     fn finish(mut self) -> Result<File, StoreError> {
         self.put(END, &self.count.to_le_bytes())?;
         let file = self.out.into_inner();
-        file.map_err(|error| failed("write the backup")(error.into_error()))
+        file.map_err(|error| StoreError::io("write the backup", error.into_error()))
     }
 }
 
@@ -107,7 +100,7 @@ fn refused(error: StageError) -> StoreError {
         StageError::Exists(_) | StageError::NotEmpty(_) => {
             StoreError::Invalid("the backup file already exists".into())
         }
-        StageError::Io { source, .. } => failed("write the backup")(source),
+        StageError::Io { source, .. } => StoreError::io("write the backup", source),
     }
 }
 

@@ -13,7 +13,7 @@ use parking_lot::{Mutex, RwLock};
 use super::fjall_recovery;
 use super::log::Failpoints;
 use super::redo_file::{self, RedoFile, RedoMark};
-use super::shared::hit;
+use super::shared::{failed, hit};
 use crate::StoreError;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 use crate::projection::key;
@@ -62,13 +62,6 @@ impl std::fmt::Debug for FjallKv {
         f.debug_struct("FjallKv")
             .field("periods", &self.periods())
             .finish_non_exhaustive()
-    }
-}
-
-fn failed(operation: &'static str) -> impl FnOnce(fjall::Error) -> StoreError {
-    move |error| StoreError::Io {
-        operation: operation.into(),
-        reason: error.to_string(),
     }
 }
 

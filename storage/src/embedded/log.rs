@@ -312,11 +312,6 @@ impl FileLog {
         self.written.load(Ordering::Relaxed)
     }
 
-    /// Whether writes bypass the page cache.
-    pub fn is_direct(&self) -> bool {
-        self.write_mode.direct
-    }
-
     pub fn dir(&self) -> &Path {
         &self.config.dir
     }

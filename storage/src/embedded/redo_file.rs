@@ -13,6 +13,7 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
+use super::shared::failed;
 use crate::StoreError;
 use crate::codec::varint::{self, Reader};
 use crate::kv::{self, KvWrite};
@@ -28,13 +29,6 @@ const STEP_BYTES: usize = 128 << 10;
 /// at least 1. Builds without redo files take a mark for a position of an unknown version, and
 /// refuse to open a projection with an unfinished flush.
 const MARK: u8 = 0;
-
-fn failed(operation: &'static str) -> impl FnOnce(io::Error) -> StoreError {
-    move |error| StoreError::Io {
-        operation: operation.into(),
-        reason: error.to_string(),
-    }
-}
 
 /// Splits writes into steps of up to `max_writes`, and keeps their order.
 pub(super) fn steps(writes: Vec<KvWrite>, max_writes: usize) -> Vec<Vec<KvWrite>> {

@@ -40,10 +40,7 @@ impl ChunkSource for LogChunkSource {
         let payload = self.log()?.read(Lsn(lsn), len as usize);
         match codec::decode(&payload.map_err(|error| StoreError::from(&error))?)? {
             (_, Record::Accept(chunk)) => Ok(chunk),
-            _ => Err(StoreError::Corrupt {
-                what: "log".into(),
-                detail: format!("no chunk at {lsn}"),
-            }),
+            _ => Err(StoreError::corrupt("log", format!("no chunk at {lsn}"))),
         }
     }
 }
@@ -73,10 +70,12 @@ impl fmt::Debug for StoreInner {
 
 /// Reports the step `name`, at which a crash test may inject an error.
 pub(super) fn hit(failpoints: &Failpoints, name: &'static str) -> Result<(), StoreError> {
-    failpoints.hit(name).map_err(|error| StoreError::Io {
-        operation: name.into(),
-        reason: error.to_string(),
-    })
+    failpoints.hit(name).map_err(failed(name))
+}
+
+/// Returns the conversion of an error of `operation`, for `map_err`.
+pub(super) fn failed<E: fmt::Display>(operation: &'static str) -> impl FnOnce(E) -> StoreError {
+    move |error| StoreError::io(operation, error)
 }
 
 impl StoreInner {

@@ -444,10 +444,7 @@ impl Store for EmbeddedStore {
         let flushed = projector::flush_if_room(&self.shared);
         self.shared.close();
         match self.shared.failure() {
-            Some(reason) => Err(StoreError::Io {
-                operation: "close the store gracefully".into(),
-                reason: reason.to_owned(),
-            }),
+            Some(reason) => Err(StoreError::io("close the store gracefully", reason)),
             None => flushed.map(drop),
         }
     }

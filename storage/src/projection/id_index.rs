@@ -52,10 +52,7 @@ fn encode(entries: &[IdIndexEntry]) -> Vec<u8> {
 }
 
 fn decode(bytes: &[u8]) -> Result<Vec<IdIndexEntry>, StoreError> {
-    let mut reader = Reader::new("shard index", bytes);
-    if reader.byte()? != VERSION {
-        return Err(reader.fault("unknown version"));
-    }
+    let mut reader = Reader::versioned("shard index", VERSION, bytes)?;
     let count = reader.small()? as usize;
     let mut entries = Vec::with_capacity(count.min(ROW_ENTRIES));
     let mut first = 0_u64;

@@ -21,10 +21,7 @@ use crate::kv::{Direction, KeyRange, Kv, KvSpace, ranges};
 use crate::{Cursor, FeedStream, StoreError};
 
 pub(crate) fn corrupt(what: &'static str) -> StoreError {
-    StoreError::Corrupt {
-        what: what.into(),
-        detail: "invalid key".to_owned(),
-    }
+    StoreError::corrupt(what, "invalid key")
 }
 
 /// Converts every key and value of ascending ranges.

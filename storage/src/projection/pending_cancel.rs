@@ -60,10 +60,7 @@ impl PendingCancel {
     }
 
     pub(crate) fn decode(lsn: u64, bytes: &[u8]) -> Result<Self, StoreError> {
-        let mut reader = Reader::new("mass cancel", bytes);
-        if reader.byte()? != VERSION {
-            return Err(reader.fault("unknown version"));
-        }
+        let mut reader = Reader::versioned("mass cancel", VERSION, bytes)?;
         let queue = match reader.byte()? {
             0 => None,
             _ => Some(read_queue(&mut reader)?),

@@ -86,10 +86,7 @@ impl QueueHead {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
-        let mut reader = Reader::new("head of a queue", bytes);
-        if reader.byte()? != VERSION {
-            return Err(reader.fault("unknown version"));
-        }
+        let mut reader = Reader::versioned("head of a queue", VERSION, bytes)?;
         let account = read_account(&mut reader)?;
         let [first, open, low, last] = [
             read_message(&mut reader)?,
@@ -150,10 +147,7 @@ impl DayCounts {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, StoreError> {
-        let mut reader = Reader::new("totals", bytes);
-        if reader.byte()? != VERSION {
-            return Err(reader.fault("unknown version"));
-        }
+        let mut reader = Reader::versioned("totals", VERSION, bytes)?;
         let mut of_day = Self::default();
         for count in &mut of_day.counts {
             *count = reader.number()?;

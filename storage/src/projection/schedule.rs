@@ -32,10 +32,7 @@ pub(crate) fn encode(indexes: &[u32]) -> Vec<u8> {
 }
 
 pub(crate) fn decode(bytes: &[u8]) -> Result<Vec<u32>, StoreError> {
-    let mut reader = Reader::new("schedule", bytes);
-    if reader.byte()? != VERSION {
-        return Err(reader.fault("unknown version"));
-    }
+    let mut reader = Reader::versioned("schedule", VERSION, bytes)?;
     let mut indexes = Vec::new();
     let mut start = 0_u32;
     while !reader.is_empty() {

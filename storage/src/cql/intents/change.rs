@@ -56,10 +56,7 @@ pub(super) fn encode(changes: &[RowIntent]) -> Vec<u8> {
 }
 
 pub(super) fn decode(bytes: &[u8]) -> Result<Vec<RowIntent>, StoreError> {
-    let mut reader = Reader::new("intent", bytes);
-    if reader.byte()? != VERSION {
-        return Err(reader.fault("unknown version"));
-    }
+    let mut reader = Reader::versioned("intent", VERSION, bytes)?;
     let count = reader.small()?;
     let mut changes = Vec::new();
     for _ in 0..count {

@@ -68,10 +68,7 @@ pub(super) fn write(applied: u64, backfill: Option<Backfill>) -> KvWrite {
 }
 
 fn decode(bytes: &[u8]) -> Result<(u64, Option<Backfill>), StoreError> {
-    let mut reader = Reader::new("progress of the search index", bytes);
-    if reader.byte()? != VERSION {
-        return Err(reader.fault("unknown version"));
-    }
+    let mut reader = Reader::versioned("progress of the search index", VERSION, bytes)?;
     let applied = reader.number()?;
     if reader.is_empty() {
         return Ok((applied, None));

@@ -80,10 +80,7 @@ pub(super) fn encode(entries: &[Entry]) -> Vec<u8> {
 
 /// Visits the entries of a row.
 pub(super) fn decode(row: &[u8], mut visit: impl FnMut(Entry)) -> Result<(), StoreError> {
-    let mut reader = Reader::new("search index", row);
-    if reader.byte()? != VERSION {
-        return Err(reader.fault("unknown version"));
-    }
+    let mut reader = Reader::versioned("search index", VERSION, row)?;
     let mut last = 0_i64;
     while !reader.is_empty() {
         let hash = [

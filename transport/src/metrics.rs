@@ -15,7 +15,7 @@ pub fn describe() {
 }
 
 /// Counter handles, looked up once because messages pass at a high rate.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct TransportMetrics {
     frames: Counter,
     acked: Counter,
@@ -27,12 +27,6 @@ pub struct TransportMetrics {
     inbound: Counter,
     quality: Counter,
     session: Counter,
-}
-
-impl std::fmt::Debug for TransportMetrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("TransportMetrics").finish_non_exhaustive()
-    }
 }
 
 impl TransportMetrics {

@@ -12,10 +12,11 @@ use serde::de::DeserializeOwned;
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 use whatsapp_rust::wacore::store::error::{Result, StoreError};
+pub(crate) use zajil_model::blob::Blob;
 use zajil_transport::device::{Device, DeviceError, DeviceWrite};
 
 use cache::Cache;
-pub(crate) use rows::{Blob, Table};
+pub(crate) use rows::Table;
 
 mod app_state;
 mod cache;

@@ -3,10 +3,7 @@
 //! A row is either a protobuf message of the protocol, or a record in MessagePack whose fields this
 //! crate names. So an update of the library cannot change the stored format unnoticed.
 
-use std::fmt;
-
-use serde::de::{self, Visitor};
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::Serialize;
 use whatsapp_rust::wacore::store::error::{Result, StoreError};
 use zajil_transport::device::{DeviceWrite, RowKind};
 
@@ -42,10 +39,6 @@ pub(crate) enum Table {
     Uploads = 69,
     NumberChecks = 70,
 }
-
-/// Bytes in a record. A `Vec` would be stored as a list of numbers.
-#[derive(Clone, Debug)]
-pub(crate) struct Blob(pub(crate) Vec<u8>);
 
 impl Table {
     pub(super) const fn kind(self) -> RowKind {
@@ -85,30 +78,4 @@ impl Table {
 /// Joins the parts of a key. Only the last may contain a space.
 pub(super) fn key(parts: &[&str]) -> String {
     parts.join(" ")
-}
-
-impl Serialize for Blob {
-    fn serialize<S: Serializer>(&self, to: S) -> std::result::Result<S::Ok, S::Error> {
-        to.serialize_bytes(&self.0)
-    }
-}
-
-impl<'de> Deserialize<'de> for Blob {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> std::result::Result<Self, D::Error> {
-        from.deserialize_bytes(BlobVisitor)
-    }
-}
-
-struct BlobVisitor;
-
-impl Visitor<'_> for BlobVisitor {
-    type Value = Blob;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("bytes")
-    }
-
-    fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> std::result::Result<Blob, E> {
-        Ok(Blob(bytes.to_vec()))
-    }
 }

@@ -225,12 +225,6 @@ impl Ownership {
         self.cluster()?.entry(shard).held_epoch()
     }
 
-    /// Returns the highest epoch of a shard that this node has seen.
-    pub fn newest_epoch(&self, shard: Shard) -> Epoch {
-        self.cluster()
-            .map_or(Epoch(0), |shared| shared.entry(shard).epoch)
-    }
-
     pub fn shards(&self) -> u16 {
         self.cluster().map_or(SHARDS, |shared| shared.count)
     }

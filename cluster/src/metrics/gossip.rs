@@ -83,7 +83,7 @@ pub struct MemberCounts {
     pub dead: usize,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct GossipMetrics {
     dropped: [Counter; DropReason::ALL.len()],
     /// Copy of the `dropped` counters for readiness checks and tests, because [`Counter`] values
@@ -96,12 +96,6 @@ pub struct GossipMetrics {
     left: Counter,
     detection: Gauge,
     view: Gauge,
-}
-
-impl std::fmt::Debug for GossipMetrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("GossipMetrics").finish_non_exhaustive()
-    }
 }
 
 fn describe() {

@@ -30,7 +30,7 @@ pub(crate) enum RenewalOutcome {
     Fenced,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub(crate) struct OwnershipMetrics {
     renewals: [Counter; 3],
     renew_seconds: Histogram,
@@ -41,7 +41,7 @@ pub(crate) struct OwnershipMetrics {
     shards: ShardMetrics,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 struct ShardMetrics {
     takes: [Counter; 2],
     releases: [Counter; 2],
@@ -52,12 +52,6 @@ struct ShardMetrics {
     scan_seconds: Histogram,
     handover_seconds: Histogram,
     takeover_seconds: Histogram,
-}
-
-impl std::fmt::Debug for OwnershipMetrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("OwnershipMetrics").finish_non_exhaustive()
-    }
 }
 
 fn describe() {

@@ -233,10 +233,7 @@ fn read_cursor(text: &str) -> Result<Position, DirectoryError> {
     let numbers = text
         .split_once('-')
         .and_then(|(at, order)| Some((at.parse::<u64>().ok()?, order.parse::<u64>().ok()?)));
-    numbers.ok_or_else(|| DirectoryError::Field {
-        field: "cursor",
-        message: "The selected cursor is invalid.".to_owned(),
-    })
+    numbers.ok_or_else(|| DirectoryError::field("cursor", "The selected cursor is invalid."))
 }
 
 #[cfg(test)]

@@ -197,13 +197,15 @@ impl Directory {
 }
 
 impl DirectoryError {
+    pub(crate) fn field(field: &'static str, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self::Field { field, message }
+    }
+
     /// Error for a unique value that exists already.
     fn taken(field: &'static str) -> Self {
         let display_name = display_name(field);
-        Self::Field {
-            field,
-            message: format!("The {display_name} has already been taken."),
-        }
+        Self::field(field, format!("The {display_name} has already been taken."))
     }
 }
 

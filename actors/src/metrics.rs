@@ -36,7 +36,7 @@ const QUARANTINED: &str = "zajil_actors_quarantined_total";
 const AUTO_PAUSES: &str = "zajil_batch_auto_pauses_total";
 const TRANSITIONS: &str = "zajil_instance_transitions_total";
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Metrics {
     pub accepted: AcceptedMetrics,
     finished: FinalCounters,
@@ -57,7 +57,7 @@ pub struct Metrics {
     pub gauges: Gauges,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 struct FinalCounters {
     rejected: Counter,
     failed: Counter,
@@ -67,19 +67,13 @@ struct FinalCounters {
     unknown: Counter,
 }
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 struct FailureCounters {
     unknown_ids: Counter,
     unrouted: Counter,
     refused_callbacks: Counter,
     restarts: Counter,
     quarantined: Counter,
-}
-
-impl std::fmt::Debug for Metrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Metrics").finish_non_exhaustive()
-    }
 }
 
 fn describe() {

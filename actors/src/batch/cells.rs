@@ -170,12 +170,7 @@ impl Batches {
                 recipient: Some(address.clone()),
                 ..ListFilter::default()
             };
-            let mut request = ListRequest {
-                filter,
-                before: None,
-                skip: 0,
-                limit: EXPORT_STEP,
-            };
+            let mut request = ListRequest::new(filter, None, EXPORT_STEP);
             loop {
                 let page = self.shown().list(request.clone()).await?;
                 for record in &page.messages {
@@ -218,11 +213,8 @@ impl Batches {
 
 impl Piece {
     fn read(bytes: &[u8]) -> Result<Self, StoreError> {
-        let plain =
-            lz4_flex::decompress_size_prepended(bytes).map_err(|error| StoreError::Corrupt {
-                what: WHAT.into(),
-                detail: error.to_string(),
-            })?;
+        let plain = lz4_flex::decompress_size_prepended(bytes)
+            .map_err(|error| StoreError::corrupt(WHAT, error))?;
         decode(WHAT, &plain)
     }
 

@@ -131,10 +131,10 @@ impl PartProgress {
                 complete_from: from.unwrap_or(upto),
                 rows,
             }),
-            _ => Err(StoreError::Corrupt {
-                what: "progress of a batch part".into(),
-                detail: "no rows, or invalid ids".to_owned(),
-            }),
+            _ => Err(StoreError::corrupt(
+                "progress of a batch part",
+                "no rows, or invalid ids",
+            )),
         }
     }
 }

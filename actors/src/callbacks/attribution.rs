@@ -132,12 +132,7 @@ impl Callbacks {
                 recipient: Some(address),
                 ..ListFilter::default()
             };
-            let request = ListRequest {
-                filter,
-                before: None,
-                skip: 0,
-                limit: SEARCHED_MESSAGES,
-            };
+            let request = ListRequest::new(filter, None, SEARCHED_MESSAGES);
             let messages = self.node.store.list(request).await?.messages.into_iter();
             // The channel also reports an old choice when it refuses a row because of it.
             let rows = messages.filter(|record| {

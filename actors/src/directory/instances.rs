@@ -97,10 +97,7 @@ pub(crate) async fn instance_shards(
 }
 
 fn secrets_fault(error: &SecretsError) -> DirectoryError {
-    DirectoryError::Field {
-        field: "secrets",
-        message: format!("The secrets cannot be stored: {error}."),
-    }
+    DirectoryError::field("secrets", format!("The secrets cannot be stored: {error}."))
 }
 
 /// Error for a name or a phone number that another instance of the account uses.
@@ -108,10 +105,10 @@ fn taken(conflict: &RowKey) -> DirectoryError {
     if NAMES.matches(conflict) {
         return DirectoryError::taken("instance_name");
     }
-    DirectoryError::Field {
-        field: "transport_settings",
-        message: "The number is connected to another instance of this account.".to_owned(),
-    }
+    DirectoryError::field(
+        "transport_settings",
+        "The number is connected to another instance of this account.",
+    )
 }
 
 /// Checks the syntax of an instance name. Does not check whether the name is already in use.
@@ -127,10 +124,7 @@ pub fn check_instance_name(name: &str) -> Result<(), DirectoryError> {
     } else {
         return Ok(());
     };
-    Err(DirectoryError::Field {
-        field: "instance_name",
-        message: fault.to_owned(),
-    })
+    Err(DirectoryError::field("instance_name", fault))
 }
 
 /// Reads the instances of an account from a store on which no node runs.

@@ -72,12 +72,7 @@ pub(super) fn make_key(
 
 fn check_new(new: &NewKey) -> Result<(), DirectoryError> {
     check_length("name", &new.name, 1, MAX_NAME)?;
-    let field = |field, message: &str| {
-        Err(DirectoryError::Field {
-            field,
-            message: message.to_owned(),
-        })
-    };
+    let field = |field, message: &str| Err(DirectoryError::field(field, message));
     if new.permissions.is_empty() {
         return field(
             "permissions",
@@ -116,19 +111,13 @@ impl Directory {
         check_new(&new)?;
         for instance in &new.allowed_instances {
             if self.instance_of(account, *instance).await?.is_none() {
-                let message = "The selected allowed instances is invalid.".to_owned();
-                return Err(DirectoryError::Field {
-                    field: "allowed_instances",
-                    message,
-                });
+                let message = "The selected allowed instances is invalid.";
+                return Err(DirectoryError::field("allowed_instances", message));
             }
         }
         if self.keys(account).await?.len() >= MAX_KEYS {
             let message = format!("An account has at most {MAX_KEYS} keys.");
-            return Err(DirectoryError::Field {
-                field: "name",
-                message,
-            });
+            return Err(DirectoryError::field("name", message));
         }
         let (key, text) = make_key(self.inner.ids.allocate().await?, account, new, self.now())?;
         match self.store().write(key_rows(&key).into()).await? {
@@ -185,10 +174,7 @@ impl Directory {
     ) -> Result<(Arc<ApiKey>, KeySecret), DirectoryError> {
         if overlap_s > MAX_OVERLAP_S {
             let message = format!("The overlap s field must not be greater than {MAX_OVERLAP_S}.");
-            return Err(DirectoryError::Field {
-                field: "overlap_s",
-                message,
-            });
+            return Err(DirectoryError::field("overlap_s", message));
         }
         let text = secret::new_key()?;
         let until = self.now() + Duration::from_secs(u64::from(overlap_s));

@@ -43,10 +43,7 @@ pub(crate) fn random_text(length: usize) -> Result<String, StoreError> {
     while text.len() < length {
         OsRng
             .try_fill_bytes(&mut bytes)
-            .map_err(|error| StoreError::Io {
-                operation: "read random bytes".into(),
-                reason: error.to_string(),
-            })?;
+            .map_err(|error| StoreError::io("read random bytes", error))?;
         for byte in bytes {
             if byte < FAIR_BELOW && text.len() < length {
                 text.push(char::from(BASE62[usize::from(byte % 62)]));

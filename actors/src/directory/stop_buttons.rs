@@ -35,10 +35,7 @@ impl Directory {
             let message = format!(
                 "An account has at most {MAX_BUTTONS} stop buttons: remove those of old templates."
             );
-            return Err(DirectoryError::Field {
-                field: "label",
-                message,
-            });
+            return Err(DirectoryError::field("label", message));
         }
         Ok(row.set(store, button).await?)
     }

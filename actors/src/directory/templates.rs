@@ -42,10 +42,7 @@ impl Directory {
         check_length("content", content, 1, MAX_CONTENT)?;
         if self.template_count(account).await? >= MAX_TEMPLATES {
             let message = format!("An account has at most {MAX_TEMPLATES} templates.");
-            return Err(DirectoryError::Field {
-                field: "name",
-                message,
-            });
+            return Err(DirectoryError::field("name", message));
         }
         let template = Arc::new(StoredTemplate {
             id: self.inner.ids.allocate().await?,

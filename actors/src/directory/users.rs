@@ -72,10 +72,10 @@ fn check_email(email: &str) -> Result<(), DirectoryError> {
     if email.contains('@') && !email.contains(char::is_whitespace) {
         return Ok(());
     }
-    Err(DirectoryError::Field {
-        field: "email",
-        message: "The email field must be a valid email address.".to_owned(),
-    })
+    Err(DirectoryError::field(
+        "email",
+        "The email field must be a valid email address.",
+    ))
 }
 
 impl Directory {
@@ -100,10 +100,7 @@ impl Directory {
         }
         if self.users(account).await?.len() >= MAX_USERS {
             let message = format!("An account has at most {MAX_USERS} users. Remove some first.");
-            return Err(DirectoryError::Field {
-                field: "email",
-                message,
-            });
+            return Err(DirectoryError::field("email", message));
         }
         let user = User {
             id: self.inner.ids.allocate().await?,
@@ -192,7 +189,7 @@ impl Directory {
         self.hashing(move || {
             let hash = Argon2::default()
                 .hash_password(password.as_bytes())
-                .map_err(|error| failed("hash a password", &error))?;
+                .map_err(|error| StoreError::io("hash a password", error))?;
             Ok(hash.to_string())
         })
         .await
@@ -206,8 +203,8 @@ impl Directory {
     ) -> Result<bool, DirectoryError> {
         let password = password.to_owned();
         self.hashing(move || {
-            let hash =
-                PasswordHash::new(&hash).map_err(|error| failed("read a password hash", &error))?;
+            let hash = PasswordHash::new(&hash)
+                .map_err(|error| StoreError::io("read a password hash", error))?;
             Ok(Argon2::default()
                 .verify_password(password.as_bytes(), &hash)
                 .is_ok())
@@ -226,13 +223,6 @@ impl Directory {
             .await
             .ok_or(DirectoryError::Busy)?;
         let done = self.inner.tracker.spawn_blocking(work).await;
-        Ok(done.map_err(|error| failed("hash a password", &error))??)
-    }
-}
-
-fn failed(operation: &'static str, error: &dyn std::fmt::Display) -> StoreError {
-    StoreError::Io {
-        operation: operation.into(),
-        reason: error.to_string(),
+        Ok(done.map_err(|error| StoreError::io("hash a password", error))??)
     }
 }

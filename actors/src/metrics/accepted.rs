@@ -24,14 +24,8 @@ const KINDS: [&str; 14] = [
     "sticker",
 ];
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct AcceptedMetrics(Arc<[Counter; KINDS.len()]>);
-
-impl std::fmt::Debug for AcceptedMetrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("AcceptedMetrics").finish_non_exhaustive()
-    }
-}
 
 impl Default for AcceptedMetrics {
     fn default() -> Self {

@@ -15,7 +15,7 @@ const FOUND: &str = "zajil_claims_found_total";
 const WRITES: &str = "zajil_claim_writes_total";
 const WRITE: &str = "zajil_claim_write_duration_seconds";
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct ClaimMeters {
     open: Gauge,
     claimed: Counter,
@@ -23,12 +23,6 @@ pub struct ClaimMeters {
     recovered: [Counter; 2],
     writes: [Counter; 2],
     write: Histogram,
-}
-
-impl std::fmt::Debug for ClaimMeters {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("ClaimMeters").finish_non_exhaustive()
-    }
 }
 
 impl ClaimMeters {

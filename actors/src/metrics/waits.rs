@@ -17,7 +17,7 @@ const DELIVERY: &str = "zajil_delivery_duration_seconds";
 const DELIVERY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Each message adds three values to the histograms, which takes about 60 ns per value.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct WaitMetrics {
     queue: Histogram,
     server_ack: Histogram,
@@ -26,12 +26,6 @@ pub struct WaitMetrics {
     deliveries: [Histogram; Lane::ALL.len()],
     /// Earliest monotonic time at which another delivery is measured, in nanoseconds.
     next_delivery: Arc<AtomicU64>,
-}
-
-impl std::fmt::Debug for WaitMetrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("WaitMetrics").finish_non_exhaustive()
-    }
 }
 
 impl WaitMetrics {

@@ -14,12 +14,7 @@ impl People {
         filter: ListFilter,
         mut visit: impl FnMut(&MessageRecord) + Send,
     ) -> Result<(), StoreError> {
-        let mut request = ListRequest {
-            filter,
-            before: None,
-            skip: 0,
-            limit: PAGE,
-        };
+        let mut request = ListRequest::new(filter, None, PAGE);
         loop {
             let page = self.node.queries.list(request.clone()).await?;
             page.messages.iter().for_each(&mut visit);

@@ -16,10 +16,7 @@ pub(crate) fn decode<T: DeserializeOwned>(
     what: &'static str,
     bytes: &[u8],
 ) -> Result<T, StoreError> {
-    rmp_serde::from_slice(bytes).map_err(|error| StoreError::Corrupt {
-        what: what.into(),
-        detail: error.to_string(),
-    })
+    rmp_serde::from_slice(bytes).map_err(|error| StoreError::corrupt(what, error))
 }
 
 pub(super) struct Format<V> {
@@ -71,8 +68,7 @@ impl<V> Clone for Format<V> {
 impl<V> Copy for Format<V> {}
 
 fn decode_plain<V: FromBytes>(what: &'static str, bytes: &[u8]) -> Result<V, StoreError> {
-    V::from_bytes(bytes).ok_or_else(|| StoreError::Corrupt {
-        what: what.into(),
-        detail: format!("{} bytes in an unknown format", bytes.len()),
+    V::from_bytes(bytes).ok_or_else(|| {
+        StoreError::corrupt(what, format!("{} bytes in an unknown format", bytes.len()))
     })
 }

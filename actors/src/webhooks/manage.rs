@@ -233,14 +233,7 @@ impl Webhooks {
         match self.0.context.node.run_to_end(change).await {
             Ok(result) => result,
             Err(EngineError::Unavailable(reason)) => Err(EndpointError::Unavailable(reason)),
-            Err(error) => {
-                let (operation, reason) = ("change a webhook endpoint", error.to_string());
-                Err(StoreError::Io {
-                    operation: operation.into(),
-                    reason,
-                }
-                .into())
-            }
+            Err(error) => Err(StoreError::io("change a webhook endpoint", error).into()),
         }
     }
 

@@ -57,10 +57,7 @@ impl Directory {
             groups.retain(|group| group.id != id);
             if groups.len() >= MAX_GROUPS {
                 let message = format!("An account can name {MAX_GROUPS} groups: delete one first.");
-                return Err(DirectoryError::Field {
-                    field: "name",
-                    message,
-                });
+                return Err(DirectoryError::field("name", message));
             }
             let at = groups.binary_search_by_key(&named.name.to_lowercase(), |group| {
                 group.name.to_lowercase()

@@ -35,10 +35,7 @@ impl Contact {
                     "Contact {} is in {MAX_GROUPS_OF_CONTACT} groups: remove it from one first.",
                     self.id
                 );
-                return Err(DirectoryError::Field {
-                    field: "contact_ids",
-                    message,
-                });
+                return Err(DirectoryError::field("contact_ids", message));
             }
         }
         Ok(())

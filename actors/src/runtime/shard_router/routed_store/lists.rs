@@ -70,12 +70,7 @@ impl ListSource {
     async fn fill(&mut self, store: &RoutedStore, request: &ListRequest) -> Result<(), StoreError> {
         let mut filter = request.filter.clone();
         filter.instances.clone_from(&self.instances);
-        let part = ListRequest {
-            filter,
-            before: self.before,
-            skip: 0,
-            limit: PAGE,
-        };
+        let part = ListRequest::new(filter, self.before, PAGE);
         let page = store.list_at(self.location, part).await?;
         self.has_ended = page.next.is_none();
         self.before = page.next;

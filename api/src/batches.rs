@@ -10,7 +10,6 @@ use zajil_contract::batches::{
 };
 use zajil_contract::page::Paged;
 use zajil_contract::route::AuditedRoute;
-use zajil_contract::words::AuditAction;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::BatchId;
 
@@ -125,15 +124,7 @@ async fn start_batch(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<BatchDetail> {
-    change(
-        &api,
-        &caller,
-        &id,
-        request,
-        BatchCommand::Start,
-        StartBatch::ACTION,
-    )
-    .await
+    change(&api, &caller, &id, request, BatchCommand::Start).await
 }
 
 async fn seal_batch(
@@ -142,15 +133,7 @@ async fn seal_batch(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<BatchDetail> {
-    change(
-        &api,
-        &caller,
-        &id,
-        request,
-        BatchCommand::Seal,
-        SealBatch::ACTION,
-    )
-    .await
+    change(&api, &caller, &id, request, BatchCommand::Seal).await
 }
 
 async fn pause_batch(
@@ -159,15 +142,7 @@ async fn pause_batch(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<BatchDetail> {
-    change(
-        &api,
-        &caller,
-        &id,
-        request,
-        BatchCommand::Pause,
-        PauseBatch::ACTION,
-    )
-    .await
+    change(&api, &caller, &id, request, BatchCommand::Pause).await
 }
 
 async fn resume_batch(
@@ -176,15 +151,7 @@ async fn resume_batch(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<BatchDetail> {
-    change(
-        &api,
-        &caller,
-        &id,
-        request,
-        BatchCommand::Resume,
-        ResumeBatch::ACTION,
-    )
-    .await
+    change(&api, &caller, &id, request, BatchCommand::Resume).await
 }
 
 async fn cancel_batch(
@@ -193,24 +160,15 @@ async fn cancel_batch(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<BatchDetail> {
-    change(
-        &api,
-        &caller,
-        &id,
-        request,
-        BatchCommand::Cancel,
-        CancelBatch::ACTION,
-    )
-    .await
+    change(&api, &caller, &id, request, BatchCommand::Cancel).await
 }
 
-async fn change(
+async fn change<R: AuditedRoute>(
     api: &ApiState,
-    caller: &Caller,
+    caller: &Authorized<R>,
     id: &str,
     request: Request,
     command: BatchCommand,
-    action: AuditAction,
 ) -> HandlerResult<BatchDetail> {
     let request = WriteRequest::empty(api, request).await?;
     request
@@ -221,7 +179,7 @@ async fn change(
                 .batches()
                 .command(caller.account, id, command)
                 .await?;
-            caller.audit_as(api, action, id, None).await;
+            caller.audit(api, id, None).await;
             let mut warnings = warnings::late(&view, api.now());
             if command == BatchCommand::Start {
                 warnings.extend(warnings::at_start(api, &view).await);

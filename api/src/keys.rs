@@ -140,11 +140,7 @@ async fn rotate_api_key(
 ) -> HandlerResult<ShownKey> {
     let id: KeyId = id.parse().map_err(|_| ApiError::NotFound)?;
     let request = WriteRequest::empty(&api, request).await?;
-    let (body, report) = if request.body.is_empty() {
-        Default::default()
-    } else {
-        request.parse::<Rotation>()?
-    };
+    let (body, report) = request.parse_or_default::<Rotation>()?;
     let warnings = report.into_warnings()?;
     let overlap = body
         .overlap_s

@@ -202,12 +202,7 @@ async fn is_batch(api: &ApiState, caller: &Caller, id: BatchId) -> Result<bool, 
 }
 
 async fn count(api: &ApiState, filter: ListFilter) -> Result<u64, ApiError> {
-    let request = ListRequest {
-        filter,
-        before: None,
-        skip: 0,
-        limit: MAX_COUNTED,
-    };
+    let request = ListRequest::new(filter, None, MAX_COUNTED);
     Ok(api.engine.queries().list(request).await?.messages.len() as u64)
 }
 
@@ -236,12 +231,7 @@ async fn search(
         recipient: filter.recipient,
         client_ref: filter.client_ref,
     };
-    let all = ListRequest {
-        filter: list_filter,
-        before: None,
-        skip: 0,
-        limit: MAX_COUNTED + 1,
-    };
+    let all = ListRequest::new(list_filter, None, MAX_COUNTED + 1);
     let mut matches = api.engine.queries().list(all).await?.messages;
     let capped = matches.len() > MAX_COUNTED;
     matches.truncate(MAX_COUNTED);

@@ -48,19 +48,12 @@ pub(crate) struct HttpMetrics {
     rejected: Vec<(&'static str, Counter)>,
 }
 
+#[derive(Debug)]
 pub(crate) struct RouteMetrics {
     pub(crate) name: Box<str>,
     /// Registered with the first response: most routes of a node are never used.
     duration: OnceLock<Histogram>,
     codes: RwLock<FxHashMap<(&'static str, u16), Counter>>,
-}
-
-impl std::fmt::Debug for RouteMetrics {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("RouteMetrics")
-            .field("name", &self.name)
-            .finish_non_exhaustive()
-    }
 }
 
 impl HttpMetrics {

@@ -134,12 +134,7 @@ impl Search<'_> {
                 recipient: Some(address.clone()),
                 ..ListFilter::default()
             };
-            let request = ListRequest {
-                filter,
-                before,
-                skip: 0,
-                limit,
-            };
+            let request = ListRequest::new(filter, before, limit);
             let sent = self.api.engine.queries().list(request).await?.messages;
             messages.extend(sent.iter().map(|record| self.outbound(record)));
         }

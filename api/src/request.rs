@@ -195,6 +195,16 @@ impl WriteRequest {
         Ok(typed::parse(&self.body)?)
     }
 
+    /// Like [`Self::parse`], for a body that may be left out.
+    pub(crate) fn parse_or_default<T: FromObject + DeserializeOwned + Default>(
+        &self,
+    ) -> Result<(T, ValidationReport), ApiError> {
+        if self.body.is_empty() {
+            return Ok(Default::default());
+        }
+        self.parse()
+    }
+
     /// Reads a body field by field. Requests that send messages use this, because
     /// [`parse`](Self::parse) reads a body with unknown fields twice.
     pub(crate) fn read<'a, T>(

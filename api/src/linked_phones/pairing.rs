@@ -34,11 +34,7 @@ pub(super) async fn start_pairing(
 ) -> HandlerResult<PairingShown> {
     let instance = find(&api, &caller, &named).await?;
     let request = WriteRequest::empty(&api, request).await?;
-    let (body, mut report) = if request.body.is_empty() {
-        Default::default()
-    } else {
-        request.parse::<NewPairing>()?
-    };
+    let (body, mut report) = request.parse_or_default::<NewPairing>()?;
     let country = default_country(&api, &caller).await?;
     let phone = body
         .phone_number

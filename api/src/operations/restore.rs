@@ -46,11 +46,7 @@ pub(super) async fn release(
     request: Request,
 ) -> HandlerResult<Released> {
     let request = WriteRequest::empty(&ops.api, request).await?;
-    let (body, report) = if request.body.is_empty() {
-        Default::default()
-    } else {
-        request.parse::<Release>()?
-    };
+    let (body, report) = request.parse_or_default::<Release>()?;
     let warnings = report.into_warnings()?;
     let resend = body.resend.unwrap_or_default();
     let (api, was_held) = (&ops.api, ops.api.engine.is_held());

@@ -187,12 +187,7 @@ impl Export {
             .api
             .engine
             .queries()
-            .list(ListRequest {
-                filter,
-                before,
-                skip: 0,
-                limit: STEP,
-            })
+            .list(ListRequest::new(filter, before, STEP))
             .await?;
         let mut messages = Vec::new();
         for record in &page.messages {

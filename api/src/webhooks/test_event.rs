@@ -19,11 +19,7 @@ pub(super) async fn test_webhook(
 ) -> HandlerResult<ReceiverAnswer> {
     let id = endpoint_id(&id)?;
     let request = WriteRequest::empty(&api, request).await?;
-    let (body, report) = if request.body.is_empty() {
-        Default::default()
-    } else {
-        request.parse::<WebhookTest>()?
-    };
+    let (body, report) = request.parse_or_default::<WebhookTest>()?;
     let warnings = report.into_warnings()?;
     let kind = body.event.unwrap_or(EventKind::EndpointTest);
     request

@@ -19,6 +19,7 @@ use crate::directory::{Directory, DirectoryError};
 use crate::runtime::EngineError;
 use crate::runtime::context::NodeContext;
 
+pub(crate) mod proof;
 pub(crate) mod support;
 
 #[derive(Debug, thiserror::Error)]

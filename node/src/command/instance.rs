@@ -21,6 +21,7 @@ mod create;
 mod fields;
 mod linked_phone;
 mod pair;
+mod prove;
 mod screen;
 
 const LIST_COLUMNS: &[Column<InstanceSummary>] = &[
@@ -65,6 +66,9 @@ pub enum InstanceAction {
         /// Id or name of the instance.
         instance: String,
     },
+    /// Try Zajil's assumptions about Meta, with its test number and your own phone. Exits with 1
+    /// unless all hold.
+    Prove(prove::ProveArgs),
     /// Register a new number for the Cloud API. Meta allows ten attempts in 72 hours.
     Register {
         /// Id or name of the instance.
@@ -188,6 +192,7 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
         }
         InstanceAction::Show { instance } => show(client, GetInstance::call(instance), json).await,
         InstanceAction::Check { instance } => check::run(client, &instance, json).await,
+        InstanceAction::Prove(proof) => Box::pin(prove::run(client, &proof, json)).await,
         InstanceAction::Register { instance, pin } => {
             let body = Registration::fields().pin(secrets::read_one("--pin", "PIN", &pin)?);
             client.call(RegisterInstance::call(&instance, body)).await?;

@@ -203,3 +203,28 @@ async fn campaign_with_replies_survives_a_kill_and_a_drain() -> Result<()> {
     receiver.await_all_events(&customer).await;
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn proof_gets_the_callbacks_of_other_nodes() -> Result<()> {
+    let test = "proof_gets_the_callbacks_of_other_nodes";
+    if skip_in_short_run(test, "it needs a cluster of its own") {
+        return Ok(());
+    }
+    let Some(cloud) = CloudCluster::start(ClusterBuilder::new(), &[PACE], test).await? else {
+        return Ok(());
+    };
+    let (cluster, phone) = (&cloud.cluster, phone_number(1));
+    let [asked, other] = [0, 1].map(|place| cluster.node(cluster.running()[place]));
+    cloud.cloud_api.send_webhooks_to(other.addresses());
+    let (operator, path) = (asked.operator(), "/instances/cloud-0/proof/answers");
+
+    zajil_tests::until("a reply is recorded", seconds(60), async || {
+        cloud.cloud_api.receive_text(&phone, "Hello").await;
+        let body = Some(json!({ "recipient": phone }));
+        let answers = operator.dashboard(cluster.account.id, Method::POST, path, body);
+        let answers = answers.await.json().to_string();
+        answers.contains("messages[].from: the phone").then_some(())
+    })
+    .await;
+    Ok(())
+}

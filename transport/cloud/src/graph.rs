@@ -20,6 +20,7 @@ mod transfer;
 
 use crate::config::{CloudConfig, ConfigError};
 use crate::outcome::refused;
+use crate::proof::Recorder;
 use connect::Connector;
 pub(crate) use transfer::{StreamedBody, TRANSFER_TIMEOUT, parts, unless_silent};
 
@@ -49,6 +50,7 @@ pub(crate) struct Graph {
     uploads: Client<Connector, StreamedBody>,
     connector: Connector,
     root: String,
+    pub(crate) recorder: Recorder,
 }
 
 /// A response. The body is empty if it was incomplete or too long.
@@ -90,6 +92,7 @@ impl Graph {
             uploads: builder.build(connector.clone()),
             connector,
             root,
+            recorder: Recorder::default(),
         })
     }
 
@@ -104,7 +107,7 @@ impl Graph {
         request: Request<Full<Bytes>>,
         max_body: usize,
     ) -> Result<Reply, NoReply> {
-        let call = exchange(&self.client, request, max_body);
+        let call = exchange(&self.client, &self.recorder, request, max_body);
         let in_time = tokio::time::timeout(CALL_TIMEOUT, call).await;
         in_time.unwrap_or(Err(NoReply::Lost))
     }
@@ -141,20 +144,26 @@ impl Graph {
 /// Sends a request and reads at most `max_body` bytes of the response.
 async fn exchange<B>(
     client: &Client<Connector, B>,
+    recorder: &Recorder,
     request: Request<B>,
     max_body: usize,
 ) -> Result<Reply, NoReply>
 where
     B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + Unpin + 'static,
 {
+    let tap = recorder.tap(&request);
     let response = client.request(request).await;
     let (head, body) = response.map_err(|error| no_reply(&error))?.into_parts();
     let body = Limited::new(body, max_body).collect().await;
-    Ok(Reply {
+    let reply = Reply {
         status: head.status,
         headers: head.headers,
         body: body.map(|all| all.to_bytes()).unwrap_or_default(),
-    })
+    };
+    if let Some(tap) = tap {
+        tap.record(&reply);
+    }
+    Ok(reply)
 }
 
 /// Returns the body of a successful response.

@@ -27,6 +27,7 @@ mod outage;
 mod outcome;
 mod payload;
 mod profile;
+mod proof;
 mod service_errors;
 mod shared;
 mod slots;

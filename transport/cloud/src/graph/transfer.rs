@@ -54,7 +54,7 @@ impl Graph {
         &self,
         request: Request<StreamedBody>,
     ) -> Result<Bytes, ManagementError> {
-        let upload = exchange(&self.uploads, request, MAX_ANSWER);
+        let upload = exchange(&self.uploads, &self.recorder, request, MAX_ANSWER);
         let in_time = timeout(TRANSFER_TIMEOUT, upload).await;
         answer(in_time.unwrap_or(Err(NoReply::Lost)))
     }

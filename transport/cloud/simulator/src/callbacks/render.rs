@@ -91,7 +91,7 @@ fn add_status(value: &mut Value, message: &Arc<Message>, index: usize) {
     } else {
         append(value, "contacts", contact(&message.person));
         // Meta adds the price to `sent` and to the first status after it.
-        if index <= 1 {
+        if index <= 1 && message.shows_pricing {
             status["pricing"] = json!({
                 "billable": true,
                 "pricing_model": "PMP",

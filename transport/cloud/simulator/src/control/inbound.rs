@@ -11,6 +11,7 @@ use super::media::InboundFile;
 use super::{Answer, ControlError, ok, parse};
 use crate::callbacks::{Update, contact, envelope};
 use crate::credentials::{display_number, phone_number_id};
+use crate::deviation::Deviation;
 use crate::messages::Person;
 use crate::simulator::Simulator;
 
@@ -53,7 +54,9 @@ pub(super) async fn post(State(simulator): State<Arc<Simulator>>, body: Bytes) -
     if let Some(phone) = &person.phone {
         message["from"] = json!(phone);
     }
-    if let Some(earlier) = &inbound.reply_to {
+    if let Some(earlier) = &inbound.reply_to
+        && !simulator.deviates(Deviation::NoQuotes)
+    {
         message["context"] = json!({"from": display_number(number), "id": earlier});
     }
     let mut value = envelope(number);

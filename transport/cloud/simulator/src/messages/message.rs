@@ -17,6 +17,7 @@ pub(crate) struct Message {
     pub(crate) callback: Option<Box<str>>,
     /// Price category, such as `marketing`.
     pub(crate) category: &'static str,
+    pub(crate) shows_pricing: bool,
     pub(crate) steps: Box<[Step]>,
     /// Cancelled when the receiver accepts a callback about the message. Only set if the response
     /// has to wait for the callback.

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 /// Returns the templates in Meta's format, without ids.
-pub(super) fn templates() -> [Value; 8] {
+pub(super) fn templates() -> [Value; 9] {
     [
         json!({
             "name": "autumn_offer", "language": "en_US", "category": "MARKETING",
@@ -76,6 +76,11 @@ pub(super) fn templates() -> [Value; 8] {
                     {"components": [{"type": "HEADER", "format": "IMAGE"}]},
                 ]},
             ],
+        }),
+        json!({
+            "name": "hello_world", "language": "en_US", "category": "UTILITY",
+            "status": "APPROVED", "parameter_format": "POSITIONAL",
+            "components": [{"type": "BODY", "text": "Hello from a test number."}],
         }),
     ]
 }

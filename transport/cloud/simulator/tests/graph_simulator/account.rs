@@ -91,7 +91,7 @@ async fn token_can_be_inspected() {
 #[tokio::test]
 async fn last_template_page_has_no_next_link() {
     let graph = Graph::start().await;
-    let mut path = format!("/v25.0/{WABA_ID}/message_templates?limit=4");
+    let mut path = format!("/v25.0/{WABA_ID}/message_templates?limit=3");
     let mut pages = Vec::new();
 
     loop {
@@ -104,7 +104,7 @@ async fn last_template_page_has_no_next_link() {
         path = next.strip_prefix(&graph.url).unwrap().to_owned();
     }
 
-    assert_eq!(pages, [4, 4]);
+    assert_eq!(pages, [3, 3, 3]);
     graph.stop().await;
 }
 

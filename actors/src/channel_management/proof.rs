@@ -1,0 +1,70 @@
+//! Recordings and probes of a proof. All nodes record, because any of them may get a callback.
+
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::instance::Instance;
+use zajil_model::phone::Phone;
+use zajil_transport::ManagementError;
+use zajil_transport::proof::{Observation, Probe, ProbeOutcome, ProofRun};
+
+use super::{ChannelError, ChannelManagement};
+use crate::runtime::EngineError;
+use crate::runtime::shard_router::{OwnerRequest, READ_TIMEOUT, RetryPolicy};
+
+type Collected = Result<Vec<Observation>, ChannelError>;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub struct CollectObservations {
+    instance: Arc<Instance>,
+    run: ProofRun,
+}
+
+impl OwnerRequest for CollectObservations {
+    const METHOD: Method = Method(220);
+    const RETRY: RetryPolicy = RetryPolicy::Never;
+    type Response = Option<Vec<Observation>>;
+    type Owner = ChannelManagement;
+
+    async fn execute(self, management: &ChannelManagement) -> Self::Response {
+        management.collect_here(&self.instance, self.run).ok()
+    }
+}
+
+impl ChannelManagement {
+    /// Returns what all nodes have recorded for a proof since the last call.
+    pub async fn collect(&self, instance: Arc<Instance>, run: ProofRun) -> Collected {
+        let mut all = self.collect_here(&instance, run)?;
+        let request = CollectObservations { instance, run };
+        let router = &self.node.shard_router;
+        for node in self.node.other_live_nodes().await? {
+            let more = router.call_node(node, &request, READ_TIMEOUT).await;
+            let silent = EngineError::unavailable("a node does not record the proof");
+            all.extend(more.ok().flatten().ok_or(silent)?);
+        }
+        Ok(all)
+    }
+
+    /// Makes a probe. The caller has checked that `phone` has not opted out.
+    pub async fn probe(
+        &self,
+        instance: &Instance,
+        probe: Probe,
+        phone: Phone,
+    ) -> Result<ProbeOutcome, ChannelError> {
+        let (channel, secrets) = self.channel_with_secrets(instance)?;
+        let prover = channel.prover().ok_or_else(|| self.unsupported(instance))?;
+        if probe.is_message() && (instance.paused || instance.held || self.node.is_sending_held()) {
+            let message = "sending is paused".to_owned();
+            return Err(ManagementError::Refused { code: 0, message }.into());
+        }
+        Ok(prover.probe(instance, &secrets, probe, phone).await?)
+    }
+
+    fn collect_here(&self, instance: &Instance, run: ProofRun) -> Collected {
+        let (channel, secrets) = self.channel_with_secrets(instance)?;
+        let prover = channel.prover().ok_or_else(|| self.unsupported(instance))?;
+        Ok(prover.collect(instance, &secrets, run)?)
+    }
+}

@@ -1,0 +1,144 @@
+//! `zajil instance prove`: tries Zajil's assumptions about Meta, with the user's own phone.
+//!
+//! Messages and templates take the ordinary routes. Meanwhile the nodes record the shapes of Meta's
+//! answers, and each assumption is judged by its own, so that one difference is reported once.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Result, anyhow, ensure};
+use clap::Args;
+use serde_json::json;
+use zajil_model::phone::Phone;
+
+use crate::client::NodeClient;
+use crate::command::duration;
+use crate::exit::UsageError;
+use crate::signals::Signals;
+use crate::{input, output};
+use assumptions::{ASSUMPTIONS, Assumption, UNPROVOKED};
+use report::{Report, Verdict};
+use session::Session;
+
+mod assumptions;
+mod messages;
+mod report;
+mod session;
+mod template;
+
+/// The part of the plan that `--continue` does not repeat.
+const FIRST_PART: &str = "
+  - send hello_world, a text, buttons, a list, a picture, a reaction and a read mark
+  - ask you for a reply and a photo, which Zajil stores like any inbound message
+  - call the callback URL, and send three faulty messages that Meta should refuse
+  - store a picture, and create a marketing template at Meta";
+
+/// Options of `zajil instance prove`.
+#[derive(Args, Debug)]
+pub struct ProveArgs {
+    /// Id or name of an instance with Meta's test number.
+    instance: String,
+    /// Your own phone number, such as +966501234567.
+    #[arg(long, value_name = "PHONE")]
+    to: Phone,
+    /// New file for the report. It has no personal data, and is uploaded nowhere.
+    #[arg(long, value_name = "FILE", value_parser = input::named_file())]
+    report: PathBuf,
+    /// Finish the proof in the report, whose template had to wait for Meta.
+    #[arg(long = "continue")]
+    continues: bool,
+    /// Longest wait for each answer of Meta or of you.
+    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = duration)]
+    wait: Duration,
+    /// Longest wait for Meta's review of the template.
+    #[arg(long, value_name = "TIME", default_value = "2m", value_parser = duration)]
+    review_wait: Duration,
+    /// Start without asking.
+    #[arg(long)]
+    yes: bool,
+}
+
+pub(super) async fn run(client: &NodeClient, args: &ProveArgs, json: bool) -> Result<()> {
+    let report = Report::open(&args.report, args.continues)?;
+    let mut session = Session::start(client, args, report, json).await?;
+    ask(&session).await?;
+    session.report.write(&args.report)?;
+    let mut signals = Signals::take()?;
+    session.report.waits_for_meta = false;
+    let ended = tokio::select! {
+        ended = Box::pin(try_all(&mut session)) => ended,
+        () = signals.next() => Err(anyhow!("the proof was interrupted")),
+    };
+    session.report.waits_for_meta &= ended.is_ok();
+    let deletion = Box::pin(session.judge(Assumption::TemplateDeletion));
+    let deleted = signals.or_second_signal(deletion).await;
+    // After an expired token, for example, `--continue` can still finish and delete the template.
+    session.report.waits_for_meta = session.may_have_template;
+    session.report.write(&args.report)?;
+    summarize(&session);
+    output::print_either(&json!(session.report), "", json)?;
+    ended.and(deleted)?;
+    let (all, holding) = (ASSUMPTIONS.len(), session.report.count(Verdict::Holds));
+    let differing = session.report.count(Verdict::Differs);
+    let open = all.saturating_sub(holding + differing);
+    ensure!(
+        holding == all,
+        "{holding} of {all} assumptions hold (differs: {differing}, not tried: {open})"
+    );
+    Ok(())
+}
+
+/// Says what the proof will do, and fails unless the user agrees.
+async fn ask(session: &Session<'_>) -> Result<()> {
+    let (args, template) = (session.args, session.report.template());
+    let ProveArgs { instance, to, .. } = args;
+    ensure!(
+        !session.is_opted_out().await?,
+        "{to} has opted out: send START from it, or see `zajil person show {to}`"
+    );
+    let first = if args.continues { "" } else { FIRST_PART };
+    session.say(&format!(
+        "With the instance {instance} and your phone {to}, this proof will{first}
+  - send the template {template} up to three times, edit it and delete it
+  - ask you to tap its stop button, which opts you out of marketing until you send START
+Meta's test number is free. With any other, Meta may bill these messages.\n"
+    ));
+    if !args.yes {
+        ensure!(
+            input::has_person(),
+            UsageError("add --yes to start".to_owned())
+        );
+        ensure!(input::confirm("Start?")?, "nothing was sent");
+    }
+    Ok(())
+}
+
+async fn try_all(session: &mut Session<'_>) -> Result<()> {
+    for (assumption, _) in ASSUMPTIONS {
+        let is_open = session.report.verdict(*assumption) == Verdict::NotTried;
+        let is_due = !session.args.continues || *assumption >= Assumption::TemplateReview;
+        if is_open && is_due && *assumption != Assumption::TemplateDeletion {
+            session.judge(*assumption).await?;
+        }
+    }
+    Ok(())
+}
+
+fn summarize(session: &Session<'_>) {
+    let file = session.args.report.display();
+    let names = UNPROVOKED.map(Assumption::name).join(", ");
+    session.say(&format!(
+        "not tried  {names}: no test can provoke them\n\n\
+         The report is in {file}, and was uploaded nowhere. Read it before you share it."
+    ));
+    if let Some(problem) = &session.first_problem {
+        session.say(&format!("Begin with {problem}"));
+    }
+    if session.may_have_template {
+        let (name, instance) = (session.report.template(), &session.args.instance);
+        session.say(&format!(
+            "The template is not deleted. Repeat the command with --continue in ten minutes, or run
+  zajil template channel delete {name} --instance {instance}"
+        ));
+    }
+}

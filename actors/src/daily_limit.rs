@@ -51,13 +51,21 @@ impl Business {
             let digest = Sha256::digest(id.as_bytes());
             u64::from_be_bytes(*digest.first_chunk().expect("a digest has 32 bytes"))
         });
-        Self { account: instance.account, key }
+        Self {
+            account: instance.account,
+            key,
+        }
     }
 }
 
 impl DailyLimits {
     pub(crate) fn new(node: Arc<NodeContext>, directory: Directory) -> Self {
-        Self { node, directory, queues: GroupQueues::new(), counts: Arc::default() }
+        Self {
+            node,
+            directory,
+            queues: GroupQueues::new(),
+            counts: Arc::default(),
+        }
     }
 
     /// Returns the count of an instance's business. `None` if it has no known limit, its numbers
@@ -73,7 +81,11 @@ impl DailyLimits {
             changes: Vec::new(),
         });
         // The caller itself has to respond within `READ_TIMEOUT`.
-        tokio::time::timeout(READ_TIMEOUT / 2, counted).await.ok()?.ok()?.usage
+        tokio::time::timeout(READ_TIMEOUT / 2, counted)
+            .await
+            .ok()?
+            .ok()?
+            .usage
     }
 
     pub(crate) async fn send(&self, request: CountPeople) -> Result<Counted, EngineError> {

@@ -32,7 +32,9 @@ impl Prospects {
         // Before the outlooks, which say how many of the used places are for unsettled rows.
         for sender in if is_limited { &record.senders[..] } else { &[] } {
             let found = ports.directory.instance_of(record.account, sender.instance);
-            let Some(instance) = found.await? else { continue };
+            let Some(instance) = found.await? else {
+                continue;
+            };
             let business = Business::of(&ports.directory, &instance);
             let count = match counts.get(&business).copied() {
                 Some(count) => count,
@@ -41,7 +43,10 @@ impl Prospects {
             counts.insert(business, count);
             shared.extend(Some(instance.id).zip(count));
         }
-        Ok(Self { outlooks: Outlooks::ask(ports, record).await?, shared })
+        Ok(Self {
+            outlooks: Outlooks::ask(ports, record).await?,
+            shared,
+        })
     }
 
     /// `None` if rows wait for something whose end is not known.
@@ -53,7 +58,10 @@ impl Prospects {
         now: Timestamp,
     ) -> Option<Forecast> {
         let from = has_forecast(record).then(|| record.sends_from(now))?;
-        let mut all = Forecast { ends_at: from, expiring: 0 };
+        let mut all = Forecast {
+            ends_at: from,
+            expiring: 0,
+        };
         let mut by_limit = FxHashMap::default();
         for (id, counts) in &totals.by_instance {
             let rows = rate::unsettled(counts);
@@ -68,16 +76,28 @@ impl Prospects {
                 all.ends_at = all.ends_at.max(outlook.reports_until.unwrap_or(from));
             }
             let (first, usage) = self.shared.get(id).copied().unzip();
-            let (people, parts) =
-                by_limit.entry(first.unwrap_or(*id)).or_insert((usage.or(outlook.people), Vec::new()));
-            if let Some(people) = people.as_mut().filter(|_| record.life.state == BatchState::Running) {
+            let (people, parts) = by_limit
+                .entry(first.unwrap_or(*id))
+                .or_insert((usage.or(outlook.people), Vec::new()));
+            if let Some(people) = people
+                .as_mut()
+                .filter(|_| record.life.state == BatchState::Running)
+            {
                 let own = rows.min(outlook.on_their_way + outlook.places_ahead);
                 people.used = people.used.saturating_sub(own as u32);
             }
-            parts.push(remaining(record, instance, outlook, rows, zones.parts.get(id), from));
+            parts.push(remaining(
+                record,
+                instance,
+                outlook,
+                rows,
+                zones.parts.get(id),
+                from,
+            ));
         }
         for (people, parts) in by_limit.into_values() {
-            let Forecast { ends_at, expiring } = forecast(&parts, people, from, record.rows_expire_at(now))?;
+            let Forecast { ends_at, expiring } =
+                forecast(&parts, people, from, record.rows_expire_at(now))?;
             all.ends_at = all.ends_at.max(ends_at);
             all.expiring += expiring;
         }
@@ -103,7 +123,10 @@ fn remaining(
     RemainingPart {
         zones: zones.map_or_else(|| vec![(None, rows)], |zones| zones.rows.clone()),
         rate: own_rate.map_or(outlook.rate, |own| own.per_second().min(outlook.rate)),
-        cap: DailyCap::new(&instance.pace, None, from).map(|cap| CapUsage { used, ..cap.usage() }),
+        cap: DailyCap::new(&instance.pace, None, from).map(|cap| CapUsage {
+            used,
+            ..cap.usage()
+        }),
         kept_percent: instance.pace.singles_percent,
     }
 }

@@ -73,7 +73,9 @@ impl Outlooks {
             let others = PartWait {
                 instance: *instance,
                 rows: rate::unsettled(counts) - closed.as_ref().map_or(0, |closed| closed.rows),
-                faults: outlook.map(|outlook| outlook.faults.clone()).unwrap_or_default(),
+                faults: outlook
+                    .map(|outlook| outlook.faults.clone())
+                    .unwrap_or_default(),
                 error: error.filter(|_| wait.hold().is_some()),
                 wait,
             };

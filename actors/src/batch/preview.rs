@@ -6,8 +6,8 @@ use std::sync::Arc;
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
 use zajil_model::batch::Forecast;
-use zajil_model::lifecycle::Status;
 use zajil_model::id::{AccountId, InstanceId};
+use zajil_model::lifecycle::Status;
 use zajil_model::message::{Message, Payload, Purpose};
 use zajil_model::phone::Country;
 use zajil_model::time::Timestamp;
@@ -17,13 +17,13 @@ use zajil_transport::TransportFactory;
 
 use super::create::check;
 use super::forecast::Prospects;
-use super::zones::UnsettledZones;
 use super::people::PersonSet;
 use super::record::{BatchRecord, Progress, RefusedRow};
 use super::row_conversion::RowConverter;
 use super::source::UploadRow;
 use super::upload::channels;
 use super::wording::Wording;
+use super::zones::UnsettledZones;
 use super::{BatchError, Batches, NewBatch, SHOWN_REFUSALS, ZoneRows};
 use crate::marketing_cap::MarketingCaps;
 use crate::opt_outs::SuppressionSet;
@@ -118,7 +118,12 @@ impl BatchPreview {
             let mut counts = StatusCounts::default();
             for (zone, &unsettled) in zones {
                 counts[Status::Pending as usize] += unsettled;
-                totals.zones.extend(zone.map(|zone| ZoneBacklog { instance, zone, unsettled, processing: 0 }));
+                totals.zones.extend(zone.map(|zone| ZoneBacklog {
+                    instance,
+                    zone,
+                    unsettled,
+                    processing: 0,
+                }));
             }
             totals.by_instance.push((instance, counts));
         }
@@ -148,13 +153,21 @@ impl BatchPreview {
         self.progress = converted.progress;
         let messages: Vec<_> = converted.messages.values().flatten().collect();
         let mut capped = self.are_capped(&messages).await?.into_iter();
-        let instances = converted.messages.iter().flat_map(|(id, rows)| std::iter::repeat_n(*id, rows.len()));
+        let instances = converted
+            .messages
+            .iter()
+            .flat_map(|(id, rows)| std::iter::repeat_n(*id, rows.len()));
         for ((row, message), instance) in messages.into_iter().zip(instances) {
             let is_capped = capped.next() == Some(true);
             self.capped += u64::from(is_capped);
             let zone = converted.zones.get(row).copied();
             *self.zones.entry(zone).or_default() += 1;
-            *self.parts.entry(instance).or_default().entry(zone).or_default() += u64::from(!is_capped);
+            *self
+                .parts
+                .entry(instance)
+                .or_default()
+                .entry(zone)
+                .or_default() += u64::from(!is_capped);
             if matches!(message.payload, Payload::Template(_)) && !is_capped {
                 *self
                     .countries

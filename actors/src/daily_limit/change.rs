@@ -63,7 +63,10 @@ impl OwnerRequest for CountPeople {
     async fn execute(self, limits: &DailyLimits) -> Self::Response {
         let (business, changes, owner) = (self.business, self.changes.len(), limits.clone());
         let store = move |group| owner.clone().store_group(business, group);
-        limits.queues.submit(&limits.node.tasks, business, changes, self, store).await
+        limits
+            .queues
+            .submit(&limits.node.tasks, business, changes, self, store)
+            .await
     }
 
     fn traffic_class(&self) -> TrafficClass {
@@ -91,7 +94,10 @@ impl DailyLimits {
         let loaded = self.counts.lock().remove(&business);
         let (count, mut periods) = match loaded.filter(|loaded| loaded.epoch == epoch) {
             Some(loaded) => (Some(loaded.count), loaded.periods),
-            None => (stored::read(&*node.store, business, now).await?, BTreeSet::new()),
+            None => (
+                stored::read(&*node.store, business, now).await?,
+                BTreeSet::new(),
+            ),
         };
         let stored_limit = count.as_ref().map(|count| count.limit);
         let mut changed = Changed::default();
@@ -104,15 +110,27 @@ impl DailyLimits {
             None => Box::pin(self.join_shares(business, &mut changed)).await?,
         };
         count.advance(now);
-        let answers: Vec<_> =
-            group.iter().map(|request| request.apply(&mut count, &mut changed, now)).collect();
+        let answers: Vec<_> = group
+            .iter()
+            .map(|request| request.apply(&mut count, &mut changed, now))
+            .collect();
         let mut rows = changed.into_rows(business).with_periods(&mut periods);
         // Last, because this row also says that the shares are joined.
-        rows.extend((stored_limit != Some(count.limit)).then(|| stored::limit_row(business, count.limit)));
+        rows.extend(
+            (stored_limit != Some(count.limit)).then(|| stored::limit_row(business, count.limit)),
+        );
         for entry in Entry::of_rows(rows, APPEND_ROWS) {
             node.append(shard, epoch, vec![entry]).await?;
         }
-        self.counts.lock().insert(business, LoadedCount { count, epoch, used_at: now, periods });
+        self.counts.lock().insert(
+            business,
+            LoadedCount {
+                count,
+                epoch,
+                used_at: now,
+                periods,
+            },
+        );
         Ok(answers)
     }
 }
@@ -127,7 +145,10 @@ impl CountPeople {
         let made = self.changes.iter().map(|change| match *change {
             Change::Take(person, message, use_by, kept_percent) => {
                 let is_admitted = count.admits(person, kept_percent, now);
-                let contact = Contact { use_by, only_message: Some(message) };
+                let contact = Contact {
+                    use_by,
+                    only_message: Some(message),
+                };
                 if is_admitted && let Some(contact) = count.count(person, contact) {
                     changed.put(person, contact);
                 }
@@ -135,9 +156,14 @@ impl CountPeople {
             }
             Change::GiveBack(person, message, use_by) => {
                 let freed = count.give_back(person, message, use_by);
-                freed.inspect(|contact| changed.remove(person, *contact)).is_some()
+                freed
+                    .inspect(|contact| changed.remove(person, *contact))
+                    .is_some()
             }
         });
-        Counted { made: made.collect(), usage: count.usage(now) }
+        Counted {
+            made: made.collect(),
+            usage: count.usage(now),
+        }
     }
 }

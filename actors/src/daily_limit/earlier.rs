@@ -57,10 +57,14 @@ impl DailyLimits {
     ) -> Result<BusinessCount, EngineError> {
         let (router, mut have_ended) = (&self.node.shard_router, self.node.is_upgraded());
         for other in self.node.other_live_nodes().await? {
-            have_ended &= router.call_node(other, &HaveSharesEnded {}, READ_TIMEOUT).await?;
+            have_ended &= router
+                .call_node(other, &HaveSharesEnded {}, READ_TIMEOUT)
+                .await?;
         }
         if !have_ended {
-            return Err(EngineError::unavailable("a node has not noticed the upgrade yet"));
+            return Err(EngineError::unavailable(
+                "a node has not noticed the upgrade yet",
+            ));
         }
         let (mut count, mut reads) = (BusinessCount::default(), Vec::new());
         for id in self.numbers_of(business).await? {
@@ -68,7 +72,13 @@ impl DailyLimits {
         }
         for people in read_all(reads).await? {
             for (use_by, person) in people? {
-                if let Some(contact) = count.count(person, Contact { use_by, only_message: None }) {
+                if let Some(contact) = count.count(
+                    person,
+                    Contact {
+                        use_by,
+                        only_message: None,
+                    },
+                ) {
                     changed.put(person, contact);
                 }
             }
@@ -79,13 +89,19 @@ impl DailyLimits {
     async fn numbers_of(&self, business: Business) -> Result<Vec<InstanceId>, EngineError> {
         let (mut numbers, mut after) = (Vec::new(), None);
         loop {
-            let page = self.directory.instances(business.account, after, SCAN_ROWS).await;
-            let page = page.map_err(|_| EngineError::unavailable("the instances cannot be read"))?;
+            let page = self
+                .directory
+                .instances(business.account, after, SCAN_ROWS)
+                .await;
+            let page =
+                page.map_err(|_| EngineError::unavailable("the instances cannot be read"))?;
             let Some(last) = page.last() else {
                 return Ok(numbers);
             };
             after = Some(last.id);
-            let own = page.iter().filter(|number| Business::of(&self.directory, number) == business);
+            let own = page
+                .iter()
+                .filter(|number| Business::of(&self.directory, number) == business);
             numbers.extend(own.map(|number| number.id));
         }
     }

@@ -33,7 +33,8 @@ pub(super) struct Changed(BTreeMap<(Day, u64), StoredContact>);
 impl Changed {
     pub(super) fn put(&mut self, person: u64, contact: Contact) {
         let message = contact.only_message.map_or(u64::MAX, MessageId::get);
-        self.0.insert((contact.use_by.day(), person), (contact.use_by, message));
+        self.0
+            .insert((contact.use_by.day(), person), (contact.use_by, message));
     }
 
     pub(super) fn remove(&mut self, person: u64, contact: Contact) {
@@ -68,9 +69,17 @@ pub(super) async fn read(
     let latest = now + USE_WITHIN * 2;
     for day in BTreeSet::from([since.day(), now.day(), latest.day()]) {
         let scan = PEOPLE.scan(day, key);
-        let found = scan.of_first(store, (account, key), None, usize::MAX, |(at, _)| *at > since);
+        let found = scan.of_first(store, (account, key), None, usize::MAX, |(at, _)| {
+            *at > since
+        });
         for (person, (use_by, message)) in found.await? {
-            count.count(person, Contact { use_by, only_message: MessageId::new(message) });
+            count.count(
+                person,
+                Contact {
+                    use_by,
+                    only_message: MessageId::new(message),
+                },
+            );
         }
     }
     Ok(Some(count))
@@ -89,8 +98,18 @@ mod tests {
     #[test]
     fn stored_keys_stay_the_same() {
         let limit = LIMITS.row((id(1), 2), ()).key;
-        assert_key(&limit, Table::Conversations, &[b"daily limit", ONE, TWO], &[]);
+        assert_key(
+            &limit,
+            Table::Conversations,
+            &[b"daily limit", ONE, TWO],
+            &[],
+        );
         let person = PEOPLE.row(Day(0), 0, ((id(1), 2), 3)).key;
-        assert_key(&person, Table::Conversations, &[b"business people", &[0; 6]], &[ONE, TWO, THREE]);
+        assert_key(
+            &person,
+            Table::Conversations,
+            &[b"business people", &[0; 6]],
+            &[ONE, TWO, THREE],
+        );
     }
 }

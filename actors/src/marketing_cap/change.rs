@@ -43,7 +43,9 @@ impl OwnerRequest for ChangePlaces {
     async fn execute(self, caps: &MarketingCaps) -> Self::Response {
         let (account, changes, owner) = (self.account, self.changes.len(), caps.clone());
         let store = move |group| owner.clone().store_group(account, group);
-        caps.queues.submit(&caps.node.tasks, account, changes, self, store).await
+        caps.queues
+            .submit(&caps.node.tasks, account, changes, self, store)
+            .await
     }
 
     fn traffic_class(&self) -> TrafficClass {

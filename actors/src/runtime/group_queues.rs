@@ -62,9 +62,15 @@ where
                 VecDeque::new()
             });
             if queue.len() >= MAX_WAITING {
-                return Err(EngineError::unavailable("too many messages wait to be counted"));
+                return Err(EngineError::unavailable(
+                    "too many messages wait to be counted",
+                ));
             }
-            queue.push_back(Waiting { request, changes, reply });
+            queue.push_back(Waiting {
+                request,
+                changes,
+                reply,
+            });
         }
         answered.await.unwrap_or(Err(EngineError::OutcomeUnknown))
     }
@@ -74,8 +80,10 @@ where
         F: Future<Output = Result<Vec<A>, EngineError>>,
     {
         while let Some(group) = self.next_group(key) {
-            let (requests, replies): (_, Vec<_>) =
-                group.into_iter().map(|waiting| (waiting.request, waiting.reply)).unzip();
+            let (requests, replies): (_, Vec<_>) = group
+                .into_iter()
+                .map(|waiting| (waiting.request, waiting.reply))
+                .unzip();
             // After a panic, the queue would be left without a task.
             let stored = AssertUnwindSafe(store(requests)).catch_unwind().await;
             let stored = stored.unwrap_or(Err(EngineError::OutcomeUnknown));

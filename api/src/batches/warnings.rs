@@ -16,12 +16,23 @@ use crate::state::ApiState;
 
 /// Warns if the batch is expected to finish after its deadline, or after its rows have expired.
 pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<String> {
-    let forecast = view.eta.map(|ends_at| Forecast { ends_at, expiring: view.expiring });
+    let forecast = view.eta.map(|ends_at| Forecast {
+        ends_at,
+        expiring: view.expiring,
+    });
     of_forecast(&view.record, forecast, now)
 }
 
-pub(super) fn of_forecast(record: &BatchRecord, forecast: Option<Forecast>, now: Timestamp) -> Vec<String> {
-    let Some(Forecast { ends_at: eta, expiring }) = forecast else {
+pub(super) fn of_forecast(
+    record: &BatchRecord,
+    forecast: Option<Forecast>,
+    now: Timestamp,
+) -> Vec<String> {
+    let Some(Forecast {
+        ends_at: eta,
+        expiring,
+    }) = forecast
+    else {
         return Vec::new();
     };
     let mut warnings = Vec::new();
@@ -32,18 +43,20 @@ pub(super) fn of_forecast(record: &BatchRecord, forecast: Option<Forecast>, now:
     let expiry = record.rows_expire_at(now);
     if let Some(expiry) = expiry.filter(|expiry| eta > *expiry) {
         let rules = &record.rules;
-        let (cause, remedy) =
-            if rules.hours.is_some() || rules.rate.is_some() || rules.end_at.is_some() {
-                (
-                    "The time is too short",
-                    "Allow more hours or days, a higher rate or a later end, or use several batches",
-                )
-            } else {
-                (
-                    "The instances are too slow",
-                    "Raise their limits, add instances that have other limits, or use several batches",
-                )
-            };
+        let (cause, remedy) = if rules.hours.is_some()
+            || rules.rate.is_some()
+            || rules.end_at.is_some()
+        {
+            (
+                "The time is too short",
+                "Allow more hours or days, a higher rate or a later end, or use several batches",
+            )
+        } else {
+            (
+                "The instances are too slow",
+                "Raise their limits, add instances that have other limits, or use several batches",
+            )
+        };
         // An owner of version 0.3 does not count them.
         let rows = match expiring {
             0 => String::new(),

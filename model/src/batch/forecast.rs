@@ -74,9 +74,17 @@ pub fn forecast(
             now = from + Duration::from_secs_f64(seconds.min(MAX_ETA.as_secs_f64()));
             break;
         }
-        now = step(&mut flows, places.as_mut(), now, expiry.unwrap_or(now + DAY));
+        now = step(
+            &mut flows,
+            places.as_mut(),
+            now,
+            expiry.unwrap_or(now + DAY),
+        );
     }
-    Some(Forecast { ends_at: now, expiring })
+    Some(Forecast {
+        ends_at: now,
+        expiring,
+    })
 }
 
 /// Sends rows until something changes, and returns that time.
@@ -124,9 +132,19 @@ struct Flow<'a> {
 }
 
 impl<'a> Flow<'a> {
-    fn new(part: &'a RemainingPart, people: Option<FirstContactUsage>, from: Timestamp) -> Option<Self> {
-        let span = Span { is_open: true, until: from };
-        let zones = part.zones.iter().map(|(hours, rows)| (hours.as_ref(), span, *rows as f64));
+    fn new(
+        part: &'a RemainingPart,
+        people: Option<FirstContactUsage>,
+        from: Timestamp,
+    ) -> Option<Self> {
+        let span = Span {
+            is_open: true,
+            until: from,
+        };
+        let zones = part
+            .zones
+            .iter()
+            .map(|(hours, rows)| (hours.as_ref(), span, *rows as f64));
         let limit = people.map(|usage| usage.limit_beside(part.kept_percent));
         (part.rate > 0.0).then(|| Self {
             zones: zones.collect(),
@@ -156,11 +174,18 @@ impl<'a> Flow<'a> {
     }
 
     fn rows(&self) -> f64 {
-        self.zones.iter().map(|(.., rows)| *rows).filter(|rows| *rows >= CRUMB).sum()
+        self.zones
+            .iter()
+            .map(|(.., rows)| *rows)
+            .filter(|rows| *rows >= CRUMB)
+            .sum()
     }
 
     fn open(&self) -> impl Iterator<Item = f64> {
-        self.zones.iter().filter(|(_, span, _)| span.is_open).map(|(.., rows)| *rows)
+        self.zones
+            .iter()
+            .filter(|(_, span, _)| span.is_open)
+            .map(|(.., rows)| *rows)
     }
 
     /// Returns how many rows leave until a zone is done, or the cap is reached.
@@ -192,7 +217,10 @@ impl UsedPlaces {
         let (mut places, spread) = (Self::default(), usage.frees.1.since(usage.frees.0));
         let steps = spread.div_duration_f64(GRAIN) as u32 + 1;
         for step in 0..steps {
-            places.take(f64::from(usage.used) / f64::from(steps), usage.frees.0 + GRAIN * step);
+            places.take(
+                f64::from(usage.used) / f64::from(steps),
+                usage.frees.0 + GRAIN * step,
+            );
         }
         places
     }

@@ -43,7 +43,8 @@ impl BusinessCount {
 
     /// Returns `None` if there is no limit, or none is known.
     pub fn usage(&self, now: Timestamp) -> Option<FirstContactUsage> {
-        let frees = |entry: Option<&(Timestamp, u64)>| entry.map_or(now, |(at, _)| *at + COUNTED_FOR);
+        let frees =
+            |entry: Option<&(Timestamp, u64)>| entry.map_or(now, |(at, _)| *at + COUNTED_FOR);
         Some(FirstContactUsage {
             limit: self.limit.filter(|limit| *limit != UNLIMITED)?,
             used: u32::try_from(self.people.len()).unwrap_or(u32::MAX),
@@ -54,14 +55,18 @@ impl BusinessCount {
     /// Whether a message may go to a person, if it must leave `kept_percent` of the limit to others.
     pub fn admits(&self, person: u64, kept_percent: u8, now: Timestamp) -> bool {
         self.people.contains_key(&person)
-            || self.usage(now).is_none_or(|usage| !usage.is_full(kept_percent))
+            || self
+                .usage(now)
+                .is_none_or(|usage| !usage.is_full(kept_percent))
     }
 
     /// Counts a person, even beyond the limit. Returns what to store, unless nobody is counted.
     pub fn count(&mut self, person: u64, mut contact: Contact) -> Option<Contact> {
         if let Some(before) = self.remove(person) {
             contact.use_by = contact.use_by.max(before.use_by);
-            contact.only_message = contact.only_message.filter(|id| before.only_message == Some(*id));
+            contact.only_message = contact
+                .only_message
+                .filter(|id| before.only_message == Some(*id));
         }
         let has_room = self.people.len() < MAX_WITHOUT_LIMIT;
         if !self.limit.map_or(has_room, |limit| limit != UNLIMITED) {
@@ -74,7 +79,12 @@ impl BusinessCount {
 
     /// Frees the place of a message, unless its person got another one, or it has since been taken
     /// for a later time. Returns what was removed.
-    pub fn give_back(&mut self, person: u64, message: MessageId, use_by: Timestamp) -> Option<Contact> {
+    pub fn give_back(
+        &mut self,
+        person: u64,
+        message: MessageId,
+        use_by: Timestamp,
+    ) -> Option<Contact> {
         let contact = self.people.get(&person)?;
         if contact.only_message != Some(message) || contact.use_by > use_by {
             return None;
@@ -101,7 +111,13 @@ mod tests {
     fn counted(messages: &[(u64, u64, i64)]) -> BusinessCount {
         let mut count = BusinessCount::default();
         for &(person, id, at) in messages {
-            count.count(person, Contact { use_by: hour(at), only_message: MessageId::new(id) });
+            count.count(
+                person,
+                Contact {
+                    use_by: hour(at),
+                    only_message: MessageId::new(id),
+                },
+            );
         }
         count.limit = Some(2);
         count
@@ -110,7 +126,10 @@ mod tests {
     #[test]
     fn person_counts_for_a_day_after_their_last_message() {
         let mut count = counted(&[(1, 11, 0), (2, 12, 1), (1, 21, 5)]);
-        assert_eq!([1, 3].map(|person| count.admits(person, 0, hour(5))), [true, false]);
+        assert_eq!(
+            [1, 3].map(|person| count.admits(person, 0, hour(5))),
+            [true, false]
+        );
 
         let used = [24, 25, 29].map(|at| {
             count.advance(hour(at));
@@ -125,7 +144,9 @@ mod tests {
         let mut count = counted(&[(1, 11, 0), (1, 21, 0), (2, 12, 0), (2, 12, 1)]);
 
         let freed = [(1, 11, 0), (1, 21, 0), (2, 12, 0), (2, 12, 1)].map(|(person, id, at)| {
-            count.give_back(person, MessageId::new(id).unwrap(), hour(at)).is_some()
+            count
+                .give_back(person, MessageId::new(id).unwrap(), hour(at))
+                .is_some()
         });
 
         assert_eq!(freed, [false, false, false, true]);

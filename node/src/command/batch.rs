@@ -41,9 +41,11 @@ const COUNTED: usize = 10;
 const LIST_COLUMNS: &[Column<Listed>] = &[
     ("id", |row| shown(&row.batch.id)),
     ("name", |row| shown(&row.batch.name)),
-    ("state", |row| match (&row.batch.state, row.batch.start_at) {
-        (BatchState::Draft, Some(at)) => format!("draft, starts {}", shown_time(at)),
-        (state, _) => shown(state),
+    ("state", |row| {
+        match (&row.batch.state, row.batch.start_at) {
+            (BatchState::Draft, Some(at)) => format!("draft, starts {}", shown_time(at)),
+            (state, _) => shown(state),
+        }
     }),
     ("sealed", |row| shown(&row.batch.sealed)),
     ("created", |row| shown_time(row.batch.created_at)),

@@ -14,9 +14,15 @@ async fn batch_gets_the_daily_limit_that_its_preview_forecasts() -> Result<()> {
     let mut scenario = CloudScenarioBuilder::new().script(script).start().await?;
     for _ in 0..4 {
         let (account, pace) = (scenario.account.id, Pace::new(80.0, 1));
-        scenario.cloud_api.create_instance(&scenario.operator, account, pace).await;
+        scenario
+            .cloud_api
+            .create_instance(&scenario.operator, account, pace)
+            .await;
     }
-    let (customer, path) = (&scenario.customer, format!("/instances/{}", scenario.instance));
+    let (customer, path) = (
+        &scenario.customer,
+        format!("/instances/{}", scenario.instance),
+    );
     let limit = async || customer.get(&path).await.data()["first_contacts"]["limit"].take();
     eventually(seconds(20), json!(50), limit).await;
     let list: String = (0..400).map(|n| phone_number(n) + "\n").collect();
@@ -30,18 +36,37 @@ async fn batch_gets_the_daily_limit_that_its_preview_forecasts() -> Result<()> {
         "channel_template": appointment_template() });
     let batch = customer.create_batch(&new).await;
     customer.upload(&batch, list).await;
-    let started = customer.post(&format!("{batch}/start"), &json!({})).await.json();
+    let started = customer
+        .post(&format!("{batch}/start"), &json!({}))
+        .await
+        .json();
 
     assert_eq!(preview["expiring"], 50, "{preview}");
-    assert!(started["warnings"].to_string().contains("Rows that would expire: about"), "{started}");
+    assert!(
+        started["warnings"]
+            .to_string()
+            .contains("Rows that would expire: about"),
+        "{started}"
+    );
     let waiting = async || customer.get(&batch).await.data()["waiting"][0]["rows"].clone();
     eventually(seconds(20), json!(350), waiting).await;
-    assert_eq!(scenario.cloud_api.frames().iter().filter(|frame| frame.shown).count(), 50);
+    assert_eq!(
+        scenario
+            .cloud_api
+            .frames()
+            .iter()
+            .filter(|frame| frame.shown)
+            .count(),
+        50
+    );
 
     let mut new = instance_request("other-waba", &phone_number_id(5));
     let settings = &mut new["transport_settings"];
     settings["limit_waba_id"] = std::mem::replace(&mut settings["waba_id"], json!("77"));
-    let made = scenario.operator.create_instance(scenario.account.id, &new).await;
+    let made = scenario
+        .operator
+        .create_instance(scenario.account.id, &new)
+        .await;
     let path = format!("/instances/{}", made.expect_status(201).data()["id"]);
     let used = async || customer.get(&path).await.data()["first_contacts"]["used"].clone();
     eventually(seconds(20), json!(50), used).await;

@@ -84,9 +84,16 @@ fn saved_in(row: Option<&Vec<u8>>) -> Result<Option<SavedDailyCap>, StoreError> 
 }
 
 /// Returns how much of its cap an instance without an actor has used, if that can be read.
-pub(crate) async fn stored_cap_usage(context: &InstanceContext, instance: &Instance) -> Option<CapUsage> {
+pub(crate) async fn stored_cap_usage(
+    context: &InstanceContext,
+    instance: &Instance,
+) -> Option<CapUsage> {
     instance.pace.daily_cap?;
-    let row = RESERVATIONS.row(instance.id, ()).get(&*context.node.store).await.ok()?;
+    let row = RESERVATIONS
+        .row(instance.id, ())
+        .get(&*context.node.store)
+        .await
+        .ok()?;
     let saved = row.map(CapReservationRow::saved);
     Some(DailyCap::new(&instance.pace, saved, context.node.clock.now())?.usage())
 }

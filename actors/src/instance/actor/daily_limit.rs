@@ -96,7 +96,9 @@ impl DailyLimit {
 
     pub(super) fn usage(&mut self, now: Timestamp) -> Option<FirstContactUsage> {
         self.people.advance(now);
-        let shared = self.shared.filter(|usage| usage.used == 0 || usage.frees.0 > now);
+        let shared = self
+            .shared
+            .filter(|usage| usage.used == 0 || usage.frees.0 > now);
         shared.or_else(|| self.people.usage(now))
     }
 }
@@ -111,7 +113,11 @@ impl InstanceState {
         let has_windows = self.session.reply_window().is_some() || self.session.budget().is_some();
         let is_open = matches!(ready.item.window, ReplyWindow::OpenUntil(end) if end > now);
         let may_be_limited = has_windows || self.daily_limit.limit().is_some();
-        if !self.is_limited(&ready.item.message) || is_open || !may_be_limited || self.shares_count() {
+        if !self.is_limited(&ready.item.message)
+            || is_open
+            || !may_be_limited
+            || self.shares_count()
+        {
             return Admission::Granted;
         }
         let (person, usage) = (person(&ready.recipient), self.daily_limit.usage(now));
@@ -154,8 +160,16 @@ impl InstanceState {
     /// Whether templates need a place in the count of the business. A new number does not know the
     /// limit yet, but its business may have used it up.
     pub(super) fn shares_count(&self) -> bool {
-        let has_business = || self.me.context.channels.business_of(&self.me.instance).is_some();
-        self.daily_limit.limit().map_or_else(has_business, |limit| limit != UNLIMITED)
+        let has_business = || {
+            self.me
+                .context
+                .channels
+                .business_of(&self.me.instance)
+                .is_some()
+        };
+        self.daily_limit
+            .limit()
+            .map_or_else(has_business, |limit| limit != UNLIMITED)
             && self.me.context.node.is_upgraded()
             && self.session.budget().is_none()
     }
@@ -183,7 +197,10 @@ impl InstanceState {
 
     /// Notes the count of the business, and lets messages try again if it has room early.
     pub(super) fn on_people_counted(&mut self, usage: Option<FirstContactUsage>) {
-        let (before, now) = (std::mem::replace(&mut self.daily_limit.shared, usage), self.me.now());
+        let (before, now) = (
+            std::mem::replace(&mut self.daily_limit.shared, usage),
+            self.me.now(),
+        );
         let has_new_room = |kept| {
             before.is_none_or(|before| before.is_full(kept) && before.frees.0 > now)
                 && usage.is_none_or(|usage| !usage.is_full(kept))
@@ -306,7 +323,9 @@ impl InstanceState {
         self.me.context.node.tasks.spawn(async move {
             let (ids, recipients): (Vec<_>, Vec<_>) = unread.into_iter().unzip();
             match windows_of(&context, &number, &recipients, length).await {
-                Ok(ends) => send(InstanceMsg::WindowsRead(ids.into_iter().zip(ends).collect())),
+                Ok(ends) => send(InstanceMsg::WindowsRead(
+                    ids.into_iter().zip(ends).collect(),
+                )),
                 Err(error) => tracing::warn!(%instance, %error, "cannot read windows"),
             }
         });
@@ -346,7 +365,10 @@ pub(super) async fn windows_of(
     length: Duration,
 ) -> Result<Vec<Option<Timestamp>>, StoreError> {
     let (store, now) = (&*context.node.store, context.node.clock.now());
-    let people = context.identity.all_numbers(instance.account, recipients).await?;
+    let people = context
+        .identity
+        .all_numbers(instance.account, recipients)
+        .await?;
     let reads = people.into_iter().map(|person| async move {
         let written = last_written(store, instance.id, &person, (now, length)).await?;
         Ok::<_, StoreError>(written.map(|at| at + length))

@@ -18,10 +18,10 @@ use zajil_model::send_window::{BlockedBy, WindowEntry};
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
 
-use crate::instance::actor::holds::Delayed;
-use crate::instance::actor::message_window::QueuedMessage;
 use crate::instance::actor::InstanceState;
 use crate::instance::actor::daily_limit::ReplyWindow;
+use crate::instance::actor::holds::Delayed;
+use crate::instance::actor::message_window::QueuedMessage;
 use crate::marketing_cap::Ticket;
 
 mod ask;
@@ -93,8 +93,13 @@ enum PlaceState {
 impl Places {
     /// Returns until when nothing is prepared, because the next message waits for its answer.
     pub(super) fn blocks_until(&self, mono: Mono) -> Option<Mono> {
-        let awaited = self.0.iter().filter(|places| places.is_awaited && !places.is_failing(mono));
-        awaited.map(|places| places.asked_at.unwrap_or(mono) + PATIENCE).max()
+        let awaited = self
+            .0
+            .iter()
+            .filter(|places| places.is_awaited && !places.is_failing(mono));
+        awaited
+            .map(|places| places.asked_at.unwrap_or(mono) + PATIENCE)
+            .max()
     }
 
     pub(super) fn is_idle(&self) -> bool {
@@ -102,7 +107,10 @@ impl Places {
     }
 
     pub(super) fn wakes_at(&self) -> Option<Mono> {
-        self.0.iter().filter_map(|places| places.returns.due()).min()
+        self.0
+            .iter()
+            .filter_map(|places| places.returns.due())
+            .min()
     }
 }
 
@@ -216,12 +224,14 @@ impl InstanceState {
 
     /// Returns why messages with this purpose wait, if the cap is the reason.
     pub(super) fn place_wait(&self, purpose: Purpose) -> Option<WaitStatus> {
-        self.count_wait(Count::MarketingCap).filter(|_| purpose == Purpose::Marketing)
+        self.count_wait(Count::MarketingCap)
+            .filter(|_| purpose == Purpose::Marketing)
     }
 
     /// Returns why templates wait, if the daily limit cannot be read.
     pub(super) fn limit_wait(&self) -> Option<WaitStatus> {
-        self.count_wait(Count::DailyLimit).filter(|_| !self.places[Count::DailyLimit].is_idle())
+        self.count_wait(Count::DailyLimit)
+            .filter(|_| !self.places[Count::DailyLimit].is_idle())
     }
 
     /// Number of places in the daily limit whose messages are not prepared yet.
@@ -243,7 +253,12 @@ impl InstanceState {
     fn is_counted_in(&self, count: Count) -> bool {
         match count {
             Count::DailyLimit => self.shares_count(),
-            Count::MarketingCap => self.me.context.marketing_caps.of(self.me.instance.account).is_some(),
+            Count::MarketingCap => self
+                .me
+                .context
+                .marketing_caps
+                .of(self.me.instance.account)
+                .is_some(),
         }
     }
 

@@ -15,13 +15,18 @@ impl InstanceState {
     /// Records an event of a message. With every event except `Due`, `Refused` and `Result`, the
     /// message leaves its queue, unless it has already left.
     pub(super) fn outcome(&mut self, id: MessageId, at: Timestamp, event: MessageEvent) {
-        let (context, totals) = (&self.me.context, &self.me.totals);
         let is_unsettled = self.window.blocked_reason(id) != BlockedBy::Absent;
-        let news = context.counted_reports.lock().news(id, event, is_unsettled);
+        let news = self
+            .me
+            .context
+            .counted_reports
+            .lock()
+            .news(id, event, is_unsettled);
         for event in news {
+            self.watch_outcome(id, event);
+            let (context, totals) = (&self.me.context, &self.me.totals);
             context.node.metrics.outcome(&event);
             totals.count(&event);
-            self.watch_outcome(event);
             context
                 .timelines
                 .count(self.me.instance.account, self.me.now, &event);

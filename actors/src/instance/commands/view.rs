@@ -32,7 +32,11 @@ impl OwnerRequest for GetInstanceView {
             None => None,
         };
         let mut view = view.unwrap_or_else(|| instances.idle_view(&instance));
-        if view.quality.people_a_day.is_some_and(|limit| limit != UNLIMITED) {
+        if view
+            .quality
+            .people_a_day
+            .is_some_and(|limit| limit != UNLIMITED)
+        {
             // The other numbers of the business may have counted people since.
             let shared = instances.context.daily_limits.usage(&instance).await;
             view.first_contacts = shared.or(view.first_contacts);

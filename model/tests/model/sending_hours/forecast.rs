@@ -11,46 +11,87 @@ use super::{at, daily, local};
 const MONDAY: &str = "2027-01-04T00:00Z";
 
 fn part(rows: u64, rate: f64) -> RemainingPart {
-    RemainingPart { zones: vec![(None, rows)], rate, cap: None, kept_percent: 0 }
+    RemainingPart {
+        zones: vec![(None, rows)],
+        rate,
+        cap: None,
+        kept_percent: 0,
+    }
 }
 
 fn on_weekdays(rows: u64) -> RemainingPart {
     let mut hours = daily(9 * 60, 17 * 60);
     hours.windows[0].days = [false, true, true, true, true, true, false];
-    RemainingPart { zones: vec![(Some(local(hours, None)), rows)], ..part(0, 10.0) }
+    RemainingPart {
+        zones: vec![(Some(local(hours, None)), rows)],
+        ..part(0, 10.0)
+    }
 }
 
 /// A limit of 250, whose used places become free from 10:00 to 12:00.
 fn limit(used: u32) -> Option<FirstContactUsage> {
     let frees = (at("2027-01-04T10:00Z"), at("2027-01-04T12:00Z"));
-    Some(FirstContactUsage { limit: 250, used, frees })
+    Some(FirstContactUsage {
+        limit: 250,
+        used,
+        frees,
+    })
 }
 
 /// Returns the end, and the rows that are left after a week.
 fn end(parts: &[RemainingPart], people: Option<FirstContactUsage>) -> (Timestamp, u64) {
     let found = forecast(parts, people, at(MONDAY), Some(at("2027-01-11T00:00Z"))).unwrap();
-    (Timestamp::from_seconds(found.ends_at.as_seconds()), found.expiring)
+    (
+        Timestamp::from_seconds(found.ends_at.as_seconds()),
+        found.expiring,
+    )
 }
 
 #[test]
 fn open_zones_share_the_rate() {
     let end = |zones: &[(&str, u64)]| {
         let zones = zones.iter().map(|(name, hours)| {
-            (Some(local(daily(9 * 60, 11 * 60), Zone::named(name))), hours * 3_600)
+            (
+                Some(local(daily(9 * 60, 11 * 60), Zone::named(name))),
+                hours * 3_600,
+            )
         });
-        end(&[RemainingPart { zones: zones.collect(), ..part(0, 1.0) }], None).0
+        end(
+            &[RemainingPart {
+                zones: zones.collect(),
+                ..part(0, 1.0)
+            }],
+            None,
+        )
+        .0
     };
     assert_eq!(end(&[("UTC", 5)]), at("2027-01-06T10:00Z"));
-    assert_eq!(end(&[("UTC", 2), ("Asia/Riyadh", 2)]), at("2027-01-04T11:00Z"));
-    assert_eq!(end(&[("UTC", 2), ("Europe/London", 1)]), at("2027-01-05T10:00Z"));
+    assert_eq!(
+        end(&[("UTC", 2), ("Asia/Riyadh", 2)]),
+        at("2027-01-04T11:00Z")
+    );
+    assert_eq!(
+        end(&[("UTC", 2), ("Europe/London", 1)]),
+        at("2027-01-05T10:00Z")
+    );
 }
 
 #[test]
 fn closed_days_give_no_allowance() {
-    assert_eq!(end(&[on_weekdays(1_700)], limit(0)), (at("2027-01-12T09:01:20Z"), 450));
+    assert_eq!(
+        end(&[on_weekdays(1_700)], limit(0)),
+        (at("2027-01-12T09:01:20Z"), 450)
+    );
 
-    let cap = Some(CapUsage { cap: 200, used: 50, ends: at("2027-01-05T00:00Z") });
-    let capped = RemainingPart { cap, ..on_weekdays(1_700) };
+    let cap = Some(CapUsage {
+        cap: 200,
+        used: 50,
+        ends: at("2027-01-05T00:00Z"),
+    });
+    let capped = RemainingPart {
+        cap,
+        ..on_weekdays(1_700)
+    };
     assert_eq!(end(&[capped], None), (at("2027-01-14T09:00:15Z"), 750));
 }
 
@@ -60,14 +101,23 @@ fn parts_share_one_limit() {
     assert_eq!(end(&parts, None), (at("2027-01-04T00:00:40Z"), 0));
     assert_eq!(end(&parts, limit(0)), (at("2027-01-05T00:01:23Z"), 0));
 
-    let modest = RemainingPart { kept_percent: 20, ..part(1_500, 10.0) };
+    let modest = RemainingPart {
+        kept_percent: 20,
+        ..part(1_500, 10.0)
+    };
     assert_eq!(end(&[modest], limit(0)).1, 100);
 }
 
 #[test]
 fn used_places_delay_the_end() {
-    assert_eq!(end(&[part(50, 10.0)], limit(200)).0, at("2027-01-04T00:00:05Z"));
-    assert_eq!(end(&[part(150, 10.0)], limit(200)).0, at("2027-01-04T11:00Z"));
+    assert_eq!(
+        end(&[part(50, 10.0)], limit(200)).0,
+        at("2027-01-04T00:00:05Z")
+    );
+    assert_eq!(
+        end(&[part(150, 10.0)], limit(200)).0,
+        at("2027-01-04T11:00Z")
+    );
 }
 
 #[test]
@@ -75,5 +125,8 @@ fn extreme_rates_and_sizes_have_an_answer() {
     let latest = at("2028-01-05T00:00Z");
     assert_eq!(forecast(&[part(1, 0.0)], None, at(MONDAY), None), None);
     assert_eq!(end(&[part(9, f64::MIN_POSITIVE)], None), (latest, 9));
-    assert_eq!(end(&[part(50_000_000, f64::INFINITY)], limit(0)), (latest, 49_998_250));
+    assert_eq!(
+        end(&[part(50_000_000, f64::INFINITY)], limit(0)),
+        (latest, 49_998_250)
+    );
 }

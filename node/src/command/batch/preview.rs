@@ -166,11 +166,16 @@ mod tests {
 
     #[test]
     fn same_text_is_shown_once_with_its_line_breaks() {
-        let to = |recipient| sample(json!({"row": 0, "recipient": recipient, "text": "Hi\n\nSale\u{1b}"}));
+        let to = |recipient| {
+            sample(json!({"row": 0, "recipient": recipient, "text": "Hi\n\nSale\u{1b}"}))
+        };
 
         let text = rows(&[to("+966501234567"), to("+966501234568")], &[]);
 
-        assert_eq!(text, "\nTo +966501234567, +966501234568:\nHi\n\nSale\\u{1b}\n");
+        assert_eq!(
+            text,
+            "\nTo +966501234567, +966501234568:\nHi\n\nSale\\u{1b}\n"
+        );
     }
 
     #[test]

@@ -60,7 +60,11 @@ impl InstanceState {
         });
     }
 
-    pub(in crate::instance::actor) fn on_places_answered(&mut self, count: Count, answers: Vec<(MessageId, Option<bool>)>) {
+    pub(in crate::instance::actor) fn on_places_answered(
+        &mut self,
+        count: Count,
+        answers: Vec<(MessageId, Option<bool>)>,
+    ) {
         let (places, now, mono) = (&mut self.places[count], self.me.now(), self.me.mono());
         let was_failing = places.is_failing(mono);
         (places.asked_at, places.failed_at, places.is_awaited) = (None, None, false);
@@ -81,16 +85,25 @@ impl InstanceState {
     }
 
     /// Adds a message and the next ones of its queue to the next request.
-    pub(super) fn add_group(&mut self, count: Count, first: &WindowEntry<QueuedMessage>, now: Timestamp) {
+    pub(super) fn add_group(
+        &mut self,
+        count: Count,
+        first: &WindowEntry<QueuedMessage>,
+        now: Timestamp,
+    ) {
         let (mono, last) = (self.me.mono(), self.places[count].groups.get(&first.queue));
         let size = last.map_or(1, |(size, at)| group_size(*size, mono.since(*at)));
         let lacks_place = |entry: &&WindowEntry<QueuedMessage>| {
-            self.places[count].state(entry.id, now + SUBMIT_WITHIN).is_none()
+            self.places[count]
+                .state(entry.id, now + SUBMIT_WITHIN)
+                .is_none()
                 && self.needs_place(count, &entry.item.message)
         };
         let next = std::iter::once(first).chain(self.window.ready_of(first.queue));
         let group: Vec<_> = next.filter(lacks_place).take(size).collect();
-        self.places[count].groups.insert(first.queue, (group.len(), mono));
+        self.places[count]
+            .groups
+            .insert(first.queue, (group.len(), mono));
         for (index, entry) in group.iter().enumerate() {
             let place = KnownPlace {
                 recipient: entry.recipient.clone(),

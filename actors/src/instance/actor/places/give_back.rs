@@ -12,8 +12,8 @@ use zajil_model::time::{Mono, Timestamp};
 
 use super::{COUNTS, Count, PlaceState, PlacesInCount};
 use crate::instance::actor::{InstanceMsg, InstanceState};
-use crate::runtime::EngineError;
 use crate::marketing_cap::Ticket;
+use crate::runtime::EngineError;
 
 /// Time in which returns are gathered, because each group of them costs as much as a request.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -74,11 +74,14 @@ impl InstanceState {
     /// Notes the failures among outcomes that have become durable.
     pub(in crate::instance::actor) fn note_failures(&mut self, outcomes: &[Outcome]) {
         for outcome in outcomes {
-            let (MessageEvent::Rejected(failure) | MessageEvent::Failed(failure)) = outcome.event else {
+            let (MessageEvent::Rejected(failure) | MessageEvent::Failed(failure)) = outcome.event
+            else {
                 continue;
             };
             for count in COUNTS {
-                if (count, failure) != (Count::MarketingCap, Failure::CAPPED) && self.is_counted_in(count) {
+                if (count, failure) != (Count::MarketingCap, Failure::CAPPED)
+                    && self.is_counted_in(count)
+                {
                     self.places[count].returns.ended.push(outcome.id);
                     self.places[count].returns.check_soon(self.me.mono());
                 }
@@ -134,23 +137,49 @@ impl InstanceState {
         }
         let ended = std::mem::take(&mut returns.ended);
         if !tickets.is_empty() || !ended.is_empty() {
-            self.send_returns(count, tickets, ended, self.places[count].use_by.max(now + USE_WITHIN));
+            self.send_returns(
+                count,
+                tickets,
+                ended,
+                self.places[count].use_by.max(now + USE_WITHIN),
+            );
         }
     }
 
-    fn send_returns(&self, count: Count, mut tickets: Vec<Ticket>, ended: Vec<MessageId>, use_by: Timestamp) {
+    fn send_returns(
+        &self,
+        count: Count,
+        mut tickets: Vec<Ticket>,
+        ended: Vec<MessageId>,
+        use_by: Timestamp,
+    ) {
         let (context, account) = (Arc::clone(&self.me.context), self.me.instance.account);
         let (limit, send) = (self.limit_client(), self.me.sender());
         self.me.context.node.tasks.spawn(async move {
             let returned = async {
-                for record in context.node.store.messages(&ended).await?.into_iter().flatten() {
+                for record in context
+                    .node
+                    .store
+                    .messages(&ended)
+                    .await?
+                    .into_iter()
+                    .flatten()
+                {
                     let (message, recipient) = (record.id(), record.message().recipient.clone());
-                    tickets.extend(frees_place(&record.state).then_some(Ticket { message, recipient, use_by }));
+                    tickets.extend(frees_place(&record.state).then_some(Ticket {
+                        message,
+                        recipient,
+                        use_by,
+                    }));
                 }
                 match count {
                     _ if tickets.is_empty() => {}
-                    Count::MarketingCap => context.marketing_caps.give_back(account, &tickets).await?,
-                    Count::DailyLimit => send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?)),
+                    Count::MarketingCap => {
+                        context.marketing_caps.give_back(account, &tickets).await?
+                    }
+                    Count::DailyLimit => {
+                        send(InstanceMsg::PeopleCounted(limit.give_back(&tickets).await?))
+                    }
                 }
                 Ok::<_, EngineError>(())
             };

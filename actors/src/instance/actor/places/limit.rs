@@ -7,7 +7,7 @@ use zajil_model::first_contacts::FirstContactUsage;
 use zajil_model::instance::Instance;
 
 use crate::daily_limit::Business;
-use crate::daily_limit::change::{Change, Counted, CountPeople};
+use crate::daily_limit::change::{Change, CountPeople, Counted};
 use crate::instance::actor::InstanceState;
 use crate::instance::actor::daily_limit::{person, windows_of};
 use crate::instance::context::InstanceContext;
@@ -45,39 +45,78 @@ impl InstanceState {
 
 impl LimitClient {
     /// Returns for each message whether it may leave. It needs no place within an open window.
-    pub(super) async fn take(&self, tickets: &[Ticket], terms: &[Terms]) -> Result<Counted, EngineError> {
+    pub(super) async fn take(
+        &self,
+        tickets: &[Ticket],
+        terms: &[Terms],
+    ) -> Result<Counted, EngineError> {
         let mut are_open = vec![false; tickets.len()];
         if let Some(length) = self.reply_window {
-            let unread: Vec<_> = (0..tickets.len()).filter(|at| !terms[*at].was_denied).collect();
-            let people: Vec<_> = unread.iter().map(|at| tickets[*at].recipient.clone()).collect();
+            let unread: Vec<_> = (0..tickets.len())
+                .filter(|at| !terms[*at].was_denied)
+                .collect();
+            let people: Vec<_> = unread
+                .iter()
+                .map(|at| tickets[*at].recipient.clone())
+                .collect();
             let ends = windows_of(&self.context, &self.instance, &people, length).await?;
             for (at, end) in unread.into_iter().zip(ends) {
                 are_open[at] = end > Some(tickets[at].use_by);
             }
         }
         let take = |at: usize| {
-            let kept = if terms[at].is_row { self.instance.pace.singles_percent } else { 0 };
+            let kept = if terms[at].is_row {
+                self.instance.pace.singles_percent
+            } else {
+                0
+            };
             let ticket = &tickets[at];
-            Change::Take(person(&ticket.recipient), ticket.message, ticket.use_by, kept)
+            Change::Take(
+                person(&ticket.recipient),
+                ticket.message,
+                ticket.use_by,
+                kept,
+            )
         };
-        let changes = (0..tickets.len()).filter(|at| !are_open[*at]).map(take).collect();
+        let changes = (0..tickets.len())
+            .filter(|at| !are_open[*at])
+            .map(take)
+            .collect();
         let Counted { made, usage } = self.send(changes).await?;
         let mut taken = made.into_iter();
-        let made = are_open.into_iter().map(|is_open| is_open || taken.next() == Some(true));
-        Ok(Counted { made: made.collect(), usage })
+        let made = are_open
+            .into_iter()
+            .map(|is_open| is_open || taken.next() == Some(true));
+        Ok(Counted {
+            made: made.collect(),
+            usage,
+        })
     }
 
-    pub(super) async fn give_back(&self, tickets: &[Ticket]) -> Result<Option<FirstContactUsage>, EngineError> {
+    pub(super) async fn give_back(
+        &self,
+        tickets: &[Ticket],
+    ) -> Result<Option<FirstContactUsage>, EngineError> {
         let changes = tickets
             .iter()
-            .map(|ticket| Change::GiveBack(person(&ticket.recipient), ticket.message, ticket.use_by))
+            .map(|ticket| {
+                Change::GiveBack(person(&ticket.recipient), ticket.message, ticket.use_by)
+            })
             .collect();
         Ok(self.send(changes).await?.usage)
     }
 
-    pub(in crate::instance::actor) async fn send(&self, changes: Vec<Change>) -> Result<Counted, EngineError> {
+    pub(in crate::instance::actor) async fn send(
+        &self,
+        changes: Vec<Change>,
+    ) -> Result<Counted, EngineError> {
         let business = Business::of(&self.context.directory, &self.instance);
-        let request = CountPeople { business, stated: self.stated, saved: self.saved, changes };
+        let request = CountPeople {
+            business,
+            stated: self.stated,
+            saved: self.saved,
+            changes,
+        };
         self.context.daily_limits.send(request).await
     }
 }

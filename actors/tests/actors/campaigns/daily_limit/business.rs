@@ -21,21 +21,38 @@ use crate::support::faulty_store::store_with_faults;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{WhatsApp, World, simulated};
 
-async fn numbers(engine: &Engine, account: AccountId, ids: Range<u32>, rate: f64) -> Vec<Arc<Instance>> {
+async fn numbers(
+    engine: &Engine,
+    account: AccountId,
+    ids: Range<u32>,
+    rate: f64,
+) -> Vec<Arc<Instance>> {
     let mut numbers = Vec::new();
     for id in ids {
         let mut new = simulated(&format!("number-{id}"), PaceSpec::per_second(rate));
         new.settings.set("business", "acme");
         new.settings.set("number", id.to_string());
-        numbers.push(engine.directory().create_instance(account, new).await.unwrap());
+        numbers.push(
+            engine
+                .directory()
+                .create_instance(account, new)
+                .await
+                .unwrap(),
+        );
     }
     numbers
 }
 
 async fn state_limit(engine: &Engine, numbers: &[Arc<Instance>], people: u32) {
     for instance in numbers {
-        let quality = Quality { people_a_day: Some(people), ..Quality::default() };
-        let request = ReportEvents { instance: instance.clone(), events: vec![TransportEvent::Quality(quality)] };
+        let quality = Quality {
+            people_a_day: Some(people),
+            ..Quality::default()
+        };
+        let request = ReportEvents {
+            instance: instance.clone(),
+            events: vec![TransportEvent::Quality(quality)],
+        };
         engine.callbacks().send_to_owner(request).await.unwrap();
     }
     seconds(1).await;
@@ -52,11 +69,19 @@ async fn business() -> (World, Vec<Arc<Instance>>) {
 
 /// Templates to 100 people. The first hundreds are the people of a batch.
 fn codes(hundred: usize) -> Vec<Message> {
-    (0..100).map(|n| code(&format!("+96650{hundred:05}{n:02}"))).collect()
+    (0..100)
+        .map(|n| code(&format!("+96650{hundred:05}{n:02}")))
+        .collect()
 }
 
 fn people(whatsapp: &WhatsApp) -> usize {
-    BTreeSet::from_iter(whatsapp.frames().iter().map(|frame| frame.recipient.to_string())).len()
+    BTreeSet::from_iter(
+        whatsapp
+            .frames()
+            .iter()
+            .map(|frame| frame.recipient.to_string()),
+    )
+    .len()
 }
 
 #[tokio::test(start_paused = true)]
@@ -72,9 +97,15 @@ async fn one_number_uses_the_whole_limit_of_its_business() {
     world.send_by(&known[2], codes(0)).await;
     seconds(10).await;
 
-    assert_eq!((people(&world.whatsapp), world.whatsapp.frames().len()), (250, 350));
+    assert_eq!(
+        (people(&world.whatsapp), world.whatsapp.frames().len()),
+        (250, 350)
+    );
     let view = world.engine.instances().instance_view(&known[4]).await;
-    assert_eq!(view.first_contacts.map(|usage| (usage.used, usage.limit)), Some((250, 250)));
+    assert_eq!(
+        view.first_contacts.map(|usage| (usage.used, usage.limit)),
+        Some((250, 250))
+    );
     state_limit(&world.engine, &known, 2_000).await;
     seconds(610).await;
     assert_eq!(people(&world.whatsapp), 500);
@@ -86,7 +117,16 @@ async fn paused_batch_gives_its_places_to_other_numbers() {
     let id = world.start_batch(world.offer_batch(), 250).await;
     seconds(1).await;
     // Places that are taken ahead do not count twice.
-    assert!(world.batch(id).await.eta.unwrap().since(world.clock.now()).as_secs() < 5);
+    assert!(
+        world
+            .batch(id)
+            .await
+            .eta
+            .unwrap()
+            .since(world.clock.now())
+            .as_secs()
+            < 5
+    );
 
     world.command(id, BatchCommand::Pause).await;
     seconds(3).await;
@@ -107,13 +147,23 @@ async fn preview_knows_the_count_while_numbers_sleep() {
     let mut new = world.offer_batch();
     (new.instances, new.ttl_seconds) = (numbers, Some(3_600));
     let (engine, now) = (&world.engine, world.clock.now());
-    let mut preview = engine.batches().preview(world.account, new, engine.marketing_caps()).await.unwrap();
-    preview.add_rows(rows(0, 300).into_iter().map(Into::into).collect()).await.unwrap();
+    let mut preview = engine
+        .batches()
+        .preview(world.account, new, engine.marketing_caps())
+        .await
+        .unwrap();
+    preview
+        .add_rows(rows(0, 300).into_iter().map(Into::into).collect())
+        .await
+        .unwrap();
 
     let forecast = preview.forecast(now).await.unwrap().unwrap();
 
     assert_eq!(forecast.expiring, 150);
-    assert_eq!(forecast.ends_at.since(now).as_secs() / 600, DAY.as_secs() / 600);
+    assert_eq!(
+        forecast.ends_at.since(now).as_secs() / 600,
+        DAY.as_secs() / 600
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -128,7 +178,10 @@ async fn count_survives_the_kill_of_its_owner() {
     seconds(2).await;
     assert!((50..200).contains(&people(&cluster.whatsapp)));
     let owner = cluster.owner_of(account.shard());
-    let survivor = numbers.iter().find(|number| cluster.owner(number) != owner).unwrap();
+    let survivor = numbers
+        .iter()
+        .find(|number| cluster.owner(number) != owner)
+        .unwrap();
     let engine = cluster.engine(cluster.owner(survivor)).clone();
 
     cluster.kill(owner);
@@ -175,7 +228,10 @@ async fn fast_number_needs_few_requests() {
     let numbers = numbers(cluster.engine(1), account, 0..8, 1_000.0).await;
     state_limit(cluster.engine(1), &numbers, 100_000).await;
     let owner = cluster.owner_of(account.shard());
-    let remote = numbers.iter().find(|number| cluster.owner(number) != owner).unwrap();
+    let remote = numbers
+        .iter()
+        .find(|number| cluster.owner(number) != owner)
+        .unwrap();
     cluster.take_calls::<CountPeople>();
 
     for hundred in 0..40 {

@@ -273,6 +273,9 @@ impl Callbacks {
         let (app_routes, signer) = self
             .find_signer(kind, app, callback, &signature, body)
             .await?;
+        if let Some(prover) = factory.as_ref().and_then(|factory| factory.prover()) {
+            prover.record_callback(&signature, body);
+        }
         let notices = callback.read(body).map_err(CallbackError::Malformed)?;
         let mut dispatched = app_routes.dispatch(signer, &notices);
         for number in &dispatched.unknown_numbers {

@@ -132,6 +132,10 @@ impl Channels {
         self.get(instance.transport)?.number(&instance.settings)
     }
 
+    pub(crate) fn business_of(&self, instance: &Instance) -> Option<Box<str>> {
+        self.get(instance.transport)?.business(&instance.settings)
+    }
+
     /// Returns the ids by which callback events are assigned to the instance. `None` if the channel
     /// has no callbacks.
     pub(crate) fn route_of(&self, instance: &Instance) -> Option<CallbackRoute> {

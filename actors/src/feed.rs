@@ -95,7 +95,10 @@ impl FeedType {
                 event: events::InstanceEvent::Warned(_),
                 ..
             } => Self::Warning,
-            AccountEvent::Instance { event: events::InstanceEvent::Template(_), .. } => Self::Template,
+            AccountEvent::Instance {
+                event: events::InstanceEvent::Template(_),
+                ..
+            } => Self::Template,
             AccountEvent::Instance { .. } => Self::Instance,
             AccountEvent::Batch(_) => Self::Batch,
             AccountEvent::EndpointDisabled { .. } | AccountEvent::EndpointGap(_) => Self::Endpoint,

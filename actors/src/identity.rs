@@ -1,4 +1,4 @@
-//! Who a person is: the addresses that channels have named together, within one account.
+//! Finds the addresses of a person: those that channels have named together, within one account.
 //!
 //! A channel names a user id for nearly every message that is sent, and few of these are ever
 //! needed. So such a link [expires](passing), unless the person writes or opts out. All other links

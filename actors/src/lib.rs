@@ -24,6 +24,7 @@ pub mod callbacks;
 pub mod channel;
 pub mod channel_management;
 pub mod channel_templates;
+pub mod daily_limit;
 mod devices;
 pub mod directory;
 pub mod engine;

@@ -234,12 +234,10 @@ async fn authenticate_session(
     let address = state.address(request.extensions(), request.headers());
     match find_session(state, request.headers(), address).await {
         Ok(caller) => match &caller.identity {
-            Identity::User(signed_in, _) if signed_in.user.role < role => {
-                naming(
-                    ApiError::MissingRole(signed_in.user.role, role).into_response(),
-                    Arc::new(caller),
-                )
-            }
+            Identity::User(signed_in, _) if signed_in.user.role < role => naming(
+                ApiError::MissingRole(signed_in.user.role, role).into_response(),
+                Arc::new(caller),
+            ),
             _ => call_as(caller, request, router).await,
         },
         Err(error) => reject(state, address, error),

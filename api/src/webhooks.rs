@@ -77,7 +77,10 @@ fn endpoint_id(text: &str) -> Result<EndpointId, ApiError> {
 }
 
 /// Nodes of version 0.3 could not read a webhook that selects a newer event.
-fn check_events<'e>(api: &ApiState, events: impl IntoIterator<Item = &'e EventKind>) -> Result<(), ApiError> {
+fn check_events<'e>(
+    api: &ApiState,
+    events: impl IntoIterator<Item = &'e EventKind>,
+) -> Result<(), ApiError> {
     if let Some(kind) = events.into_iter().find(|kind| !kind.is_in_format_3()) {
         api.require_upgraded(&format!("Events of the type {}", kind.label()))?;
     }

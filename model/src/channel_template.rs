@@ -9,8 +9,8 @@ use crate::opt_out::button::is_same_label;
 mod changes;
 mod command;
 mod draft;
-mod pattern;
 mod news;
+mod pattern;
 mod reads;
 mod slots;
 

@@ -87,7 +87,10 @@ impl WarningKind {
     #[must_use]
     pub const fn in_format_3(self) -> Self {
         match self {
-            Self::BanScheduled | Self::PolicyViolation | Self::NumberQuality | Self::TemplateQuality => self,
+            Self::BanScheduled
+            | Self::PolicyViolation
+            | Self::NumberQuality
+            | Self::TemplateQuality => self,
             _ => Self::AccountAlert,
         }
     }
@@ -99,10 +102,16 @@ impl WarningKind {
             Self::NumberQuality => "Pause marketing, and write only to people who expect it.",
             Self::TemplateQuality => "Pause its batches, and check its text and its recipients.",
             Self::AccountAlert | Self::UnknownNotice => "Read the notice in WhatsApp Manager.",
-            Self::TemplateCategory => "Its price changes with it. Pause its batches, or ask Meta for a review.",
+            Self::TemplateCategory => {
+                "Its price changes with it. Pause its batches, or ask Meta for a review."
+            }
             Self::TemplateStopped => "`zajil template channel show` says what to do.",
-            Self::UtilityRestriction => "Remove all offers from utility templates, or Meta bills them as marketing.",
-            Self::Offboarded => "Run `zajil instance check`. If it fails, connect the number at Meta again.",
+            Self::UtilityRestriction => {
+                "Remove all offers from utility templates, or Meta bills them as marketing."
+            }
+            Self::Offboarded => {
+                "Run `zajil instance check`. If it fails, connect the number at Meta again."
+            }
         }
     }
 }
@@ -110,7 +119,12 @@ impl WarningKind {
 impl ChannelWarning {
     pub fn new(kind: WarningKind, text: &str, at: Timestamp) -> Self {
         let (text, rejection) = (one_line(text), None);
-        Self { kind, text, at, rejection }
+        Self {
+            kind,
+            text,
+            at,
+            rejection,
+        }
     }
 
     fn is_recent(&self, now: Timestamp) -> bool {

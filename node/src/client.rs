@@ -96,7 +96,11 @@ impl NodeClient {
             operations,
             request_timeout: config.api.request_timeout + RESPONSE_DELAY,
             auth: ClientAuth::Nobody,
-            account: target.account.clone().map(OnceLock::from).unwrap_or_default(),
+            account: target
+                .account
+                .clone()
+                .map(OnceLock::from)
+                .unwrap_or_default(),
             missing,
             has_written: Arc::default(),
         })
@@ -217,7 +221,10 @@ impl NodeClient {
     }
 
     async fn send(&self, outgoing: Outgoing) -> Result<Response<Body>, RequestError> {
-        let writes = !outgoing.route.method.is_safe();
+        let only_looks = ["/preview", "/check"]
+            .iter()
+            .any(|end| outgoing.route.path.ends_with(end));
+        let writes = !outgoing.route.method.is_safe() && !only_looks;
         let has_written = self.has_written.fetch_or(writes, Ordering::Relaxed) || writes;
         let time_limit = self.time_limit(&outgoing);
         let request = self.http_request(outgoing)?;
@@ -271,7 +278,11 @@ pub fn entries<T>(list: Reply<Vec<T>>) -> impl Iterator<Item = Entry<T>> {
 }
 
 /// Returns the error for a request that ended without a response from the address `at`.
-fn unfinished(error: hyper_util::client::legacy::Error, at: String, has_written: bool) -> RequestError {
+fn unfinished(
+    error: hyper_util::client::legacy::Error,
+    at: String,
+    has_written: bool,
+) -> RequestError {
     let error = anyhow::Error::new(error);
     let mut causes = error.chain();
     match causes.find_map(|cause| cause.downcast_ref::<FileError>()) {

@@ -1,4 +1,4 @@
-//! What the words of a reply do not tell about an opt-out: whether its button is declared, and its id.
+//! Looks up declared stop buttons, and names the reply of each possible opt-out.
 
 use std::collections::BTreeMap;
 

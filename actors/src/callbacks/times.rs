@@ -38,9 +38,13 @@ impl Callbacks {
         for (key @ (_, instance), stated_at, events) in std::mem::take(&mut dispatched.bans) {
             for event in events {
                 if let TransportEvent::Session(
-                    SessionEvent::Restricted(Hold { scope, .. }) | SessionEvent::Lifted { scope, .. },
+                    SessionEvent::Restricted(Hold { scope, .. })
+                    | SessionEvent::Lifted { scope, .. },
                 ) = &event
-                    && !self.directory.advance_statement(instance, *scope, stated_at).await?
+                    && !self
+                        .directory
+                        .advance_statement(instance, *scope, stated_at)
+                        .await?
                 {
                     continue;
                 }

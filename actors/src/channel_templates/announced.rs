@@ -45,11 +45,18 @@ impl ChannelTemplates {
             causes = vec![ReadCause::Asked];
         }
         let (confirm, confirmed) = oneshot::channel();
-        let read = Box::pin(self.clone().read_announced(Arc::clone(instance), causes, confirm));
-        self.node.tasks.spawn(self.node.stop.clone().run_until_cancelled_owned(read));
+        let read = Box::pin(
+            self.clone()
+                .read_announced(Arc::clone(instance), causes, confirm),
+        );
+        self.node
+            .tasks
+            .spawn(self.node.stop.clone().run_until_cancelled_owned(read));
         match timeout(CALLBACK_WAIT, confirmed).await {
             Ok(Ok(true)) | Err(_) => Ok(()),
-            Ok(_) => Err(EngineError::unavailable("a changed template is not read yet")),
+            Ok(_) => Err(EngineError::unavailable(
+                "a changed template is not read yet",
+            )),
         }
     }
 

@@ -12,16 +12,26 @@ const MAX_APPENDED: usize = 100;
 
 impl ChannelTemplates {
     /// Returns the templates as they are stored: with the explanations that only callbacks have.
-    pub(super) async fn completed(&self, instance: &Instance, read: &[ChannelTemplate]) -> Result<Vec<ChannelTemplate>, EngineError> {
+    pub(super) async fn completed(
+        &self,
+        instance: &Instance,
+        read: &[ChannelTemplate],
+    ) -> Result<Vec<ChannelTemplate>, EngineError> {
         let (mut templates, mut rejections) = (read.to_vec(), Vec::new());
-        if read.iter().any(|template| template.status == TemplateStatus::Rejected) {
+        if read
+            .iter()
+            .any(|template| template.status == TemplateStatus::Rejected)
+        {
             rejections = self.directory.rejections(instance.id).await?;
         }
         for template in &mut templates {
             if template.status == TemplateStatus::Rejected {
                 let key = (&template.name, &template.language);
-                let own = rejections.iter().find(|own| (&own.name, &own.language) == key);
-                template.details.rejection_explanation = own.and_then(|own| own.explanation.clone());
+                let own = rejections
+                    .iter()
+                    .find(|own| (&own.name, &own.language) == key);
+                template.details.rejection_explanation =
+                    own.and_then(|own| own.explanation.clone());
             } else if template.status == TemplateStatus::Archived && !self.node.is_upgraded() {
                 template.status = TemplateStatus::Disabled;
             }
@@ -29,7 +39,11 @@ impl ChannelTemplates {
         Ok(templates)
     }
 
-    pub(super) async fn report_news(&self, instance: &Instance, news: Vec<TemplateNews>) -> Result<(), EngineError> {
+    pub(super) async fn report_news(
+        &self,
+        instance: &Instance,
+        news: Vec<TemplateNews>,
+    ) -> Result<(), EngineError> {
         let (node, shard) = (&self.node, instance.id.shard());
         if !node.is_upgraded() {
             return Ok(());

@@ -52,7 +52,9 @@ impl ChannelTemplates {
         };
         let (reader, result) = shared.get_or_init(|| lead).await.clone();
         match &result {
-            Err(ReadError::Channel(error)) if reader != instance.id && !self.passes(instance, error) => {
+            Err(ReadError::Channel(error))
+                if reader != instance.id && !self.passes(instance, error) =>
+            {
                 self.read_alone(instance, name).await
             }
             _ => result,
@@ -64,8 +66,14 @@ impl ChannelTemplates {
         let ManagementError::Refused { code, .. } = *error else {
             return true;
         };
-        let failure = Failure { reason: Reason::Restricted, code };
-        let advice = self.directory.channels().advice(instance.transport, failure);
+        let failure = Failure {
+            reason: Reason::Restricted,
+            code,
+        };
+        let advice = self
+            .directory
+            .channels()
+            .advice(instance.transport, failure);
         matches!(advice.reason, Reason::Throttled | Reason::Temporary)
     }
 

@@ -51,7 +51,8 @@ impl Directory {
             return Ok(());
         };
         let last = row.get(self.store()).await?.unwrap_or_else(|| self.now());
-        row.set(self.store(), &(last + Duration::from_millis(1))).await
+        row.set(self.store(), &(last + Duration::from_millis(1)))
+            .await
     }
 
     /// Records when the channel stated a hold or its end. Returns `false` if a later statement is

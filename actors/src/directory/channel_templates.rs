@@ -84,11 +84,18 @@ impl Directory {
         Ok(())
     }
 
-    pub(crate) async fn rejections(&self, instance: InstanceId) -> Result<Vec<Rejection>, StoreError> {
+    pub(crate) async fn rejections(
+        &self,
+        instance: InstanceId,
+    ) -> Result<Vec<Rejection>, StoreError> {
         REJECTIONS.scan(instance).all(self.store()).await
     }
 
-    pub(crate) async fn set_rejection(&self, instance: InstanceId, rejection: &Rejection) -> Result<(), StoreError> {
+    pub(crate) async fn set_rejection(
+        &self,
+        instance: InstanceId,
+        rejection: &Rejection,
+    ) -> Result<(), StoreError> {
         let row = rejection_row(instance, &rejection.name, &rejection.language);
         row.set(self.store(), rejection).await
     }
@@ -125,7 +132,12 @@ mod tests {
         let template = template_row(id(1), "hello", "en").key;
         assert_key(&template, Table::ChannelTemplates, &[ONE], &[b"hello\0en"]);
         let rejection = rejection_row(id(1), "hello", "en").key;
-        assert_key(&rejection, Table::Checkpoints, &[b"rejections", ONE], &[b"hello\0en"]);
+        assert_key(
+            &rejection,
+            Table::Checkpoints,
+            &[b"rejections", ONE],
+            &[b"hello\0en"],
+        );
         let moved = MOVED.row(id(1), ()).key;
         assert_key(&moved, Table::Checkpoints, &[ONE], &[b"marketing"]);
     }

@@ -10,6 +10,7 @@ use crate::batch::Batches;
 use crate::callbacks::Callbacks;
 use crate::channel_management::ChannelManagement;
 use crate::channel_templates::ChannelTemplates;
+use crate::daily_limit::DailyLimits;
 use crate::directory::Directory;
 use crate::feed::Feed;
 use crate::idempotency::Idempotency;
@@ -53,6 +54,7 @@ features! {
     callbacks: Callbacks,
     channel_management: ChannelManagement,
     channel_templates: ChannelTemplates,
+    daily_limits: DailyLimits,
     directory: Directory,
     feed: Feed,
     idempotency: Idempotency,

@@ -8,12 +8,12 @@ use zajil_storage::FEED_RETENTION;
 
 use super::Engine;
 use crate::channel;
+use crate::daily_limit;
 use crate::devices;
 use crate::directory::DirectoryError;
 use crate::feed;
 use crate::identity;
 use crate::inbound;
-use crate::instance::counted_people;
 
 /// Number of expired days that are searched for events and logs of webhooks.
 const SEARCHED_DAYS: i32 = 7;
@@ -50,10 +50,11 @@ impl Engine {
                 break;
             }
         }
+        self.daily_limits().forget_unused(now);
         if self.0.node.ownership.owns(SHARED_TABLES) {
             channel::ids::delete_expired(self.rows(), now.day()).await?;
             channel::errors::delete_before(self.rows(), (now - retention).day()).await?;
-            counted_people::delete_expired(self.rows(), now).await?;
+            daily_limit::stored::delete_expired(self.rows(), now).await?;
             identity::passing::delete_expired(self.rows(), now, retention).await?;
             devices::delete_expired(self.rows(), now).await?;
             inbound::delete_old_indexes(self.rows(), now, (now - retention).day()).await?;

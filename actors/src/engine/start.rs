@@ -78,6 +78,7 @@ impl Features {
             devices,
             marketing_caps.clone(),
         );
+        let daily_limits = context.daily_limits.clone();
         let instances = Instances::new(context, channel_management.clone());
         let audit_log = AuditLog::new(node.clone());
         let batches =
@@ -156,6 +157,7 @@ impl Features {
             instances,
             key_quotas,
             marketing_caps,
+            daily_limits,
             media,
             opt_outs,
             webhooks,
@@ -243,10 +245,7 @@ async fn wa_key(store: &dyn RowStore) -> Result<WaIdKey, StartError> {
     let key = wa_key_row_key();
     let parse = |bytes: &[u8]| {
         let detail = format!("{} bytes instead of 32", bytes.len());
-        let corrupt = StoreError::Corrupt {
-            what: "key of WhatsApp ids".into(),
-            detail,
-        };
+        let corrupt = StoreError::corrupt("key of WhatsApp ids", detail);
         bytes.try_into().map(WaIdKey::new).map_err(|_| corrupt)
     };
     if let Some(row) = store.row(&key).await? {

@@ -153,7 +153,12 @@ impl Instances {
             let connected = match desired {
                 DesiredSession::Connected => {
                     let connected = instances.connect(&changed.instance).await;
-                    if connected.is_ok() && instances.management.ensure_supported(&changed.instance).is_ok() {
+                    if connected.is_ok()
+                        && instances
+                            .management
+                            .ensure_supported(&changed.instance)
+                            .is_ok()
+                    {
                         instances.review_holds(&changed.instance).await;
                     }
                     connected

@@ -264,7 +264,10 @@ async fn end_of_a_pause_is_found_without_a_callback() {
 async fn throttled_reads_are_repeated_once_for_all() {
     let world = world_with_offer().await;
     let (code, message) = (CALL_LIMIT, "too many calls".to_owned());
-    world.whatsapp.files.fail_template_reads(ManagementError::Refused { code, message });
+    world
+        .whatsapp
+        .files
+        .fail_template_reads(ManagementError::Refused { code, message });
     for _ in 0..3 {
         assert!(world.announce().await);
     }
@@ -281,7 +284,10 @@ async fn throttled_reads_are_repeated_once_for_all() {
 #[tokio::test(start_paused = true)]
 async fn slow_read_goes_on_after_its_callback_is_confirmed() {
     let world = world_with_offer().await;
-    world.whatsapp.files.set_template_read_time(Duration::from_secs(4));
+    world
+        .whatsapp
+        .files
+        .set_template_read_time(Duration::from_secs(4));
     let now = (TemplateCategory::Marketing, TemplateStatus::Approved);
     world.set_offer(now.0, now.1);
 
@@ -298,7 +304,11 @@ async fn numbers_share_a_read_only_within_account_and_business() {
     world.set_offer(TemplateCategory::Utility, TemplateStatus::Approved);
     let directory = world.engine.directory();
     let other = directory.create_account("Other").await.unwrap().id;
-    let owners = [vec![(world.account, "7"); 20], vec![(world.account, "8"), (other, "7")]].concat();
+    let owners = [
+        vec![(world.account, "7"); 20],
+        vec![(world.account, "8"), (other, "7")],
+    ]
+    .concat();
     let mut instances = Vec::new();
     for (number, (account, business)) in owners.into_iter().enumerate() {
         let mut new = simulated(&format!("shop-{number}"), per_second(1.0));
@@ -306,13 +316,24 @@ async fn numbers_share_a_read_only_within_account_and_business() {
         instances.push(directory.create_instance(account, new).await.unwrap());
     }
 
-    let changed = [TransportEvent::Template { name: Some("offer".into()) }];
+    let changed = [TransportEvent::Template {
+        name: Some("offer".into()),
+    }];
     let callbacks = world.engine.callbacks();
-    let stored = instances.iter().map(|instance| callbacks.store(instance, changed.to_vec()));
+    let stored = instances
+        .iter()
+        .map(|instance| callbacks.store(instance, changed.to_vec()));
     futures_util::future::try_join_all(stored).await.unwrap();
 
     assert_eq!(world.whatsapp.files.template_reads(), 3);
     for instance in instances {
-        assert_eq!(directory.channel_templates(instance.id, None).await.unwrap().len(), 1);
+        assert_eq!(
+            directory
+                .channel_templates(instance.id, None)
+                .await
+                .unwrap()
+                .len(),
+            1
+        );
     }
 }

@@ -25,6 +25,7 @@ pub mod opt_outs;
 pub mod overview;
 pub mod page;
 pub mod people;
+pub mod proof;
 pub mod route;
 mod schema;
 pub mod sends;
@@ -56,6 +57,7 @@ pub const ROUTES: &[&[&route::RouteInfo]] = &[
     opt_outs::possible::ROUTES,
     overview::ROUTES,
     people::ROUTES,
+    proof::ROUTES,
     sends::ROUTES,
     stats::ROUTES,
     templates::ROUTES,

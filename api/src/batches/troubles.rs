@@ -39,8 +39,11 @@ pub(crate) fn sentence(cause: PauseCause) -> String {
     let PauseCause { count, of, .. } = cause;
     let why = cause.failure.map(|failure| failure.reason.message());
     match (cause.rule, why) {
-        _ if cause.is_price_raised => "WhatsApp now bills the template as marketing. Resume the batch \
-            to accept that price, or cancel it.".to_owned(),
+        _ if cause.is_price_raised => {
+            "WhatsApp now bills the template as marketing. Resume the batch \
+            to accept that price, or cancel it."
+                .to_owned()
+        }
         (PauseRule::Restriction, None) => "WhatsApp rates a number of the batch low.".to_owned(),
         (PauseRule::Restriction, Some(why)) => why.to_owned(),
         (PauseRule::OptOuts, _) => format!("{count} people opted out while {of} rows were sent."),

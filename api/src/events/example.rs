@@ -11,7 +11,9 @@ use zajil_actors::media::{InboundFile, StoredMedia};
 use zajil_actors::webhooks::EventDetails;
 use zajil_model::address::Address;
 use zajil_model::batch::BatchState;
-use zajil_model::channel_template::{TemplateCategory, TemplateNews, TemplateState, TemplateStatus};
+use zajil_model::channel_template::{
+    TemplateCategory, TemplateNews, TemplateState, TemplateStatus,
+};
 use zajil_model::channel_warning::{ChannelWarning, WarningKind};
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::{AccountId, BatchId, EndpointId, InstanceId, MediaId, MessageId, RequestId};
@@ -72,18 +74,20 @@ pub(super) fn details(kind: EventKind, now: Timestamp) -> Option<EventDetails> {
             let warning = ChannelWarning::new(WarningKind::TemplateQuality, text, now);
             instance_event(InstanceEvent::Warned(warning))
         }
-        EventKind::TemplateChanged => instance_event(InstanceEvent::Template(Box::new(TemplateNews {
-            name: "autumn_offer".into(),
-            language: "en_US".into(),
-            now: TemplateState {
-                status: TemplateStatus::Approved,
-                category: TemplateCategory::Marketing,
-                next_category: None,
-                rejection_reason: None,
-                rejection_explanation: None,
-            },
-            before: None,
-        }))),
+        EventKind::TemplateChanged => {
+            instance_event(InstanceEvent::Template(Box::new(TemplateNews {
+                name: "autumn_offer".into(),
+                language: "en_US".into(),
+                now: TemplateState {
+                    status: TemplateStatus::Approved,
+                    category: TemplateCategory::Marketing,
+                    next_category: None,
+                    rejection_reason: None,
+                    rejection_explanation: None,
+                },
+                before: None,
+            })))
+        }
         EventKind::BatchStarted | EventKind::BatchProgress => batch_event(BatchState::Running),
         EventKind::BatchFinished => batch_event(BatchState::Finished),
         EventKind::RecipientOptedOut => AccountEvent::OptedOut {

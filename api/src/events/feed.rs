@@ -96,7 +96,10 @@ fn instance_change(at: ApiTime, event: &InstanceEvent) -> Change {
             };
         }
         InstanceEvent::Template(news) => {
-            return Change { channel_template: Some((&**news).into()), ..blank(ChangeType::TemplateChanged, at) };
+            return Change {
+                channel_template: Some((&**news).into()),
+                ..blank(ChangeType::TemplateChanged, at)
+            };
         }
         InstanceEvent::Connected => ("connected", None, None),
         InstanceEvent::Disconnected(reason) => ("disconnected", Some(reason.label()), None),

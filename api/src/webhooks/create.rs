@@ -6,6 +6,7 @@ use zajil_actors::webhooks::{EndpointView, NewEndpoint};
 use zajil_contract::webhooks::{CreateWebhook, NewWebhook, ShownEndpoint};
 use zajil_model::webhook::Selection;
 
+use super::check_events;
 use super::fields::{check_headers, check_url};
 use super::{secret, show_webhook};
 use crate::auth::Authorized;
@@ -13,7 +14,6 @@ use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::instances::lookup::find_listed;
-use super::check_events;
 use crate::request::WriteRequest;
 use crate::state::ApiState;
 

@@ -7,13 +7,13 @@ use zajil_contract::validate::short_list::ShortList;
 use zajil_contract::webhooks::{ShownEndpoint, UpdateWebhook, WebhookChange};
 use zajil_contract::words::AuditAction;
 
+use super::check_events;
 use super::fields::{check_headers, check_url};
 use super::{endpoint_id, show_webhook};
 use crate::auth::Authorized;
 use crate::body::MAX_BODY;
 use crate::envelope::{self, HandlerResult};
 use crate::instances::lookup::find_listed;
-use super::check_events;
 use crate::request::{PathParam, WriteRequest};
 use crate::state::ApiState;
 

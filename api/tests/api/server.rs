@@ -90,7 +90,10 @@ async fn client_that_still_writes_gets_its_refusal() {
         (1, refused_head(LARGE, &many), 431),
         (0, refused_head(LARGE, ""), 503),
     ] {
-        let limits = ServerLimits { max_connections, ..ServerLimits::default() };
+        let limits = ServerLimits {
+            max_connections,
+            ..ServerLimits::default()
+        };
         let (address, stop, server) = start(limits).await;
 
         let mut client = ask(address, &head).await;
@@ -113,7 +116,10 @@ async fn short_refused_body_keeps_its_connection() {
 
     let text = read_to_end(&mut ask(address, &both).await).await;
 
-    assert!(text.starts_with("HTTP/1.1 404 ") && text.ends_with("quick"), "{text}");
+    assert!(
+        text.starts_with("HTTP/1.1 404 ") && text.ends_with("quick"),
+        "{text}"
+    );
 }
 
 #[tokio::test]

@@ -85,7 +85,13 @@ pub struct PauseCause {
 
 impl PauseCause {
     pub const fn restriction(failure: Option<Failure>) -> Self {
-        Self { rule: PauseRule::Restriction, failure, count: 0, of: 0, is_price_raised: false }
+        Self {
+            rule: PauseRule::Restriction,
+            failure,
+            count: 0,
+            of: 0,
+            is_price_raised: false,
+        }
     }
 }
 

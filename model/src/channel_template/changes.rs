@@ -64,8 +64,14 @@ impl<'t> TemplateChanges<'t> {
 
     pub fn no_longer_rejected(&self) -> impl Iterator<Item = &ChannelTemplate> {
         let is_rejected = |template: &&ChannelTemplate| template.status == TemplateStatus::Rejected;
-        let others = self.changed.iter().filter(move |(now, _)| !is_rejected(now));
-        others.filter_map(|(_, before)| *before).chain(self.removed()).filter(is_rejected)
+        let others = self
+            .changed
+            .iter()
+            .filter(move |(now, _)| !is_rejected(now));
+        others
+            .filter_map(|(_, before)| *before)
+            .chain(self.removed())
+            .filter(is_rejected)
     }
 
     /// Returns a hold for each template that the channel has stopped since the last read. No message
@@ -76,7 +82,9 @@ impl<'t> TemplateChanges<'t> {
             let length = match template.status {
                 TemplateStatus::Approved | TemplateStatus::Pending => return None,
                 TemplateStatus::Paused => PAUSE,
-                TemplateStatus::Rejected | TemplateStatus::Disabled | TemplateStatus::Archived => OPEN_END,
+                TemplateStatus::Rejected | TemplateStatus::Disabled | TemplateStatus::Archived => {
+                    OPEN_END
+                }
             };
             Some(Hold {
                 scope: HoldScope::Template,

@@ -84,7 +84,9 @@ impl TemplateDraft {
 
     pub fn has_named_variables(&self) -> bool {
         self.parts().iter().any(|(_, part)| {
-            let urls = items(&part["buttons"]).iter().map(|button| text(button, "url"));
+            let urls = items(&part["buttons"])
+                .iter()
+                .map(|button| text(button, "url"));
             let mut all = urls.chain([text(part, "text")]).flat_map(variables);
             all.any(|variable| named(variable).is_some())
         })

@@ -34,8 +34,12 @@ impl TemplateChanges<'_> {
             now: TemplateState::of(now),
             before: before.map(TemplateState::of),
         });
-        all.filter(|news| news.before.as_ref().map_or(!is_first, |before| *before != news.now))
-            .collect()
+        all.filter(|news| {
+            news.before
+                .as_ref()
+                .map_or(!is_first, |before| *before != news.now)
+        })
+        .collect()
     }
 }
 
@@ -69,14 +73,24 @@ mod tests {
 
         let news = TemplateChanges::between(&stored, &current).news(None);
 
-        assert_eq!(Vec::from_iter(news.iter().map(|news| &*news.name)), ["approved"]);
+        assert_eq!(
+            Vec::from_iter(news.iter().map(|news| &*news.name)),
+            ["approved"]
+        );
     }
 
     #[test]
     fn first_read_of_all_templates_is_no_news() {
         let all = ["a", "b", "c"].map(template);
-        let count = |known: usize, stored| TemplateChanges::between(&all[..known], &all).news(stored).len();
+        let count = |known: usize, stored| {
+            TemplateChanges::between(&all[..known], &all)
+                .news(stored)
+                .len()
+        };
 
-        assert_eq!([count(1, Some(1)), count(2, Some(2)), count(0, None)], [0, 1, 3]);
+        assert_eq!(
+            [count(1, Some(1)), count(2, Some(2)), count(0, None)],
+            [0, 1, 3]
+        );
     }
 }

@@ -61,7 +61,8 @@ impl HoldHistory {
 
     pub fn on_ended(&mut self, hold: Hold, now: Timestamp) {
         if !self.has_ended(&hold) {
-            let has_its_cause = |other: &Hold| other.is_same(&hold) && other.failure == hold.failure;
+            let has_its_cause =
+                |other: &Hold| other.is_same(&hold) && other.failure == hold.failure;
             self.ended.0.retain(|other| !has_its_cause(other));
             self.ended.push(hold, now);
         }
@@ -88,7 +89,9 @@ impl HoldHistory {
     /// of one that no refusal supports.
     pub fn on_health(&mut self, read: HealthRead, holds: &Holds, now: Timestamp) -> Vec<HoldScope> {
         let is_current = self.restricted_at <= Some(read.begun_at);
-        let Some(health) = read.health.filter(|health| is_current || *health == Health::Blocked)
+        let Some(health) = read
+            .health
+            .filter(|health| is_current || *health == Health::Blocked)
         else {
             return Vec::new();
         };

@@ -33,7 +33,9 @@ pub fn encoded(text: &str) -> String {
 /// refuse `:`. `&` and `+` are text, except in a query that the sender wrote: from a `name=` on.
 pub fn encoded_end(value: &str) -> String {
     let value = encoded(value).replace('#', "%23").replace(':', "%3A");
-    let query = value.find('=').map(|at| value[..at].rfind(['&', '?']).unwrap_or(at));
+    let query = value
+        .find('=')
+        .map(|at| value[..at].rfind(['&', '?']).unwrap_or(at));
     let (text, query) = value.split_at(query.unwrap_or(value.len()));
     text.replace('&', "%26").replace('+', "%2B") + query
 }

@@ -115,7 +115,10 @@ impl EventKind {
 
     /// Whether nodes of version 0.3 know the kind.
     pub const fn is_in_format_3(self) -> bool {
-        !matches!(self, Self::RecipientPossiblyOptedOut | Self::TemplateChanged)
+        !matches!(
+            self,
+            Self::RecipientPossiblyOptedOut | Self::TemplateChanged
+        )
     }
 
     /// Returns whether the event is a new status of a message.

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Args;
 use http::Uri;
-use zajil_contract::route::RouteInfo;
+use zajil_contract::route::{INTEGRATION, RouteInfo};
 
 use crate::cli::environment;
 use crate::config::Config;
@@ -105,7 +105,10 @@ fn named_urls<'a>(config: &'a Config, target: &'a NodeOptions) -> [Option<&'a st
 }
 
 /// Returns the URLs of the API and of the operations API, and which of them was not given.
-pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String, String, Option<Address>)> {
+pub(super) fn addresses(
+    config: &Config,
+    target: &NodeOptions,
+) -> Result<(String, String, Option<Address>)> {
     let named = named_urls(config, target);
     // Do not combine an explicit URL with an address of the local node: the URL may belong to
     // another node.
@@ -114,7 +117,11 @@ pub(super) fn addresses(config: &Config, target: &NodeOptions) -> Result<(String
     let url = |explicit: Option<&str>, local: Option<SocketAddr>| {
         let local_url = local.map(|at| format!("http://{}", data_dir::reachable(at)));
         explicit
-            .map(|url| url.trim_end_matches('/').to_owned())
+            .map(|url| {
+                url.trim_end_matches('/')
+                    .trim_end_matches(INTEGRATION)
+                    .to_owned()
+            })
             .or(local_url)
     };
     let api = url(named[0], local.map(|node| node.api));

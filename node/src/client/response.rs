@@ -64,7 +64,10 @@ impl RequestError {
     /// Returns the `error_code` of the HTTP API that describes the error.
     pub fn code(&self) -> ErrorCode {
         match self {
-            Self::Unreachable { .. } | Self::ResponseLost { has_written: false, .. } => ErrorCode::Unavailable,
+            Self::Unreachable { .. }
+            | Self::ResponseLost {
+                has_written: false, ..
+            } => ErrorCode::Unavailable,
             Self::Refused { refusal, .. } => refusal.failure.error_code.clone(),
             Self::ResponseLost { .. } => ErrorCode::OutcomeUnknown,
             Self::MissingAddress(_) => "usage".into(),
@@ -101,14 +104,20 @@ impl RequestError {
     }
 
     pub(crate) const fn lost(at: String, has_written: bool) -> Self {
-        Self::ResponseLost { at, proxy: None, has_written }
+        Self::ResponseLost {
+            at,
+            proxy: None,
+            has_written,
+        }
     }
 
     pub(super) fn of(error: ReplyError, url: String, has_written: bool) -> Self {
         match error {
             ReplyError::Refused(refusal) => Self::refused(refusal, &url),
             ReplyError::Interrupted => Self::lost(url, has_written),
-            ReplyError::Foreign { status, cause } if !cause.is_data() => foreign(status, url, has_written),
+            ReplyError::Foreign { status, cause } if !cause.is_data() => {
+                foreign(status, url, has_written)
+            }
             ReplyError::Foreign { status, cause } if status.is_success() => {
                 Self::Unreadable { url, cause }
             }
@@ -174,7 +183,11 @@ const fn foreign(status: StatusCode, url: String, has_written: bool) -> RequestE
         StatusCode::PAYLOAD_TOO_LARGE => RequestError::TooLargeForProxy { url },
         // The proxy does not tell whether the node has received the request.
         StatusCode::BAD_GATEWAY | StatusCode::SERVICE_UNAVAILABLE | StatusCode::GATEWAY_TIMEOUT => {
-            RequestError::ResponseLost { at: url, proxy: Some(status), has_written }
+            RequestError::ResponseLost {
+                at: url,
+                proxy: Some(status),
+                has_written,
+            }
         }
         _ => RequestError::NotZajil { url },
     }

@@ -155,6 +155,15 @@ fn missing_address_is_named() {
     let only_api = run(folder, &["status", "--url", &api]);
     let only_operations = run(folder, &["status", "--operations-url", &operations]);
 
+    zajil(
+        folder,
+        &[
+            "instance",
+            "list",
+            "--url",
+            &format!("{api}/integration/v1"),
+        ],
+    );
     assert_fails(&only_api, 2, "give --operations-url");
     assert_fails(&only_operations, 2, "give --url");
 }
@@ -171,10 +180,17 @@ fn operator_finds_what_only_one_account_has() {
 
     assert_eq!(show("orders")["id"], orders["id"]);
     assert_eq!(show(&namesake["id"].to_string())["id"], namesake["id"]);
-    assert_eq!(result(folder, &["instance", "pause", "orders"])["paused"], true);
+    assert_eq!(
+        result(folder, &["instance", "pause", "orders"])["paused"],
+        true
+    );
     let ambiguous = run(folder, &["instance", "pause", "my-instance"]);
     assert_fails(&ambiguous, 4, "--account is required");
-    for [kind, action] in [["batch", "show"], ["webhook", "show"], ["message", "cancel"]] {
+    for [kind, action] in [
+        ["batch", "show"],
+        ["webhook", "show"],
+        ["message", "cancel"],
+    ] {
         assert_fails(&run(folder, &[kind, action, "1024"]), 3, "not_found");
     }
 }

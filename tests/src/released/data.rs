@@ -20,6 +20,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use http::Method;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::process::Command;
@@ -198,6 +199,11 @@ impl StoredData {
     async fn run(&self, scripts: &[&str], mut names: Names) -> Result<(Vec<Value>, Names)> {
         let (home, options) = (self.home.path(), self.options.clone());
         let mut cloud_api = CloudApi::start_as(options.program, home, &json!({})).await?;
+        if scripts.contains(&LASTING) {
+            // A new simulator has paused no template, so a read of them would end the stored hold.
+            let setup = json!({ "is_call_limit_reached": true });
+            cloud_api.command(Method::PUT, "setup", &setup).await;
+        }
         let receiver = WebhookReceiver::start().await?;
         names.insert("receiver".to_owned(), receiver.webhook()["url"].to_string());
         let options = options

@@ -29,7 +29,8 @@ async fn refused_uploads_get_their_reasons_and_disturb_nobody() -> Result<()> {
     let nginx = Nginx::start(scenario.node.addresses().api().context("no address")?).await?;
     let list = "phone,name\n".to_owned() + &"+966501234567,Salma\n".repeat(200_000);
     fs::write(nginx.folder.path().join("list"), list)?;
-    let draft = json!({ "name": "Cities", "instances": [scenario.instance()], "content": "In {{city}}" });
+    let draft =
+        json!({ "name": "Cities", "instances": [scenario.instance()], "content": "In {{city}}" });
     let batch = scenario.customer.post("/batches", &draft).await;
     let upload = format!("/batches/{}/recipients", batch.data()["id"]);
     let (key, gap) = (scenario.customer.key(), format!("{upload}?from_row=7"));
@@ -39,9 +40,19 @@ async fn refused_uploads_get_their_reasons_and_disturb_nobody() -> Result<()> {
         ("/batches/1024/recipients", &key, CSV, "404 not_found"),
         (&gap, &key, CSV, "409 row_gap"),
         ("/messages/send", &key, JSON, "413 too_large"),
-        ("/messages/send-bulk", &key, CSV, "415 unsupported_media_type"),
+        (
+            "/messages/send-bulk",
+            &key,
+            CSV,
+            "415 unsupported_media_type",
+        ),
         (&upload, &key, CSV, "422 validation"),
-        ("/contacts/import?recipient_column=mobile", &key, CSV, "422 validation"),
+        (
+            "/contacts/import?recipient_column=mobile",
+            &key,
+            CSV,
+            "422 validation",
+        ),
     ];
     let message = TextMessage::to("+966501234567", "other");
     let message = message.body(scenario.instance()).to_string();
@@ -91,7 +102,9 @@ impl Nginx {
     /// Changes only paths and addresses. Three lines lead to `node`, as to the nodes of a cluster.
     async fn start(node: SocketAddr) -> Result<Self> {
         let folder = tempfile::tempdir()?;
-        let (home, file) = (folder.path().display(), |name: &str| folder.path().join(name));
+        let (home, file) = (folder.path().display(), |name: &str| {
+            folder.path().join(name)
+        });
         let server = SHIPPED.lines().find(|line| line.contains(":8080"));
         let server = server.context("no line for the node")?;
         let settings = SHIPPED
@@ -112,7 +125,10 @@ impl Nginx {
             .context("cannot start nginx")?;
         let listens = async || UnixStream::connect(file("443")).await.is_ok();
         zajil_tests::eventually(seconds(20), true, listens).await;
-        Ok(Self { _process: process, folder })
+        Ok(Self {
+            _process: process,
+            folder,
+        })
     }
 
     /// Returns the status, followed by the `error_code` if there is one.
@@ -120,7 +136,12 @@ impl Nginx {
         let output = Command::new("curl")
             .args(["-sS", "--max-time", "60", "--noproxy", "*"])
             .args(["--unix-socket", "443", "--cacert", "certificate.pem"])
-            .args(["--data-binary", body, "--write-out", "%{stderr}%{http_code}"])
+            .args([
+                "--data-binary",
+                body,
+                "--write-out",
+                "%{stderr}%{http_code}",
+            ])
             .args(["--header", &format!("x-api-key: {key}")])
             .args(["--header", &format!("content-type: {kind}")])
             .arg(format!("https://zajil.example.com/integration/v1{path}"))

@@ -16,30 +16,44 @@ const OF_TEMPLATES: &str = "RESTRICTED_BIZ_INITIATED_MESSAGING";
 async fn manage(scenario: &CloudScenario, action: &str) -> Value {
     let path = format!("/instances/{}/{action}", scenario.instance);
     let (operator, account) = (&scenario.operator, scenario.account.id);
-    operator.dashboard(account, Method::POST, &path, Some(json!({}))).await.data()
+    operator
+        .dashboard(account, Method::POST, &path, Some(json!({})))
+        .await
+        .data()
 }
 
 async fn failed_checks(scenario: &CloudScenario) -> String {
     let checks = manage(scenario, "check").await;
     let checks = checks["checks"].as_array().into_iter().flatten();
-    checks.filter(|check| check["ok"] == false).map(Value::to_string).collect()
+    checks
+        .filter(|check| check["ok"] == false)
+        .map(Value::to_string)
+        .collect()
 }
 
 async fn start(setup: Value) -> Result<CloudScenario> {
     let scenario = CloudScenario::start_default().await?;
-    scenario.cloud_api.command(Method::PUT, "setup", &setup).await;
+    scenario
+        .cloud_api
+        .command(Method::PUT, "setup", &setup)
+        .await;
     Ok(scenario)
 }
 
 async fn restrict(scenario: &CloudScenario, days: u32) {
     let body = json!({ "restriction": OF_TEMPLATES, "for_s": days * 86_400, "enforced": true });
-    scenario.cloud_api.command(Method::POST, "account", &body).await;
+    scenario
+        .cloud_api
+        .command(Method::POST, "account", &body)
+        .await;
 }
 
 async fn held_template(scenario: &CloudScenario) -> u64 {
     restrict(scenario, 30).await;
     eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
-    ids(&scenario.send_template(&phone_number(1), &appointment_template()).await)[0]
+    ids(&scenario
+        .send_template(&phone_number(1), &appointment_template())
+        .await)[0]
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -47,7 +61,10 @@ async fn check_names_a_restriction_and_ends_it_after_the_appeal() -> Result<()> 
     let scenario = start(json!({})).await?;
     let id = held_template(&scenario).await;
     let failed = failed_checks(&scenario).await;
-    assert!(failed.contains("All templates wait") && failed.contains("confirms"), "{failed}");
+    assert!(
+        failed.contains("All templates wait") && failed.contains("confirms"),
+        "{failed}"
+    );
 
     restrict(&scenario, 0).await;
 
@@ -61,16 +78,26 @@ async fn check_names_a_restriction_and_ends_it_after_the_appeal() -> Result<()> 
 async fn refused_trial_holds_no_reply() -> Result<()> {
     let scenario = start(json!({ "restricted_health": "LIMITED" })).await?;
     let id = held_template(&scenario).await;
-    scenario.cloud_api.receive_text(&phone_number(2), "Hello").await;
+    scenario
+        .cloud_api
+        .receive_text(&phone_number(2), "Hello")
+        .await;
 
     manage(&scenario, "connect").await;
 
     eventually(seconds(20), 1, async || scenario.cloud_api.request_count()).await;
-    assert!(failed_checks(&scenario).await.contains("One message was tried"));
+    assert!(
+        failed_checks(&scenario)
+            .await
+            .contains("One message was tried")
+    );
     let body = TextMessage::to(&phone_number(2), "Welcome").body(scenario.instance);
     let is_accepted = async || scenario.customer.post("/messages/send", &body).await.status == 201;
     eventually(seconds(20), true, is_accepted).await;
-    eventually(seconds(20), 1, async || scenario.customer.count(Status::Read).await).await;
+    eventually(seconds(20), 1, async || {
+        scenario.customer.count(Status::Read).await
+    })
+    .await;
     assert!(!scenario.customer.status(id).await.is_settled());
     Ok(())
 }
@@ -85,7 +112,9 @@ async fn repeated_restriction_stays_ended() -> Result<()> {
         let change = json!({ "field": "account_update", "value": value });
         let entry = json!({ "id": WABA_ID, "time": 1_700_000_000 + time, "changes": [change] });
         let body = json!({ "entry": [entry] }).to_string();
-        post_signed_webhook(&scenario.node, APP_SECRET, &body).await.expect_status(200);
+        post_signed_webhook(&scenario.node, APP_SECRET, &body)
+            .await
+            .expect_status(200);
         scenario.holds().await.len()
     };
 
@@ -111,7 +140,10 @@ async fn advised_option_sends_what_waited_for_it() -> Result<()> {
     let id = ids(&scenario.send_template(&phone_number(1), &offer).await)[0];
     eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
 
-    let command = format!("instance options {} marketing_messages=true", scenario.instance);
+    let command = format!(
+        "instance options {} marketing_messages=true",
+        scenario.instance
+    );
     scenario.run_command(&command, &[]).await?;
 
     scenario.customer.await_read(id, seconds(20)).await;
@@ -124,6 +156,9 @@ async fn check_blames_no_setting_for_the_limit_of_calls() -> Result<()> {
 
     let failed = failed_checks(&scenario).await;
 
-    assert!(failed.contains("Meta limits requests") && !failed.contains("waba_id"), "{failed}");
+    assert!(
+        failed.contains("Meta limits requests") && !failed.contains("waba_id"),
+        "{failed}"
+    );
     Ok(())
 }

@@ -16,7 +16,10 @@ use crate::cloud_templates::{await_stored, change, send};
 /// Waits until the feed has these values, one for each change of the type.
 async fn await_feed(scenario: &CloudScenario, kind: &str, at: &str, values: Value) {
     eventually(seconds(20), values, async || {
-        let feed = scenario.customer.must_get(&format!("/messages/changes?types={kind}")).await;
+        let feed = scenario
+            .customer
+            .must_get(&format!("/messages/changes?types={kind}"))
+            .await;
         let changes = feed["changes"].as_array().unwrap().iter();
         Value::from_iter(changes.map(|change| change.pointer(at).cloned()))
     })
@@ -40,30 +43,77 @@ async fn higher_price_pauses_a_batch_once() -> Result<()> {
             "auto_pause": { "on_restriction": is_watched },
         });
         let batch = scenario.customer.create_batch(&new).await;
-        scenario.customer.upload(&batch, format!("phone\n{}\n", phone_number(0))).await;
+        scenario
+            .customer
+            .upload(&batch, format!("phone\n{}\n", phone_number(0)))
+            .await;
         scenario.customer.must_post(&format!("{batch}/start")).await;
         batches.push(batch);
     }
     let batch = &batches[0];
-    let state = async |scenario: &CloudScenario, batch: &str| scenario.customer.must_get(batch).await["state"].take();
+    let state = async |scenario: &CloudScenario, batch: &str| {
+        scenario.customer.must_get(batch).await["state"].take()
+    };
 
-    change(&scenario, json!({ "name": "appointment", "correct_category": "MARKETING" })).await;
-    await_stored(&scenario, "appointment", "next_category", json!("marketing")).await;
-    assert_prints(&scenario, "instance show cloud-0", "will become marketing at 2").await;
-    change(&scenario, json!({ "name": "appointment", "category": "MARKETING" })).await;
+    change(
+        &scenario,
+        json!({ "name": "appointment", "correct_category": "MARKETING" }),
+    )
+    .await;
+    await_stored(
+        &scenario,
+        "appointment",
+        "next_category",
+        json!("marketing"),
+    )
+    .await;
+    assert_prints(
+        &scenario,
+        "instance show cloud-0",
+        "will become marketing at 2",
+    )
+    .await;
+    change(
+        &scenario,
+        json!({ "name": "appointment", "category": "MARKETING" }),
+    )
+    .await;
 
-    eventually(seconds(20), json!("paused"), async || state(&scenario, batch).await).await;
-    assert_prints(&scenario, &batch.replace("/batches/", "batch show "), "bills the template").await;
-    await_feed(&scenario, "template.changed", "/channel_template/category", json!(["utility", "marketing"])).await;
+    eventually(seconds(20), json!("paused"), async || {
+        state(&scenario, batch).await
+    })
+    .await;
+    assert_prints(
+        &scenario,
+        &batch.replace("/batches/", "batch show "),
+        "bills the template",
+    )
+    .await;
+    await_feed(
+        &scenario,
+        "template.changed",
+        "/channel_template/category",
+        json!(["utility", "marketing"]),
+    )
+    .await;
     scenario.node.kill().await;
     scenario.node.start_again().await?;
     // Enough rows for the batch to be counted while they leave.
     let rows: String = (0..200).map(|n| phone_number(n) + "\n").collect();
-    scenario.customer.upload(batch, format!("phone\n{rows}")).await;
+    scenario
+        .customer
+        .upload(batch, format!("phone\n{rows}"))
+        .await;
     for step in ["resume", "seal"] {
-        scenario.customer.must_post(&format!("{batch}/{step}")).await;
+        scenario
+            .customer
+            .must_post(&format!("{batch}/{step}"))
+            .await;
     }
-    eventually(seconds(30), json!("finished"), async || state(&scenario, batch).await).await;
+    eventually(seconds(30), json!("finished"), async || {
+        state(&scenario, batch).await
+    })
+    .await;
     assert_eq!(state(&scenario, &batches[1]).await, "running");
     Ok(())
 }
@@ -88,9 +138,18 @@ async fn verdicts_reach_the_feed_with_their_explanation() -> Result<()> {
     }
 
     for (at, values) in [
-        ("/channel_template/status", json!(["rejected", "approved", "archived"])),
-        ("/channel_template/previous_status", json!(["approved", "rejected", "approved"])),
-        ("/channel_template/rejection_explanation", json!([explanation, null, null])),
+        (
+            "/channel_template/status",
+            json!(["rejected", "approved", "archived"]),
+        ),
+        (
+            "/channel_template/previous_status",
+            json!(["approved", "rejected", "approved"]),
+        ),
+        (
+            "/channel_template/rejection_explanation",
+            json!([explanation, null, null]),
+        ),
     ] {
         await_feed(&scenario, "template.changed", at, values).await;
     }
@@ -111,8 +170,11 @@ async fn unknown_notices_are_counted_by_name_and_quoted() -> Result<()> {
         (WABA_ID, "account_update", restricted),
         ("77", "account_update", removed),
     ] {
-        let post = json!({ "entry": [{ "id": id, "changes": [{ "field": field, "value": value }] }] });
-        post_signed_webhook(&scenario.node, APP_SECRET, &post.to_string()).await.expect_status(200);
+        let post =
+            json!({ "entry": [{ "id": id, "changes": [{ "field": field, "value": value }] }] });
+        post_signed_webhook(&scenario.node, APP_SECRET, &post.to_string())
+            .await
+            .expect_status(200);
     }
 
     let page = MetricsPage::of(&scenario.node).await;
@@ -140,16 +202,30 @@ async fn fields_and_named_link_of_a_template_reach_meta() -> Result<()> {
          --library-buttons [{\"url\":{\"base_url\":\"https://shop.example\"}}]",
         "edit parcel --delivery-ttl -1",
     ] {
-        scenario.run_command(&format!("template channel {words} --instance cloud-0"), &[]).await?;
+        scenario
+            .run_command(&format!("template channel {words} --instance cloud-0"), &[])
+            .await?;
     }
 
     let path = format!("{WABA_ID}/message_templates");
-    let listed = scenario.cloud_api.call(Method::GET, &path, &json!({})).await;
+    let listed = scenario
+        .cloud_api
+        .call(Method::GET, &path, &json!({}))
+        .await;
     let [.., bill, parcel] = &listed["data"].as_array().unwrap()[..] else {
         panic!("{listed}");
     };
-    let fields = ["parameter_format", "message_send_ttl_seconds", "sub_category", "display_format", "degrees_of_freedom_spec"];
-    assert_eq!(json!(fields.map(|field| &bill[field])), json!(["NAMED", 60, "A", "B", {}]));
+    let fields = [
+        "parameter_format",
+        "message_send_ttl_seconds",
+        "sub_category",
+        "display_format",
+        "degrees_of_freedom_spec",
+    ];
+    assert_eq!(
+        json!(fields.map(|field| &bill[field])),
+        json!(["NAMED", 60, "A", "B", {}])
+    );
     assert_eq!(parcel["message_send_ttl_seconds"], -1);
     let message = json!({ "name": "bill", "parameters": { "button.0": "a:b+c" } });
     let (_, sent) = send(&scenario, &message, Status::Read).await;
@@ -163,13 +239,18 @@ async fn fields_and_named_link_of_a_template_reach_meta() -> Result<()> {
 #[tokio::test(flavor = "multi_thread")]
 async fn only_the_marketing_api_may_still_be_syncing() -> Result<()> {
     let scenario = CloudScenario::start_default().await?;
-    scenario.run_command("instance options cloud-0 marketing_messages=true", &[]).await?;
+    scenario
+        .run_command("instance options cloud-0 marketing_messages=true", &[])
+        .await?;
     let faults = json!([{ "fault": { "error": { "code": 131_009 } }, "probability": 1 }]);
     scenario.cloud_api.set_faults(faults).await;
 
     send(&scenario, &appointment_template(), Status::Failed).await;
     let offer = json!({ "name": "autumn_offer", "parameters": { "1": "Sara", "2": "20%" } });
-    scenario.send_template(&phone_number(2), &offer).await.expect_status(201);
+    scenario
+        .send_template(&phone_number(2), &offer)
+        .await
+        .expect_status(201);
 
     eventually(seconds(20), 1, async || scenario.holds().await.len()).await;
     let hold = scenario.holds().await.remove(0);

@@ -16,7 +16,7 @@ use zajil_tests::wait::seconds;
 const MAX_CONCURRENT_TASKS: usize = 16;
 
 /// Metrics that operators rely on. All of them exist before the first event.
-const FAMILIES: [&str; 88] = [
+const FAMILIES: [&str; 89] = [
     "process_cpu_seconds_total counter",
     "process_open_fds gauge",
     "process_resident_memory_bytes gauge",

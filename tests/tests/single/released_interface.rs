@@ -31,7 +31,7 @@ const INTENDED_CHANGES: [&str; 2] = [
 
 /// New words of enumerations. Released clients accept unknown words, but programs may not expect
 /// them. The first six come only on request. The others correct a reason that was wrong.
-const NEW_WORDS: [&str; 16] = [
+const NEW_WORDS: &[&str] = &[
     "sending_hours",
     "endpoint.gap",
     "instance.warned",
@@ -42,6 +42,14 @@ const NEW_WORDS: [&str; 16] = [
     "invalid_token",
     "missing_permission",
     "payment_required",
+    "archived",
+    // Notices of Meta that were dropped.
+    "template.changed",
+    "template_category",
+    "template_stopped",
+    "utility_restriction",
+    "offboarded",
+    "unknown_notice",
     // These occur only with linked phones, which no released program creates.
     "unpaired",
     "temporarily_banned",

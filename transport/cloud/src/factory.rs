@@ -161,8 +161,12 @@ impl TransportFactory for CloudFactory {
     }
 
     fn business(&self, settings: &TransportSettings) -> Option<Box<str>> {
-        let shared = settings.get(fields::LIMIT_ACCOUNT_ID).filter(|id| !id.is_empty());
-        shared.or(settings.get(fields::BUSINESS_ACCOUNT_ID)).map(Into::into)
+        let shared = settings
+            .get(fields::LIMIT_ACCOUNT_ID)
+            .filter(|id| !id.is_empty());
+        shared
+            .or(settings.get(fields::BUSINESS_ACCOUNT_ID))
+            .map(Into::into)
     }
 
     fn callback_route(&self, settings: &TransportSettings) -> Option<CallbackRoute> {
@@ -187,7 +191,11 @@ impl TransportFactory for CloudFactory {
     }
 
     fn callback_need(&self) -> CallbackNeed {
-        if self.marketing_needs_callbacks { CallbackNeed::Required } else { CallbackNeed::Expected }
+        if self.marketing_needs_callbacks {
+            CallbackNeed::Required
+        } else {
+            CallbackNeed::Expected
+        }
     }
 
     fn callback(&self) -> Option<&dyn Callback> {

@@ -12,6 +12,8 @@ pub(crate) const PHONE_NUMBER_ID: &str = "phone_number_id";
 
 pub(crate) const BUSINESS_ACCOUNT_ID: &str = "waba_id";
 
+pub(crate) const LIMIT_ACCOUNT_ID: &str = "limit_waba_id";
+
 pub(crate) const APP_ID: &str = "app_id";
 
 /// Whether marketing templates go through the Marketing Messages API.
@@ -64,6 +66,13 @@ pub const FIELDS: &[Field] = &[
         required: false,
         max_length: MAX_ID,
         about: "true to send marketing templates through Meta's Marketing Messages API.",
+    },
+    Field {
+        name: LIMIT_ACCOUNT_ID,
+        secret: false,
+        required: false,
+        max_length: MAX_ID,
+        about: "ID of another WABA of the same portfolio, whose daily limit this number shares.",
     },
     Field {
         name: ACCESS_TOKEN,

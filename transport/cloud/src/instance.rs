@@ -82,8 +82,7 @@ impl CloudTransport {
         let (owner, id) = (spec.account, access.account.clone());
         let instance = Arc::new(Instance {
             number: shared.numbers.get(&access.number, Business { owner, id }),
-            marketing_messages: access
-                .marketing_messages(&shared.graph),
+            marketing_messages: access.marketing_messages(&shared.graph),
             uses_marketing_api: is_on(&spec.settings, MARKETING_MESSAGES),
             access,
             messages,

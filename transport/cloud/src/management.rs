@@ -121,7 +121,10 @@ impl Management for CloudFactory {
     }
 }
 
-pub(crate) fn access(settings: &TransportSettings, secrets: &Secrets) -> Result<Access, ManagementError> {
+pub(crate) fn access(
+    settings: &TransportSettings,
+    secrets: &Secrets,
+) -> Result<Access, ManagementError> {
     Access::of(settings, secrets)
         .map_err(|fault| refused(format!("{} {}", fault.field, fault.message)))
 }

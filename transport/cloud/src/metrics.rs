@@ -94,7 +94,12 @@ impl UnreadNames {
 
     fn label(&self, name: &str) -> String {
         let is_plain = |letter: &char| letter.is_ascii_alphanumeric() || "._".contains(*letter);
-        let name: String = name.trim_matches('.').chars().filter(is_plain).take(MAX_NAME).collect();
+        let name: String = name
+            .trim_matches('.')
+            .chars()
+            .filter(is_plain)
+            .take(MAX_NAME)
+            .collect();
         let mut names = self.0.lock();
         if !name.is_empty() && names.len() < MAX_NAMES && names.insert(name.clone()) {
             tracing::info!(notice = %name, "Meta has sent a notice for which Zajil has no rule");

@@ -74,7 +74,9 @@ impl HoldReview {
 
 impl InstanceState {
     pub(super) fn reviews_at(&self, now: Timestamp) -> Option<Timestamp> {
-        let due = self.is_under_review(now).then_some(self.review.health_due)?;
+        let due = self
+            .is_under_review(now)
+            .then_some(self.review.health_due)?;
         Some(self.trial_passes_at().map_or(due, |at| at.min(due)))
     }
 
@@ -156,7 +158,11 @@ impl InstanceState {
         let (context, instance) = (Arc::clone(&self.me.context), Arc::clone(&self.me.instance));
         self.me.context.node.tasks.spawn(async move {
             let health = health(&context.channels, &instance).await;
-            let read = HealthRead { health, begun_at, is_asked };
+            let read = HealthRead {
+                health,
+                begun_at,
+                is_asked,
+            };
             send(InstanceMsg::HealthRead(Box::new(read), reply));
         });
     }

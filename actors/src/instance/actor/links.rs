@@ -35,17 +35,18 @@ impl InstanceState {
         let waiting = waiting.filter(|recipient| !addresses.contains(recipient));
         addresses.extend(waiting);
         let recent = &context.recent_links;
-        if addresses.iter().all(|address| recent.has(wa_id, address))
-            || addresses
-                .iter()
-                .any(|address| self.opt_outs.is_erased_since(address, id.tick().time()))
-        {
+        if addresses.iter().all(|address| recent.has(wa_id, address)) {
             return;
         }
         if sent_to == SentTo::Included {
             addresses
                 .iter()
                 .for_each(|address| recent.add(wa_id, address));
+        }
+        // Only now, so that the statuses of an erased message count as known and link nothing either.
+        let is_erased = |address| self.opt_outs.is_erased_since(address, id.tick().time());
+        if addresses.iter().any(is_erased) {
+            return;
         }
         let mut rows = RowGroup::default();
         for link in AddressLink::between(&addresses) {

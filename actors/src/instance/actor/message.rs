@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 use zajil_model::channel_template::MovedToMarketing;
-use zajil_model::hold::review::{HealthRead, Verdict};
 use zajil_model::first_contacts::FirstContactUsage;
+use zajil_model::hold::review::{HealthRead, Verdict};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Status;

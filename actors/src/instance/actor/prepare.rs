@@ -103,6 +103,7 @@ impl InstanceState {
             return None;
         }
         ready.item.first_attempt_at.get_or_insert(now);
+        self.watch_attempt(&ready.item.message, now);
         Some(PreparedMessage {
             ready,
             attempt,

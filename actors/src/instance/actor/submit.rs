@@ -19,7 +19,9 @@ impl InstanceState {
             let Some(mut frame) = self.check_again(&prepared, now) else {
                 continue;
             };
-            if self.is_restricted(&prepared.ready.item.message, now) || !self.use_place(&prepared.ready, now) {
+            if self.is_restricted(&prepared.ready.item.message, now)
+                || !self.use_place(&prepared.ready, now)
+            {
                 self.requeue(prepared, now);
                 continue;
             }

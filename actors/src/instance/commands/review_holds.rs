@@ -34,6 +34,10 @@ impl Instances {
             return None;
         }
         let (shard, request) = (instance.id.shard(), ReviewHolds(Arc::clone(instance)));
-        self.node.shard_router.execute(shard, request, self).await.ok()?
+        self.node
+            .shard_router
+            .execute(shard, request, self)
+            .await
+            .ok()?
     }
 }

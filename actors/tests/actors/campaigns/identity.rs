@@ -199,3 +199,25 @@ async fn link_to_user_id_expires_unless_it_was_needed() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn erasure_before_the_response_leaves_no_link() {
+    let world = like_meta().await;
+    world.write_to_listed().await;
+    let people = world.engine.people();
+    people
+        .erase(world.account, &address(LISTED), "api", None)
+        .await
+        .unwrap();
+
+    world
+        .whatsapp
+        .report(world.identified(&[WA_ID, USER, LISTED], SentTo::Included))
+        .await;
+    seconds(1).await;
+    world
+        .callback(vec![world.identified(&[WA_ID, USER], SentTo::Unknown)])
+        .await;
+
+    assert_eq!(world.addresses_of(USER).await, [USER]);
+}

@@ -15,7 +15,11 @@ use super::{ANNA, seconds};
 use crate::support::{World, opt_out, per_second, silent_once, text};
 
 const HOUR: u64 = 3_600;
-const SCOPES: [HoldScope; 3] = [HoldScope::Account, HoldScope::FirstContacts, HoldScope::Marketing];
+const SCOPES: [HoldScope; 3] = [
+    HoldScope::Account,
+    HoldScope::FirstContacts,
+    HoldScope::Marketing,
+];
 
 /// Three marketing templates that wait for a restriction of 30 days.
 struct Held {
@@ -39,11 +43,21 @@ impl Held {
         let hold = Hold {
             scope,
             template: None,
-            failure: Failure { reason: Reason::Restricted, code },
+            failure: Failure {
+                reason: Reason::Restricted,
+                code,
+            },
             until: world.clock.now() + Duration::from_secs(30 * 24 * HOUR),
         };
-        let mut held = Self { world, hold, ids: Vec::new() };
-        let limit = Quality { people_a_day: Some(250), ..Quality::default() };
+        let mut held = Self {
+            world,
+            hold,
+            ids: Vec::new(),
+        };
+        let limit = Quality {
+            people_a_day: Some(250),
+            ..Quality::default()
+        };
         held.report(TransportEvent::Quality(limit)).await;
         held.restrict(held.hold.clone()).await;
         for recipient in [ANNA, "+966501234568", "+966501234569"] {
@@ -66,19 +80,32 @@ impl Held {
 
     async fn report(&self, event: TransportEvent) {
         let callbacks = self.world.engine.callbacks();
-        callbacks.store(&self.world.instance, vec![event]).await.unwrap();
+        callbacks
+            .store(&self.world.instance, vec![event])
+            .await
+            .unwrap();
     }
 
     async fn restrict(&self, hold: Hold) {
-        self.report(TransportEvent::Session(SessionEvent::Restricted(hold))).await;
+        self.report(TransportEvent::Session(SessionEvent::Restricted(hold)))
+            .await;
     }
 
     async fn check(&self) -> Option<Verdict> {
-        self.world.engine.instances().review_holds(&self.world.instance).await
+        self.world
+            .engine
+            .instances()
+            .review_holds(&self.world.instance)
+            .await
     }
 
     async fn holds(&self) -> Vec<Hold> {
-        self.world.engine.instances().instance_view(&self.world.instance).await.holds
+        self.world
+            .engine
+            .instances()
+            .instance_view(&self.world.instance)
+            .await
+            .holds
     }
 
     async fn attempts_after(&self, time: u64) -> usize {
@@ -87,8 +114,16 @@ impl Held {
     }
 
     async fn refuse_trial(&self, refusal: Refusal) {
-        let (wa_id, at) = (self.world.whatsapp.frames()[0].wa_id, self.world.clock.now());
-        let refused = TransportEvent::Refused { wa_id, refusal, code: 368, at };
+        let (wa_id, at) = (
+            self.world.whatsapp.frames()[0].wa_id,
+            self.world.clock.now(),
+        );
+        let refused = TransportEvent::Refused {
+            wa_id,
+            refusal,
+            code: 368,
+            at,
+        };
         self.world.whatsapp.report(refused).await;
         seconds(1).await;
     }
@@ -106,7 +141,10 @@ async fn confirmed_restriction_stays_until_the_channel_lifts_it() {
         assert_eq!(held.check().await, Some(Verdict::Confirmed));
         assert_eq!(held.attempts_after(HOUR + 600).await, 0, "{scope:?}");
 
-        held.world.whatsapp.files.set_health(Some(Health::Available));
+        held.world
+            .whatsapp
+            .files
+            .set_health(Some(Health::Available));
 
         assert_eq!(held.attempts_after(305).await, 3, "{scope:?}");
     }
@@ -133,7 +171,11 @@ async fn refused_trial_waits_and_is_the_only_one_that_hour() {
         assert_eq!(held.check().await, Some(Verdict::Trial));
         assert_eq!(held.attempts_after(3).await, 1);
 
-        held.refuse_trial(Refusal::Hold { scope: HoldScope::Account, seconds: 3_600 }).await;
+        held.refuse_trial(Refusal::Hold {
+            scope: HoldScope::Account,
+            seconds: 3_600,
+        })
+        .await;
         held.world.whatsapp.set_script(json!({}));
         held.world.crash_and_restart().await;
 
@@ -146,11 +188,16 @@ async fn refused_trial_waits_and_is_the_only_one_that_hour() {
 
 #[tokio::test(start_paused = true)]
 async fn trial_that_fails_after_its_ack_ends_nothing() {
-    let held = Held::new(with_health(Some(Health::Available)).await, HoldScope::Marketing).await;
+    let held = Held::new(
+        with_health(Some(Health::Available)).await,
+        HoldScope::Marketing,
+    )
+    .await;
     held.check().await;
     assert_eq!(held.attempts_after(30).await, 1);
 
-    held.refuse_trial(Refusal::Permanent(Reason::Restricted)).await;
+    held.refuse_trial(Refusal::Permanent(Reason::Restricted))
+        .await;
 
     assert_eq!(held.attempts_after(900).await, 1);
 }
@@ -159,7 +206,12 @@ async fn trial_that_fails_after_its_ack_ends_nothing() {
 async fn person_who_opted_out_gets_no_trial() {
     let held = Held::new(with_health(None).await, HoldScope::Marketing).await;
     let (world, stop) = (&held.world, opt_out(ANNA, held.world.clock.now()));
-    world.engine.opt_outs().suppress(world.account, stop).await.unwrap();
+    world
+        .engine
+        .opt_outs()
+        .suppress(world.account, stop)
+        .await
+        .unwrap();
 
     held.check().await;
 
@@ -197,7 +249,10 @@ async fn number_without_messages_keeps_showing_and_verifying_its_restriction() {
     seconds(1_000).await;
     assert_eq!(held.holds().await.len(), 1);
 
-    held.world.whatsapp.files.set_health(Some(Health::Available));
+    held.world
+        .whatsapp
+        .files
+        .set_health(Some(Health::Available));
 
     seconds(305).await;
     assert_eq!(held.holds().await, []);

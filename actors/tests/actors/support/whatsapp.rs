@@ -19,8 +19,8 @@ use zajil_model::time::{Clock, Mono};
 use zajil_model::wa_id::WaId;
 use zajil_simulator::{Script, SimulatorFactory};
 use zajil_transport::{
-    CallbackRoute, Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode, Transport,
-    TransportEvent, TransportFactory, TransportSpec,
+    CallbackRoute, Capabilities, EventSink, Management, MediaIds, OpenError, Outbound, StopMode,
+    Transport, TransportEvent, TransportFactory, TransportSpec,
 };
 
 use super::channel_files::ChannelFiles;

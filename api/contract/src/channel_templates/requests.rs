@@ -160,18 +160,33 @@ request_body! {
 impl NewChannelTemplate {
     /// Returns the fields that Meta gets as they are.
     pub fn options(&self) -> Map<String, Value> {
-        let text = |text: &Option<Text<1, MAX_NAME>>| text.as_ref().map(|text| Value::from(&*text.0));
+        let text =
+            |text: &Option<Text<1, MAX_NAME>>| text.as_ref().map(|text| Value::from(&*text.0));
         let json = |json: &Option<ChannelValue>| json.as_ref().map(|json| json.0.clone());
         let all = [
-            ("message_send_ttl_seconds", self.message_send_ttl_seconds.map(Value::from)),
+            (
+                "message_send_ttl_seconds",
+                self.message_send_ttl_seconds.map(Value::from),
+            ),
             ("sub_category", text(&self.sub_category)),
             ("display_format", text(&self.display_format)),
-            ("degrees_of_freedom_spec", json(&self.degrees_of_freedom_spec)),
+            (
+                "degrees_of_freedom_spec",
+                json(&self.degrees_of_freedom_spec),
+            ),
             ("library_template_name", text(&self.library_template_name)),
-            ("library_template_button_inputs", json(&self.library_template_button_inputs)),
-            ("library_template_body_inputs", json(&self.library_template_body_inputs)),
+            (
+                "library_template_button_inputs",
+                json(&self.library_template_button_inputs),
+            ),
+            (
+                "library_template_body_inputs",
+                json(&self.library_template_body_inputs),
+            ),
         ];
-        all.into_iter().filter_map(|(name, value)| Some((name.to_owned(), value?))).collect()
+        all.into_iter()
+            .filter_map(|(name, value)| Some((name.to_owned(), value?)))
+            .collect()
     }
 }
 
@@ -185,7 +200,9 @@ impl FromValue for ChannelValue {
         if json.len() > MAX_COMPONENTS {
             return Err(format!("must not be longer than {MAX_COMPONENTS} bytes.").into());
         }
-        serde_json::from_str(&json).map(Self).map_err(|_| "is nested too deeply.".into())
+        serde_json::from_str(&json)
+            .map(Self)
+            .map_err(|_| "is nested too deeply.".into())
     }
 }
 

@@ -1,8 +1,8 @@
 //! The enums of responses.
 
 use zajil_model::{
-    access, batch, channel_template, channel_warning, fault, hold, instance, lifecycle, message, pace,
-    pairing, refusal, results, suppression, wait, webhook,
+    access, batch, channel_template, channel_warning, fault, hold, instance, lifecycle, message,
+    pace, pairing, refusal, results, suppression, wait, webhook,
 };
 
 use super::declare::words;

@@ -63,7 +63,10 @@ pub(super) fn check(draft: &TemplateDraft) -> Vec<(String, String)> {
     let parts = &draft.components;
     if draft.is_from_library() {
         if !items(parts).is_empty() {
-            checker.add("components", "must be left out: the library has the content.");
+            checker.add(
+                "components",
+                "must be left out: the library has the content.",
+            );
         }
         return checker.faults;
     }

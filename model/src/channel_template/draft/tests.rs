@@ -175,10 +175,18 @@ fn handles_replace_the_files_of_cards() {
 
 #[test]
 fn time_to_live_depends_on_the_category() {
-    let cases = [(Utility, 30), (Utility, -1), (Utility, 43_201), (Marketing, 43_201), (Marketing, -1)];
+    let cases = [
+        (Utility, 30),
+        (Utility, -1),
+        (Utility, 43_201),
+        (Marketing, 43_201),
+        (Marketing, -1),
+    ];
     let faults = cases.map(|(category, seconds)| {
         let mut draft = draft(category, &[body("Hello")]);
-        draft.options.insert("message_send_ttl_seconds".to_owned(), json!(seconds));
+        draft
+            .options
+            .insert("message_send_ttl_seconds".to_owned(), json!(seconds));
         paths(&draft).len()
     });
 
@@ -188,7 +196,10 @@ fn time_to_live_depends_on_the_category() {
 #[test]
 fn library_template_has_no_components() {
     let mut draft = draft(Utility, &[body("Hello")]);
-    draft.options.insert("library_template_name".to_owned(), json!("delivery_update_1"));
+    draft.options.insert(
+        "library_template_name".to_owned(),
+        json!("delivery_update_1"),
+    );
 
     assert_eq!(paths(&draft), ["components"]);
 }

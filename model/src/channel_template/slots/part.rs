@@ -85,7 +85,13 @@ impl ButtonKind {
     fn component(self, index: usize, values: &Values<'_>) -> Value {
         let value = values.first().map(|(_, value)| value);
         let (sub_type, parameter) = match self {
-            Self::Url | Self::LoginCode => ("url", values.first().map(|(slot, value)| text(slot, value)).unwrap_or_default()),
+            Self::Url | Self::LoginCode => (
+                "url",
+                values
+                    .first()
+                    .map(|(slot, value)| text(slot, value))
+                    .unwrap_or_default(),
+            ),
             Self::CopyCode => (
                 "copy_code",
                 json!({ "type": "coupon_code", "coupon_code": value }),

@@ -48,7 +48,13 @@ async fn follow(client: &NodeClient, name: &str) -> Result<(), RequestError> {
                 }
                 printed = now;
             }
-            Err(RequestError::Unreachable { .. } | RequestError::ResponseLost { proxy: Some(StatusCode::BAD_GATEWAY), .. }) => return Ok(()),
+            Err(
+                RequestError::Unreachable { .. }
+                | RequestError::ResponseLost {
+                    proxy: Some(StatusCode::BAD_GATEWAY),
+                    ..
+                },
+            ) => return Ok(()),
             // The node closed the connection, because it is stopping. Ask again until it is
             // unreachable.
             Err(RequestError::ResponseLost { .. }) => {}

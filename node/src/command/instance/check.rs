@@ -21,7 +21,11 @@ pub(super) async fn run(client: &NodeClient, instance: &str, json: bool) -> Resu
 
 /// Formats a check, with its remedy on a line of its own.
 fn describe(check: &InstanceCheck) -> String {
-    let state = if check.ok { "ok     " } else { "MISSING" };
+    let state = match (check.ok, &check.remedy) {
+        (true, None) => "ok     ",
+        (true, Some(_)) => "warning",
+        (false, _) => "MISSING",
+    };
     let (name, message) = (shown(&check.name), shown(&check.message));
     let line = format!("{state}  {name}: {message}\n");
     match shown(&check.remedy).as_str() {
@@ -43,12 +47,14 @@ mod tests {
             json!({ "name": "access_token", "ok": true, "message": "It is valid.", "remedy": null }),
             json!({ "name": "webhook", "ok": false, "message": "No app is subscribed.",
                     "remedy": "Set the callback URL in the Meta app." }),
+            json!({ "name": "hold", "ok": true, "message": "It waits.", "remedy": "Edit it." }),
         ];
 
         assert_eq!(
             checks.map(|check| describe(&sample(check))).concat(),
             "ok       access_token: It is valid.\n\
-             MISSING  webhook: No app is subscribed.\n         Set the callback URL in the Meta app.\n"
+             MISSING  webhook: No app is subscribed.\n         Set the callback URL in the Meta app.\n\
+             warning  hold: It waits.\n         Edit it.\n"
         );
     }
 }

@@ -46,10 +46,16 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
         shown(&instance.waiting.as_ref().map(|wait| &wait.remedy))
     }),
     ("fault", |instance| {
-        shown(&Vec::from_iter(instance.faults.iter().map(|fault| &fault.message)))
+        shown(&Vec::from_iter(
+            instance.faults.iter().map(|fault| &fault.message),
+        ))
     }),
-    ("fault since", |instance| shown_time(instance.faults.first().map(|fault| fault.since))),
-    ("remedy", |instance| shown(&instance.faults.first().map(|fault| &fault.remedy))),
+    ("fault since", |instance| {
+        shown_time(instance.faults.first().map(|fault| fault.since))
+    }),
+    ("remedy", |instance| {
+        shown(&instance.faults.first().map(|fault| &fault.remedy))
+    }),
     ("last warning", |instance| {
         shown(&warning(instance, 0).map(|warning| &warning.message))
     }),

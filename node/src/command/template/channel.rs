@@ -108,7 +108,9 @@ macro_rules! drafted {
             .name($draft.named.name)
             .language($draft.named.language)
             .category($draft.category)
-            .given($draft.delivery_ttl, |body, ttl| body.message_send_ttl_seconds(ttl))
+            .given($draft.delivery_ttl, |body, ttl| {
+                body.message_send_ttl_seconds(ttl)
+            })
             .examples($content.examples)
             .components($content.parts.0)
             .given($content.stop_buttons, |body, all| body.stop_buttons(all))
@@ -174,7 +176,10 @@ async fn edit(
     let mut kept = old.clone();
     removals.apply(&mut kept);
     ensure!(
-        kept != old || draft.category.is_some() || draft.delivery_ttl.is_some() || !draft.content.leave_unchanged(&old),
+        kept != old
+            || draft.category.is_some()
+            || draft.delivery_ttl.is_some()
+            || !draft.content.leave_unchanged(&old),
         "this changes no part: name one, such as --body. `zajil template channel stop-button add` \
          declares a button without a review"
     );

@@ -30,11 +30,17 @@ pub(super) struct SpecialArgs {
 impl SpecialArgs {
     pub(super) fn add_to(self, body: Fields<NewChannelTemplate>) -> Fields<NewChannelTemplate> {
         body.given(self.library, |body, name| body.library_template_name(name))
-            .given(self.library_buttons, |body, all| body.library_template_button_inputs(all))
-            .given(self.library_body, |body, all| body.library_template_body_inputs(all))
+            .given(self.library_buttons, |body, all| {
+                body.library_template_button_inputs(all)
+            })
+            .given(self.library_body, |body, all| {
+                body.library_template_body_inputs(all)
+            })
             .given(self.sub_category, |body, word| body.sub_category(word))
             .given(self.display_format, |body, word| body.display_format(word))
-            .given(self.degrees_of_freedom, |body, spec| body.degrees_of_freedom_spec(spec))
+            .given(self.degrees_of_freedom, |body, spec| {
+                body.degrees_of_freedom_spec(spec)
+            })
     }
 }
 

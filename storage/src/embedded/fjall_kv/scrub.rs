@@ -65,7 +65,7 @@ impl FjallKv {
                 self.db.persist(PersistMode::Buffer)?;
                 std::thread::sleep(SEALED_POLL_INTERVAL);
             }
-            Ok(())
+            Ok::<_, fjall::Error>(())
         });
         written.map_err(failed("write the projection"))
     }

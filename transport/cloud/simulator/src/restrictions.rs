@@ -16,7 +16,11 @@ pub(crate) type Restrictions = BTreeMap<String, Timestamp>;
 
 impl Simulator {
     pub(crate) fn check_restrictions(&self, is_template: bool) -> Result<(), ApiError> {
-        if self.is_restricted(if is_template { OF_TEMPLATES } else { OF_REPLIES }) {
+        if self.is_restricted(if is_template {
+            OF_TEMPLATES
+        } else {
+            OF_REPLIES
+        }) {
             return Err(ApiError::new(368));
         }
         Ok(())
@@ -24,7 +28,10 @@ impl Simulator {
 
     pub(crate) fn check_call_limit(&self) -> Result<(), ApiError> {
         if self.setup.read().is_call_limit_reached {
-            return Err(ApiError::with_details(80_008, "Too many calls to this account"));
+            return Err(ApiError::with_details(
+                80_008,
+                "Too many calls to this account",
+            ));
         }
         Ok(())
     }
@@ -33,7 +40,9 @@ impl Simulator {
         let mut setup = self.setup.read().clone();
         if self.is_restricted(OF_TEMPLATES) || self.is_restricted(OF_REPLIES) {
             let status = &setup.restricted_health;
-            setup.health.push(json!({"entity_type": "WABA", "can_send_message": status}));
+            setup
+                .health
+                .push(json!({"entity_type": "WABA", "can_send_message": status}));
         }
         setup.health_status()
     }

@@ -71,8 +71,13 @@ impl AccountChange<'_> {
         if events.is_empty() {
             return;
         }
-        let is_about_hold = events.iter().any(|event| matches!(event, TransportEvent::Session(_)));
-        let stated_at = time.number().filter(|_| is_about_hold).map(Timestamp::from_seconds);
+        let is_about_hold = events
+            .iter()
+            .any(|event| matches!(event, TransportEvent::Session(_)));
+        let stated_at = time
+            .number()
+            .filter(|_| is_about_hold)
+            .map(Timestamp::from_seconds);
         read.notices.push(Notice {
             account: account.into(),
             number: None,
@@ -105,7 +110,12 @@ impl AccountChange<'_> {
         match state {
             Some("DISABLE") => vec![restricted(read.announced(scope, OPEN_END))],
             Some("REINSTATE") => {
-                let lifted = |scope| TransportEvent::Session(SessionEvent::Lifted { scope, template: None });
+                let lifted = |scope| {
+                    TransportEvent::Session(SessionEvent::Lifted {
+                        scope,
+                        template: None,
+                    })
+                };
                 vec![lifted(scope), lifted(HoldScope::FirstContacts)]
             }
             _ => Vec::new(),

@@ -5,6 +5,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::Deserialize;
 use zajil_model::inbound::{InboundMedia, Selected};
+use zajil_model::phone::Phone;
 
 use crate::json::{Items, Lenient, Scalar};
 
@@ -101,6 +102,10 @@ pub(super) struct NewAddress<'a> {
     pub(super) user_id: Scalar<'a>,
     #[serde(borrow)]
     pub(super) previous_user_id: Scalar<'a>,
+    #[serde(borrow)]
+    pub(super) parent_user_id: Scalar<'a>,
+    #[serde(borrow)]
+    pub(super) previous_parent_user_id: Scalar<'a>,
 }
 
 /// A contact card.
@@ -111,6 +116,8 @@ pub(super) struct Card<'a> {
     name: Lenient<CardName<'a>>,
     #[serde(borrow)]
     phones: Items<CardPhone<'a>>,
+    #[serde(borrow)]
+    origin: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -125,6 +132,8 @@ struct CardName<'a> {
 struct CardPhone<'a> {
     #[serde(borrow)]
     phone: Scalar<'a>,
+    #[serde(borrow)]
+    wa_id: Scalar<'a>,
 }
 
 impl Media<'_> {
@@ -168,6 +177,14 @@ impl Location<'_> {
 }
 
 impl Card<'_> {
+    /// Returns the sender's own number, if they have shared it by Meta's button. Any other card may
+    /// be that of somebody else.
+    pub(super) fn own_number(&self) -> Option<Phone> {
+        let first = self.phones.items().next();
+        let first = first.filter(|_| self.origin.text() == "contact_request")?;
+        Phone::from_digits(first.wa_id.text()).ok()
+    }
+
     pub(super) fn lines(&self) -> impl Iterator<Item = &str> {
         let name = self.name.0.as_ref();
         let name = name.and_then(|name| name.formatted_name.get());

@@ -8,6 +8,7 @@ use zajil_model::time::Timestamp;
 
 use super::content::{Card, Interactive, Location, Media, NewAddress, QuickReply, Reaction, Text};
 use super::post::time;
+use super::user_id::moved;
 use crate::contact::Contact;
 use crate::json::{Items, Lenient, Scalar};
 use crate::metrics::Skipped;
@@ -64,14 +65,24 @@ struct Context<'a> {
     id: Scalar<'a>,
 }
 
-/// Converts a message. `None` if it has no id or sender, or was sent to a group.
+/// Converts a message, unless it has no id or sender, or was sent to a group. A notice about a new
+/// parent id becomes a second message.
 pub(super) fn read(
     json: &str,
     contacts: &Items<Contact<'_>>,
     now: Timestamp,
-) -> Option<InboundMessage> {
-    let item: InboundItem<'_> = serde_json::from_str(json).ok()?;
-    item.read(json, contacts, now)
+) -> impl Iterator<Item = InboundMessage> + use<> {
+    let item: InboundItem<'_> = serde_json::from_str(json).unwrap_or_default();
+    let parent = item.system.and_then(|notice| {
+        let new = person(&notice.wa_id, &notice.parent_user_id, None);
+        moved(
+            &notice.previous_parent_user_id,
+            new,
+            &notice.body,
+            time(&item.timestamp, now),
+        )
+    });
+    item.read(json, contacts, now).into_iter().chain(parent)
 }
 
 /// Returns all addresses of a sender, if their contact has some that the message lacks.
@@ -144,11 +155,14 @@ impl InboundItem<'_> {
         let users = [previous, Some(&self.from_user_id), known];
         let user = users.into_iter().flatten().find(|id| id.get().is_some());
         let profile = contact.and_then(|contact| contact.profile.0.as_ref());
-        person(
+        let mut sender = person(
             &self.from,
             user.unwrap_or(&self.from_user_id),
             profile.and_then(|profile| profile.name.boxed()),
-        )
+        );
+        let shared = || self.contacts.items().find_map(Card::own_number);
+        sender.phone = sender.phone.or_else(shared);
+        sender
     }
 
     fn moved_to(&self) -> Option<Box<Sender>> {

@@ -93,7 +93,11 @@ pub(super) struct Read {
 ///
 /// # Errors
 /// The body is not JSON or has no entries.
-pub(super) fn read(body: &[u8], unread: &UnreadNames, now: Timestamp) -> Result<Vec<Notice>, String> {
+pub(super) fn read(
+    body: &[u8],
+    unread: &UnreadNames,
+    now: Timestamp,
+) -> Result<Vec<Notice>, String> {
     let text = std::str::from_utf8(body).map_err(|error| error.to_string())?;
     let post: Post<'_> = serde_json::from_str(text).map_err(|error| error.to_string())?;
     let mut read = Read {
@@ -139,7 +143,10 @@ impl Read {
             // Calls and the like are about people, and may be many. So they are only counted.
             Some(_) if change.is_empty() => {
                 let code = parsed()["errors"][0]["code"].as_u64();
-                unread.count(field, &code.map(|code| code.to_string()).unwrap_or_default());
+                unread.count(
+                    field,
+                    &code.map(|code| code.to_string()).unwrap_or_default(),
+                );
             }
             Some(number) => {
                 self.number_change(account, number, &change, unread);
@@ -165,7 +172,13 @@ impl Read {
         }
     }
 
-    fn number_change(&mut self, account: &str, number: &str, change: &NumberChange<'_>, unread: &UnreadNames) {
+    fn number_change(
+        &mut self,
+        account: &str,
+        number: &str,
+        change: &NumberChange<'_>,
+        unread: &UnreadNames,
+    ) {
         let mut events = Vec::new();
         for status in change.statuses.items() {
             events.extend(status.identified(&change.contacts));

@@ -71,7 +71,12 @@ const RECENT: Duration = Duration::from_secs(60);
 impl Status<'_> {
     /// Adds the events of the status. Skips a status without a message id of Zajil: another program
     /// sent that message from the same number.
-    pub(super) fn read(&self, now: Timestamp, unread: &UnreadNames, events: &mut Vec<TransportEvent>) {
+    pub(super) fn read(
+        &self,
+        now: Timestamp,
+        unread: &UnreadNames,
+        events: &mut Vec<TransportEvent>,
+    ) {
         let Some(wa_id) = self.wa_id() else {
             return Skipped::Foreign.count();
         };

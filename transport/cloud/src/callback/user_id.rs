@@ -38,25 +38,33 @@ impl UserIdUpdate<'_> {
     /// Adds a `system` message for each id, as Meta itself sends one for a new number.
     pub(super) fn read(&self, now: Timestamp, events: &mut Vec<TransportEvent>) {
         for ids in self.user_id.0.iter().chain(&self.parent_user_id.0) {
-            let (previous, current) = (ids.previous.text(), ids.current.text());
             let new = person(&self.wa_id, &ids.current, None);
-            let (Ok(user), Some(_)) = (previous.parse(), &new.user) else {
-                Skipped::Malformed.count();
-                continue;
-            };
-            events.push(TransportEvent::Inbound(Box::new(InboundMessage {
-                channel_id: format!("{previous}>{current}").into(),
-                sender: Sender {
-                    phone: None,
-                    user: Some(user),
-                    name: None,
-                },
-                at: time(&self.timestamp, now),
-                kind: "system".into(),
-                text: self.detail.boxed(),
-                moved_to: Some(Box::new(new)),
-                ..InboundMessage::default()
-            })));
+            match moved(&ids.previous, new, &self.detail, time(&self.timestamp, now)) {
+                Some(notice) => events.push(TransportEvent::Inbound(Box::new(notice))),
+                None => Skipped::Malformed.count(),
+            }
         }
     }
+}
+
+/// Returns the notice that a person has left a user id. `None` unless both ids are valid.
+pub(super) fn moved(
+    previous: &Scalar<'_>,
+    new: Sender,
+    text: &Scalar<'_>,
+    at: Timestamp,
+) -> Option<InboundMessage> {
+    Some(InboundMessage {
+        channel_id: format!("{}>{}", previous.text(), new.user.as_ref()?).into(),
+        sender: Sender {
+            phone: None,
+            user: Some(previous.text().parse().ok()?),
+            name: None,
+        },
+        at,
+        kind: "system".into(),
+        text: text.boxed(),
+        moved_to: Some(Box::new(new)),
+        ..InboundMessage::default()
+    })
 }

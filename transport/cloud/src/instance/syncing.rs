@@ -18,7 +18,10 @@ use crate::outcome::Outcome;
 const MAX_SYNC: Duration = Duration::from_secs(600);
 
 /// Short, because the message may just be wrong, and then delays the others with its template.
-const HOLD: Refusal = Refusal::Hold { scope: HoldScope::Template, seconds: 30 };
+const HOLD: Refusal = Refusal::Hold {
+    scope: HoldScope::Template,
+    seconds: 30,
+};
 
 /// Time after which an unused template is forgotten: it may have been edited, and sync again.
 const KEPT_FOR: Duration = Duration::from_secs(3_600);
@@ -39,17 +42,34 @@ impl TemplateSyncs {
         let (mut syncs, code) = (self.0.lock(), INVALID_OR_SYNCING);
         let ends_at = match outcome {
             Outcome::Acked => now,
-            Outcome::Refused { code: INVALID_OR_SYNCING, .. } => {
-                let known = syncs.get(&template).filter(|sync| now.since(sync.used_at) < KEPT_FOR);
+            Outcome::Refused {
+                code: INVALID_OR_SYNCING,
+                ..
+            } => {
+                let known = syncs
+                    .get(&template)
+                    .filter(|sync| now.since(sync.used_at) < KEPT_FOR);
                 known.map_or(now + MAX_SYNC, |sync| sync.ends_at)
             }
             _ => return outcome,
         };
-        if syncs.insert(template, TemplateSync { ends_at, used_at: now }).is_none() {
+        if syncs
+            .insert(
+                template,
+                TemplateSync {
+                    ends_at,
+                    used_at: now,
+                },
+            )
+            .is_none()
+        {
             syncs.retain(|_, sync| now.since(sync.used_at) < KEPT_FOR);
         }
         if now < ends_at {
-            return Outcome::Refused { refusal: HOLD, code };
+            return Outcome::Refused {
+                refusal: HOLD,
+                code,
+            };
         }
         outcome
     }
@@ -64,8 +84,15 @@ mod tests {
 
     fn waits(syncs: &TemplateSyncs, template: &str, minute: u64) -> bool {
         let code = INVALID_OR_SYNCING;
-        let refused = Outcome::Refused { refusal: errors::refusal(code, 0), code };
-        syncs.note(template.to_owned(), refused, START + Duration::from_secs(60 * minute)) != refused
+        let refused = Outcome::Refused {
+            refusal: errors::refusal(code, 0),
+            code,
+        };
+        syncs.note(
+            template.to_owned(),
+            refused,
+            START + Duration::from_secs(60 * minute),
+        ) != refused
     }
 
     #[test]
@@ -78,7 +105,13 @@ mod tests {
     #[test]
     fn accepted_template_is_not_syncing() {
         let syncs = TemplateSyncs::default();
-        assert_eq!(syncs.note("offer".to_owned(), Outcome::Acked, START), Outcome::Acked);
-        assert_eq!(["offer", "new"].map(|name| waits(&syncs, name, 1)), [false, true]);
+        assert_eq!(
+            syncs.note("offer".to_owned(), Outcome::Acked, START),
+            Outcome::Acked
+        );
+        assert_eq!(
+            ["offer", "new"].map(|name| waits(&syncs, name, 1)),
+            [false, true]
+        );
     }
 }

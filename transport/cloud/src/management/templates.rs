@@ -13,7 +13,8 @@ use crate::graph::{Graph, encoded};
 use crate::json::{Items, Lenient, Scalar};
 use crate::profile::rating;
 
-const FIELDS: &str = "id,name,language,category,status,components,rejected_reason,quality_score,correct_category";
+const FIELDS: &str =
+    "id,name,language,category,status,components,rejected_reason,quality_score,correct_category";
 
 /// Page size.
 const PAGE: usize = 200;

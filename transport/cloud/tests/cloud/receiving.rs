@@ -8,10 +8,12 @@ use zajil_model::inbound::{InboundMessage, Selected};
 use zajil_model::refusal::{Reason, Refusal};
 use zajil_model::time::Timestamp;
 use zajil_transport::{
-    Callback, Notice, Quality, Secrets, SentTo, SessionEvent, TransportEvent, TransportFactory,
+    Callback, Notice, Quality, Secrets, SessionEvent, TransportEvent, TransportFactory,
 };
 
 use crate::support::{ACCOUNT, NUMBER, SECRET, TestClient, is_note, secrets, wa_id};
+
+mod people;
 
 const AT: i64 = 1_800_000_000;
 
@@ -299,58 +301,6 @@ fn media_and_quotes_keep_their_ids() {
 }
 
 #[test]
-fn sender_can_hide_the_phone_number() {
-    let contacts = json!([{"user_id": "SA.17", "profile": {"name": "Noor"}}]);
-    let message =
-        json!({"id": "w", "from_user_id": "SA.17", "type": "text", "text": {"body": "a"}});
-    let events = number_events(json!({"contacts": contacts, "messages": [message]}));
-    let [TransportEvent::Inbound(message)] = events.as_slice() else {
-        panic!("{events:?}");
-    };
-    assert_eq!(
-        (message.sender.phone, message.sender.name.as_deref()),
-        (None, Some("Noor"))
-    );
-    assert_eq!(message.sender.user, "SA.17".parse().ok());
-}
-
-#[test]
-fn changed_number_has_old_and_new_addresses() {
-    let change = json!({"type": "user_changed_number", "body": "changed", "wa_id": "966501110000",
-        "user_id": "SA.18", "previous_user_id": "SA.17"});
-
-    let notice = inbound(json!({"type": "system", "system": change}));
-
-    let (old, new) = (notice.sender, notice.moved_to.unwrap());
-    assert_eq!(old.phone, "+966501234567".parse().ok());
-    assert_eq!(new.phone, "+966501110000".parse().ok());
-    assert_eq!(
-        [old.user, new.user],
-        ["SA.17", "SA.18"].map(|id| id.parse().ok())
-    );
-}
-
-#[test]
-fn preferences_stop_and_resume_marketing() {
-    let preference = |value| json!({"wa_id": 966501234567_u64, "category": "marketing_messages", "value": value, "timestamp": AT - 60});
-    let preferences = [preference("stop"), preference("resume"), preference("new")];
-    let events = number_events(json!({"user_preferences": preferences}));
-    let stops = events.iter().map(|event| match event {
-        TransportEvent::Preference {
-            sender,
-            stop_marketing,
-            at,
-        } => {
-            assert_eq!(sender.phone, "+966501234567".parse().ok());
-            assert_eq!(*at, Timestamp::from_seconds(AT - 60));
-            *stop_marketing
-        }
-        other => panic!("{other:?}"),
-    });
-    assert_eq!(stops.collect::<Vec<_>>(), [true, false]);
-}
-
-#[test]
 fn restrictions_hold_until_their_end() {
     let restriction = |kind, end: i64| json!({"restriction_type": kind, "expiration": end});
     let infos = [
@@ -368,7 +318,7 @@ fn restrictions_hold_until_their_end() {
 }
 
 #[test]
-fn every_change_of_a_template_only_asks_for_a_read() {
+fn every_change_of_a_template_asks_for_a_read() {
     for mut change in [
         json!({"event": "REJECTED"}),
         json!({"event": "LOCKED"}),
@@ -379,7 +329,7 @@ fn every_change_of_a_template_only_asks_for_a_read() {
         change["message_template_language"] = json!("en-US");
 
         let name = Some("offer".into());
-        assert_eq!(account_events(change), [TransportEvent::Template { name }]);
+        assert_eq!(account_events(change)[0], TransportEvent::Template { name });
     }
 }
 
@@ -401,11 +351,16 @@ fn accounts_are_held_and_lifted() {
         account_events(json!({"event": "DISABLED_UPDATE", "ban_info": info}))
     };
     assert_eq!(holds(&ban("DISABLE"))[0].scope, HoldScope::Account);
-    let lifted = SessionEvent::Lifted {
-        scope: HoldScope::Account,
+    let lifted = |scope| SessionEvent::Lifted {
+        scope,
         template: None,
     };
-    assert_eq!(ban("REINSTATE"), [TransportEvent::Session(lifted)]);
+    assert_eq!(
+        ban("REINSTATE"),
+        [HoldScope::Account, HoldScope::FirstContacts]
+            .map(lifted)
+            .map(TransportEvent::Session)
+    );
     let warned = ban("SCHEDULE_FOR_DISABLE");
     assert!(matches!(&warned[..], [TransportEvent::Warned(it)] if it.text.contains("today")));
 }
@@ -424,30 +379,6 @@ fn messaging_limits_are_reported() {
     assert_eq!(account_events(quality), limit("TIER_10K", 10_000));
     let capability = json!({"max_daily_conversations_per_business": 2000});
     assert_eq!(account_events(capability), limit("2000", 2_000));
-}
-
-#[test]
-fn new_user_id_is_a_move() {
-    let update =
-        json!({"wa_id": "966501234567", "user_id": {"previous": "SA.1", "current": "SA.2"}});
-    let events = number_events(json!({"user_id_update": [update]}));
-    let [TransportEvent::Inbound(notice)] = &events[..] else {
-        panic!("{events:?}");
-    };
-    assert_eq!(notice.sender.user, Some("SA.1".parse().unwrap()));
-    assert_eq!(
-        notice.moved_to.as_ref().unwrap().user,
-        Some("SA.2".parse().unwrap())
-    );
-}
-
-#[test]
-fn preference_names_all_addresses_of_its_contact() {
-    let stop = json!({"wa_id": "966501234567", "category": "marketing_messages", "value": "stop"});
-    let contact = json!({"wa_id": "966501234567", "user_id": "SA.1"});
-    let events = number_events(json!({"user_preferences": [stop], "contacts": [contact]}));
-    let both = vec!["+966501234567".parse().unwrap(), "SA.1".parse().unwrap()];
-    assert_eq!(events[1..], [TransportEvent::SamePerson(both)]);
 }
 
 #[test]
@@ -499,42 +430,4 @@ proptest! {
             drop(callback.read(new));
         }
     }
-}
-
-#[test]
-fn stop_in_a_conversation_of_another_app_is_read() {
-    let stop = json!({"id": "wamid.in", "from": "966501234567", "type": "text", "text": {"body": "STOP"}, "timestamp": AT});
-    let content = json!({"messages": [stop], "statuses": [status(1, "read")]});
-
-    let events = number_events(json!({"standby": content}));
-
-    assert!(
-        matches!(&events[..], [_, TransportEvent::Read { .. }, TransportEvent::Inbound(message)] if message.text.as_deref() == Some("STOP"))
-    );
-}
-
-#[test]
-fn contacts_add_addresses_to_statuses_and_messages() {
-    let all = |texts: &[&str]| texts.iter().map(|text| text.parse().unwrap()).collect();
-    let contacts = json!([{"wa_id": "966501234567", "user_id": "SA.1"}]);
-    let message = json!({"id": "wamid.in", "from": "22507123450", "type": "text"});
-
-    let of_status = number_events(json!({"contacts": contacts, "statuses": [status(1, "sent")]}));
-    let of_message = number_events(json!({"contacts": contacts, "messages": [message]}));
-    let of_two = number_events(json!({"contacts": contacts, "messages": [message, message]}));
-
-    let (addresses, sent_to) = (all(&["+966501234567", "SA.1"]), SentTo::ToRead);
-    assert_eq!(
-        of_status[0],
-        TransportEvent::Identified {
-            wa_id: wa_id(1),
-            addresses,
-            sent_to
-        }
-    );
-    assert_eq!(
-        of_message[1],
-        TransportEvent::SamePerson(all(&["+22507123450", "+966501234567", "SA.1"]))
-    );
-    assert_eq!(of_two.len(), 2);
 }

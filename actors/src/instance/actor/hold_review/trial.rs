@@ -21,15 +21,24 @@ const PASSES_AFTER: Duration = Duration::from_secs(120);
 #[derive(Debug)]
 pub(super) enum Trial {
     Open,
-    Chosen { id: MessageId, at: Timestamp },
-    Sent { id: MessageId, scopes: Vec<HoldScope>, passes_at: Option<Timestamp> },
+    Chosen {
+        id: MessageId,
+        at: Timestamp,
+    },
+    Sent {
+        id: MessageId,
+        scopes: Vec<HoldScope>,
+        passes_at: Option<Timestamp>,
+    },
 }
 
 impl InstanceState {
     /// Whether a hold stops every message, so that none has to be looked at.
     pub(in crate::instance::actor) fn is_wholly_held(&self, now: Timestamp) -> bool {
         let needs_message = matches!(self.review.trial, Some(Trial::Open | Trial::Chosen { .. }));
-        self.holds.of_all(now).is_some_and(|hold| !(needs_message && hold.is_restriction()))
+        self.holds
+            .of_all(now)
+            .is_some_and(|hold| !(needs_message && hold.is_restriction()))
     }
 
     /// Returns until when a hold delays a message, unless it is chosen for the trial.
@@ -56,30 +65,51 @@ impl InstanceState {
         let Some(at) = chosen_at.filter(|_| self.tested_by(message, now).is_some()) else {
             return Some(hold.until);
         };
-        self.review.trial = Some(Trial::Chosen { id: message.id(), at });
+        self.review.trial = Some(Trial::Chosen {
+            id: message.id(),
+            at,
+        });
         None
     }
 
     /// Whether a prepared message has to wait after all, because of a restriction.
-    pub(in crate::instance::actor) fn is_restricted(&self, message: &MessageRef, now: Timestamp) -> bool {
+    pub(in crate::instance::actor) fn is_restricted(
+        &self,
+        message: &MessageRef,
+        now: Timestamp,
+    ) -> bool {
         self.review.applies
-            && self.holds.of(message, now).is_some_and(Hold::is_restriction)
+            && self
+                .holds
+                .of(message, now)
+                .is_some_and(Hold::is_restriction)
             && !self.is_chosen(message)
     }
 
     /// Notes the submission of a message, and returns whether it is the trial.
-    pub(in crate::instance::actor) fn begins_trial(&mut self, message: &MessageRef, now: Timestamp) -> bool {
+    pub(in crate::instance::actor) fn begins_trial(
+        &mut self,
+        message: &MessageRef,
+        now: Timestamp,
+    ) -> bool {
         if !self.is_chosen(message) {
             return false;
         }
-        let (id, scopes) = (message.id(), self.tested_by(message, now).unwrap_or_default());
+        let (id, scopes) = (
+            message.id(),
+            self.tested_by(message, now).unwrap_or_default(),
+        );
         tracing::info!(
             account = %self.me.instance.account,
             instance = %self.me.id(),
             %id,
             "one message tests whether a restriction has ended"
         );
-        self.review.trial = Some(Trial::Sent { id, scopes, passes_at: None });
+        self.review.trial = Some(Trial::Sent {
+            id,
+            scopes,
+            passes_at: None,
+        });
         self.review.history.on_tried(now);
         self.housekeeping.request_checkpoint();
         true
@@ -87,11 +117,16 @@ impl InstanceState {
 
     /// Notes the refusal of a message, and returns whether it was the trial.
     pub(in crate::instance::actor) fn fails_trial(&mut self, refused: MessageId) -> bool {
-        let is_refused = |trial: &mut Trial| matches!(trial, Trial::Sent { id, .. } if *id == refused);
+        let is_refused =
+            |trial: &mut Trial| matches!(trial, Trial::Sent { id, .. } if *id == refused);
         self.review.trial.take_if(is_refused).is_some()
     }
 
-    pub(in crate::instance::actor) fn follow_trial(&mut self, reported: MessageId, event: MessageEvent) {
+    pub(in crate::instance::actor) fn follow_trial(
+        &mut self,
+        reported: MessageId,
+        event: MessageEvent,
+    ) {
         if let Some(Trial::Sent { id, passes_at, .. }) = &mut self.review.trial
             && *id == reported
         {

@@ -68,7 +68,10 @@ pub(super) fn accept(
         wamid: simulator.wamids.next(&person.address()),
         number,
         person,
-        callback: request["biz_opaque_callback_data"].as_str().filter(|_| !simulator.deviates(Deviation::NoCallbackData)).map(Into::into),
+        callback: request["biz_opaque_callback_data"]
+            .as_str()
+            .filter(|_| !simulator.deviates(Deviation::NoCallbackData))
+            .map(Into::into),
         shows_pricing: !simulator.deviates(Deviation::NoPricing),
         category,
         steps: steps(simulator, &plan),
@@ -115,7 +118,9 @@ fn check_content(
     }
     let kind = request["type"].as_str().unwrap_or("text");
     content::check(kind, request)?;
-    if let Some((kind, id)) = file(request) && !simulator.deviates(Deviation::LateFileError) {
+    if let Some((kind, id)) = file(request)
+        && !simulator.deviates(Deviation::LateFileError)
+    {
         check_file(simulator, number, kind, id)?;
     }
     if kind != "template" {

@@ -137,7 +137,10 @@ fn buttons(template: &Template, content: &Value) -> Result<(), ApiError> {
             return Err(ApiError::with_details(131_008, details));
         }
         let end = value.and_then(|value| value["text"].as_str());
-        let is_url = |end: &str| end.bytes().all(|byte| byte.is_ascii_graphic() && !b":|".contains(&byte));
+        let is_url = |end: &str| {
+            end.bytes()
+                .all(|byte| byte.is_ascii_graphic() && !b":|".contains(&byte))
+        };
         if template.category() != "authentication" && !end.is_none_or(is_url) {
             let details = format!("buttons: Button at index {position} has an invalid URL");
             return Err(ApiError::with_details(100, details));

@@ -47,7 +47,12 @@ impl Templates {
         now: Mono,
     ) -> Result<&mut Template, ApiError> {
         let mut edited = self.by_id(id)?.clone();
-        for field in ["components", "category", "parameter_format", "message_send_ttl_seconds"] {
+        for field in [
+            "components",
+            "category",
+            "parameter_format",
+            "message_send_ttl_seconds",
+        ] {
             if let Some(value) = request.get(field) {
                 edited.0[field] = value.clone();
             }
@@ -113,7 +118,10 @@ fn key(template: &Template) -> String {
 /// Returns the components of the one template that the simulated library has.
 fn from_library(request: &Value) -> Result<Value, ApiError> {
     let is_known = request["library_template_name"] == "delivery_update_1";
-    require(is_known && request["category"] == "UTILITY", "The library has no such template.")?;
+    require(
+        is_known && request["category"] == "UTILITY",
+        "The library has no such template.",
+    )?;
     let url = &request["library_template_button_inputs"][0]["url"]["base_url"];
     require(url.is_string(), "The button needs its input.")?;
     Ok(json!([

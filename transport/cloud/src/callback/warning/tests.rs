@@ -17,7 +17,8 @@ fn kind(change: &Value) -> &'static str {
 #[test]
 fn account_warns_unless_the_news_is_harmless() {
     let event = |event: &str| json!({ "event": event });
-    let alert = |level: &str| json!({ "alert_info": { "alert_severity": level, "alert_type": "A" } });
+    let alert =
+        |level: &str| json!({ "alert_info": { "alert_severity": level, "alert_type": "A" } });
     let violation = |name: &str| json!({ "event": "ACCOUNT_RESTRICTION", "violation_info": { "violation_type": name } });
     let restriction = |name: &str| json!({ "event": "ACCOUNT_RESTRICTION", "restriction_info": [{ "restriction_type": name }] });
     for (change, expected) in [
@@ -32,8 +33,14 @@ fn account_warns_unless_the_news_is_harmless() {
         (violation("UTILITY_TEMPLATE_ABUSE"), "utility_restriction"),
         (violation("UTILITY_TEMPLATE_ABUSE_UNBAN"), ""),
         (violation("UTILITY_TEMPLATE_ABUSE_RATE_LIMIT_RECOVERY"), ""),
-        (restriction("RESTRICTED_UTILITY_TEMPLATES"), "utility_restriction"),
-        (restriction("RATE_LIMITED_UTILITY_TEMPLATE_MESSAGING"), "utility_restriction"),
+        (
+            restriction("RESTRICTED_UTILITY_TEMPLATES"),
+            "utility_restriction",
+        ),
+        (
+            restriction("RATE_LIMITED_UTILITY_TEMPLATE_MESSAGING"),
+            "utility_restriction",
+        ),
         (restriction("RESTRICTED_BIZ_INITIATED_MESSAGING"), ""),
         (restriction("RESTRICTED_STICKERS"), "account_alert"),
     ] {
@@ -51,7 +58,10 @@ fn template_warns_only_with_bad_news() {
         (json!({ "event": "FROZEN" }), "unknown_notice"),
         (json!({ "new_category": "UTILITY" }), ""),
         (json!({ "new_category": "MARKETING" }), "template_category"),
-        (json!({ "new_category": "UTILITY", "correct_category": "MARKETING" }), "template_category"),
+        (
+            json!({ "new_category": "UTILITY", "correct_category": "MARKETING" }),
+            "template_category",
+        ),
         (quality("GREEN", "YELLOW"), "template_quality"),
         (quality("RED", "YELLOW"), ""),
         (quality("UNKNOWN", "GREEN"), ""),
@@ -63,16 +73,25 @@ fn template_warns_only_with_bad_news() {
 
 #[test]
 fn unknown_notice_has_the_words_of_meta_and_no_person() {
-    let info = json!({ "expiration": "1800000000", "name": "SARA", "remediation": "Call\u{1b}us." });
+    let info =
+        json!({ "expiration": "1800000000", "name": "SARA", "remediation": "Call\u{1b}us." });
     let change = json!({ "event": "AUDIT", "from": "966501234567", "info": [info] });
 
     let text = warning(&change).unwrap().text;
 
-    assert_eq!(&*text, "Meta has sent news: AUDIT, until 2027-01-15T08:00:00Z, Call us.");
+    assert_eq!(
+        &*text,
+        "Meta has sent news: AUDIT, until 2027-01-15T08:00:00Z, Call us."
+    );
 }
 
 #[test]
 fn time_far_ahead_counts_as_now() {
     let (change, at) = (json!({ "event": "FLAGGED" }), NOW + MAX_AHEAD * 2);
-    assert_eq!(read("", &change, at, NOW, &UnreadNames::default()).unwrap().at, NOW);
+    assert_eq!(
+        read("", &change, at, NOW, &UnreadNames::default())
+            .unwrap()
+            .at,
+        NOW
+    );
 }

@@ -85,13 +85,6 @@ export interface EndpointTestEvent {
     type: "endpoint.test";
 }
 
-export interface InstanceName {
-    /** Id of the instance. */
-    id: number;
-    /** Name of the instance. */
-    name: string;
-}
-
 export interface ChangedTemplate {
     /** Category after the change. */
     category: "marketing" | "utility" | "authentication";
@@ -113,11 +106,19 @@ export interface ChangedTemplate {
     status: "approved" | "pending" | "rejected" | "paused" | "disabled" | "archived";
 }
 
+export interface InstanceName {
+    /** Id of the instance. */
+    id: number;
+    /** Name of the instance. */
+    name: string;
+}
+
 export interface InstanceEventData {
     /** Time at which the channel gave the warning. */
     at?: string;
     /** Error code of the channel. 0 if no refused message caused the restriction. */
     channel_code?: number;
+    channel_template?: ChangedTemplate | null;
     /** Value of `after` for `GET /messages/changes`, to read the later events. */
     cursor?: string | null;
     /** The channel's own explanation. */
@@ -134,7 +135,8 @@ export interface InstanceEventData {
     remedy?: string;
     /** Which messages are affected: `account`, `instance`, `template`, `first_contacts` or `marketing`. */
     scope?: "account" | "instance" | "recipient" | "template" | "first_contacts" | "marketing";
-    template?: ChangedTemplate | null;
+    /** Name and language of the template, if `scope` is `template`. */
+    template?: string | null;
     /** The id of the refused request, which the channel's support asks for. */
     trace_id?: string | null;
     /** Time at which sending is tried again. */

@@ -89,13 +89,6 @@ EndpointTestEvent = TypedDict("EndpointTestEvent", {
     "type": Literal["endpoint.test"],
 })
 
-InstanceName = TypedDict("InstanceName", {
-    # Id of the instance.
-    "id": int,
-    # Name of the instance.
-    "name": str,
-})
-
 ChangedTemplate = TypedDict("ChangedTemplate", {
     # Category after the change.
     "category": Literal["marketing", "utility", "authentication"],
@@ -117,11 +110,19 @@ ChangedTemplate = TypedDict("ChangedTemplate", {
     "status": Literal["approved", "pending", "rejected", "paused", "disabled", "archived"],
 })
 
+InstanceName = TypedDict("InstanceName", {
+    # Id of the instance.
+    "id": int,
+    # Name of the instance.
+    "name": str,
+})
+
 InstanceEventData = TypedDict("InstanceEventData", {
     # Time at which the channel gave the warning.
     "at": NotRequired[str],
     # Error code of the channel. 0 if no refused message caused the restriction.
     "channel_code": NotRequired[int],
+    "channel_template": NotRequired[ChangedTemplate | None],
     # Value of `after` for `GET /messages/changes`, to read the later events.
     "cursor": NotRequired[str | None],
     # The channel's own explanation.
@@ -138,7 +139,8 @@ InstanceEventData = TypedDict("InstanceEventData", {
     "remedy": NotRequired[str],
     # Which messages are affected: `account`, `instance`, `template`, `first_contacts` or `marketing`.
     "scope": NotRequired[Literal["account", "instance", "recipient", "template", "first_contacts", "marketing"]],
-    "template": NotRequired[ChangedTemplate | None],
+    # Name and language of the template, if `scope` is `template`.
+    "template": NotRequired[str | None],
     # The id of the refused request, which the channel's support asks for.
     "trace_id": NotRequired[str | None],
     # Time at which sending is tried again.

@@ -877,6 +877,10 @@ export interface Change {
      */
     batch_id?: number | null;
     /**
+     * The template that has changed.
+     */
+    channel_template?: ChangedTemplate | null;
+    /**
      * Id of the instance that the change is about.
      */
     instance_id?: number | null;
@@ -902,10 +906,6 @@ export interface Change {
      * `restricted`. A batch may appear again with the same status, when it has made progress.
      */
     status?: ChangeStatus | null;
-    /**
-     * The template that has changed.
-     */
-    template?: ChangedTemplate | null;
     /**
      * `message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`,
      * `recipient.opted_out`, `recipient.possibly_opted_out` or `template.changed`.
@@ -6692,6 +6692,10 @@ export interface TransportSettings {
      * People without a chat to whom a linked phone writes in a minute. Default: 5.
      */
     first_contacts_per_minute?: string | null;
+    /**
+     * The `waba_id` of other numbers of the portfolio, whose daily limit this number shares.
+     */
+    limit_waba_id?: string | null;
     /**
      * `true` if marketing templates go through Meta's Marketing Messages API.
      */

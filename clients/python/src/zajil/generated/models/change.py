@@ -28,17 +28,17 @@ class Change(BaseModel):
     """ # noqa: E501
     at: datetime = Field(description="Time of the change.")
     batch_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the batch.")
+    channel_template: Optional[ChangedTemplate] = Field(default=None, description="The template that has changed.")
     instance_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the instance that the change is about.")
     message_id: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Id of the message. `GET /messages/inbound/{id}` shows an inbound one.")
     reason: Optional[ChangeReason] = Field(default=None, description="Why the instance is disconnected or restricted.")
     recipient: Optional[StrictStr] = Field(default=None, description="Phone number or user id of the recipient who opted out, unless they were erased since.")
     scope: Optional[ChangeScope] = Field(default=None, description="What the recipient opted out of: `all` messages or `marketing` only. For a restricted instance, the messages that it cannot send, as in `holds` of the instance.")
     status: Optional[ChangeStatus] = Field(default=None, description="New status of the message or batch. An instance is `connected`, `disconnected` or `restricted`. A batch may appear again with the same status, when it has made progress.")
-    template: Optional[ChangedTemplate] = Field(default=None, description="The template that has changed.")
     type: ChangeType = Field(description="`message.status`, `message.received`, `instance.status`, `instance.warned`, `batch.status`, `recipient.opted_out`, `recipient.possibly_opted_out` or `template.changed`.")
     warning: Optional[ChannelWarning] = Field(default=None, description="The warning of the channel.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["at", "batch_id", "instance_id", "message_id", "reason", "recipient", "scope", "status", "template", "type", "warning"]
+    __properties: ClassVar[List[str]] = ["at", "batch_id", "channel_template", "instance_id", "message_id", "reason", "recipient", "scope", "status", "type", "warning"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -82,9 +82,9 @@ class Change(BaseModel):
             exclude=excluded_fields,
             exclude_none=True,
         )
-        # override the default output from pydantic by calling `to_dict()` of template
-        if self.template:
-            _dict['template'] = self.template.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of channel_template
+        if self.channel_template:
+            _dict['channel_template'] = self.channel_template.to_dict()
         # override the default output from pydantic by calling `to_dict()` of warning
         if self.warning:
             _dict['warning'] = self.warning.to_dict()
@@ -97,6 +97,11 @@ class Change(BaseModel):
         # and model_fields_set contains the field
         if self.batch_id is None and "batch_id" in self.model_fields_set:
             _dict['batch_id'] = None
+
+        # set to None if channel_template (nullable) is None
+        # and model_fields_set contains the field
+        if self.channel_template is None and "channel_template" in self.model_fields_set:
+            _dict['channel_template'] = None
 
         # set to None if instance_id (nullable) is None
         # and model_fields_set contains the field
@@ -128,11 +133,6 @@ class Change(BaseModel):
         if self.status is None and "status" in self.model_fields_set:
             _dict['status'] = None
 
-        # set to None if template (nullable) is None
-        # and model_fields_set contains the field
-        if self.template is None and "template" in self.model_fields_set:
-            _dict['template'] = None
-
         # set to None if warning (nullable) is None
         # and model_fields_set contains the field
         if self.warning is None and "warning" in self.model_fields_set:
@@ -152,13 +152,13 @@ class Change(BaseModel):
         _obj = cls.model_validate({
             "at": obj.get("at"),
             "batch_id": obj.get("batch_id"),
+            "channel_template": ChangedTemplate.from_dict(obj["channel_template"]) if obj.get("channel_template") is not None else None,
             "instance_id": obj.get("instance_id"),
             "message_id": obj.get("message_id"),
             "reason": obj.get("reason"),
             "recipient": obj.get("recipient"),
             "scope": obj.get("scope"),
             "status": obj.get("status"),
-            "template": ChangedTemplate.from_dict(obj["template"]) if obj.get("template") is not None else None,
             "type": obj.get("type"),
             "warning": ChannelWarning.from_dict(obj["warning"]) if obj.get("warning") is not None else None
         })

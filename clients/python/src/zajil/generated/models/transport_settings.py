@@ -23,6 +23,7 @@ class TransportSettings(BaseModel):
     appsecret_proof: Optional[StrictStr] = Field(default=None, description="`true` if the Meta app requires a proof of its secret in each request.")
     first_contacts_per_day: Optional[StrictStr] = Field(default=None, description="The same in 24 hours. Default: 50.")
     first_contacts_per_minute: Optional[StrictStr] = Field(default=None, description="People without a chat to whom a linked phone writes in a minute. Default: 5.")
+    limit_waba_id: Optional[StrictStr] = Field(default=None, description="The `waba_id` of other numbers of the portfolio, whose daily limit this number shares.")
     marketing_messages: Optional[StrictStr] = Field(default=None, description="`true` if marketing templates go through Meta's Marketing Messages API.")
     pairing: Optional[StrictStr] = Field(default=None, description="Makes a simulator a linked phone, and says how its pairings end, such as `paired`.")
     phone_number_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the phone number.")
@@ -30,7 +31,7 @@ class TransportSettings(BaseModel):
     script: Optional[StrictStr] = Field(default=None, description="Script for the simulator in the node, as JSON text.")
     waba_id: Optional[StrictStr] = Field(default=None, description="Meta's id of the WhatsApp Business account.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "first_contacts_per_day", "first_contacts_per_minute", "marketing_messages", "pairing", "phone_number_id", "receive_groups", "script", "waba_id"]
+    __properties: ClassVar[List[str]] = ["address", "app_id", "appsecret_proof", "first_contacts_per_day", "first_contacts_per_minute", "limit_waba_id", "marketing_messages", "pairing", "phone_number_id", "receive_groups", "script", "waba_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -104,6 +105,11 @@ class TransportSettings(BaseModel):
         if self.first_contacts_per_minute is None and "first_contacts_per_minute" in self.model_fields_set:
             _dict['first_contacts_per_minute'] = None
 
+        # set to None if limit_waba_id (nullable) is None
+        # and model_fields_set contains the field
+        if self.limit_waba_id is None and "limit_waba_id" in self.model_fields_set:
+            _dict['limit_waba_id'] = None
+
         # set to None if marketing_messages (nullable) is None
         # and model_fields_set contains the field
         if self.marketing_messages is None and "marketing_messages" in self.model_fields_set:
@@ -151,6 +157,7 @@ class TransportSettings(BaseModel):
             "appsecret_proof": obj.get("appsecret_proof"),
             "first_contacts_per_day": obj.get("first_contacts_per_day"),
             "first_contacts_per_minute": obj.get("first_contacts_per_minute"),
+            "limit_waba_id": obj.get("limit_waba_id"),
             "marketing_messages": obj.get("marketing_messages"),
             "pairing": obj.get("pairing"),
             "phone_number_id": obj.get("phone_number_id"),

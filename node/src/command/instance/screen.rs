@@ -57,16 +57,13 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
         shown(&instance.faults.first().map(|fault| &fault.remedy))
     }),
     ("last warning", |instance| {
-        shown(&warning(instance, 0).map(|warning| &warning.message))
+        shown(&last_warning(instance).map(|warning| &warning.message))
     }),
     ("warned", |instance| {
-        shown_time(warning(instance, 0).map(|warning| warning.at))
+        shown_time(last_warning(instance).map(|warning| warning.at))
     }),
     ("advice", |instance| {
-        shown(&warning(instance, 0).map(|warning| &warning.remedy))
-    }),
-    ("warning before", |instance| {
-        shown(&warning(instance, 1).map(|warning| &warning.message))
+        shown(&last_warning(instance).map(|warning| &warning.remedy))
     }),
     ("quality", |instance| shown(&instance.quality)),
     ("messaging limit", |instance| {
@@ -110,12 +107,14 @@ const COLUMNS: &[Column<InstanceDetail>] = &[
 ];
 
 pub(super) fn text(instance: &InstanceDetail) -> String {
-    output::record(instance, COLUMNS)
+    let mut fields = output::fields(instance, COLUMNS);
+    let earlier = instance.channel_warnings.iter().flatten().skip(1);
+    fields.extend(earlier.map(|warning| ("warning before", shown(&warning.message))));
+    output::aligned(&fields)
 }
 
-/// The newest warning has the index 0.
-fn warning(instance: &InstanceDetail, index: usize) -> Option<&WarningShown> {
-    instance.channel_warnings.as_ref()?.get(index)
+fn last_warning(instance: &InstanceDetail) -> Option<&WarningShown> {
+    instance.channel_warnings.as_ref()?.first()
 }
 
 fn messaging_limit(tier: &str) -> String {

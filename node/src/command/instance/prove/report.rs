@@ -52,7 +52,7 @@ impl Report {
         }
         ensure!(
             !file.exists(),
-            wrong("exists: name a new file, or add --continue")
+            wrong("exists: name a new file, or add --continue if its template awaits review")
         );
         let all = ASSUMPTIONS.iter().map(|(name, _)| *name).chain(UNPROVOKED);
         Ok(Self {

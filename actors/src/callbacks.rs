@@ -127,7 +127,7 @@ impl App {
             for route in routes {
                 let key = (route.account, route.instance);
                 if let Some(at) = notice.stated_at {
-                    dispatched.bans.push((key, at, notice.events.clone()));
+                    dispatched.statements.push((key, at, notice.events.clone()));
                     continue;
                 }
                 let events = dispatched.events.entry(key).or_default();
@@ -149,8 +149,8 @@ impl App {
 #[derive(Debug, Default)]
 struct Dispatched {
     events: FxHashMap<(AccountId, InstanceId), Vec<TransportEvent>>,
-    /// Bans and their ends, which count only if no later one is known.
-    bans: Vec<((AccountId, InstanceId), Timestamp, Vec<TransportEvent>)>,
+    /// Holds, their ends and limits, which count only if no later one is known.
+    statements: Vec<((AccountId, InstanceId), Timestamp, Vec<TransportEvent>)>,
     /// Number of events for phone numbers that no instance has.
     unknown: usize,
     unknown_numbers: BTreeSet<Box<str>>,
@@ -288,8 +288,8 @@ impl Callbacks {
         if dispatched.unknown > 0 {
             self.node.metrics.unrouted_events(dispatched.unknown);
         }
-        if !dispatched.bans.is_empty() {
-            Box::pin(self.add_latest_bans(&mut dispatched)).await?;
+        if !dispatched.statements.is_empty() {
+            Box::pin(self.add_latest_statements(&mut dispatched)).await?;
         }
         let has_old_secrets = dispatched.has_old_secrets;
         if has_old_secrets {

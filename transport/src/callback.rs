@@ -31,7 +31,7 @@ pub struct Notice {
     pub number: Option<Box<str>>,
     /// Events in the order in which the request lists them.
     pub events: Vec<TransportEvent>,
-    /// Set if the events say whether the account is restricted: when the channel said so. For each
+    /// Set if the events state a restriction, its end or a limit: when the channel said so. For each
     /// scope, only the latest counts, in whichever order they arrive.
     pub stated_at: Option<Timestamp>,
 }

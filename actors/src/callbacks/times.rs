@@ -2,10 +2,8 @@
 
 use std::time::Duration;
 
-use zajil_model::hold::Hold;
 use zajil_model::id::InstanceId;
 use zajil_storage::StoreError;
-use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::{Callbacks, Dispatched};
 
@@ -29,26 +27,21 @@ impl Callbacks {
         });
     }
 
-    /// Adds bans, restrictions and their ends to the events, except those that a later one has replaced.
+    /// Adds holds, their ends and limits to the events, except those that a later one has replaced.
     /// Channels repeat callbacks for days.
-    pub(super) async fn add_latest_bans(
+    pub(super) async fn add_latest_statements(
         &self,
         dispatched: &mut Dispatched,
     ) -> Result<(), StoreError> {
-        for (key @ (_, instance), stated_at, events) in std::mem::take(&mut dispatched.bans) {
+        for (key @ (_, instance), stated_at, events) in std::mem::take(&mut dispatched.statements) {
             for event in events {
-                if let TransportEvent::Session(
-                    SessionEvent::Restricted(Hold { scope, .. })
-                    | SessionEvent::Lifted { scope, .. },
-                ) = &event
-                    && !self
-                        .directory
-                        .advance_statement(instance, *scope, stated_at)
-                        .await?
+                if self
+                    .directory
+                    .advance_statement(instance, &event, stated_at)
+                    .await?
                 {
-                    continue;
+                    dispatched.events.entry(key).or_default().push(event);
                 }
-                dispatched.events.entry(key).or_default().push(event);
             }
         }
         Ok(())

@@ -2,10 +2,11 @@
 
 use std::time::Duration;
 
-use zajil_model::hold::HoldScope;
+use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, Table};
+use zajil_transport::{SessionEvent, TransportEvent};
 
 use super::Directory;
 use crate::rows::{TypedRow, TypedTable};
@@ -18,6 +19,9 @@ const BAN_STATED: TypedTable<InstanceId, (), Timestamp> =
 
 const RESTRICTION_STATED: TypedTable<InstanceId, (), Timestamp> =
     TypedTable::plain(Table::Checkpoints, "time of a restriction or its end").named("restriction");
+
+const LIMIT_STATED: TypedTable<InstanceId, (), Timestamp> =
+    TypedTable::plain(Table::Checkpoints, "time of a messaging limit").named("limit stated");
 
 /// `None` for the scopes about which channels make no statements.
 fn stated_row(instance: InstanceId, scope: HoldScope) -> Option<TypedRow<Timestamp>> {
@@ -55,15 +59,22 @@ impl Directory {
             .await
     }
 
-    /// Records when the channel stated a hold or its end. Returns `false` if a later statement is
-    /// known.
+    /// Records when the channel stated a hold, its end or a limit. Returns `false` if a later
+    /// statement is known.
     pub(crate) async fn advance_statement(
         &self,
         instance: InstanceId,
-        scope: HoldScope,
+        event: &TransportEvent,
         stated_at: Timestamp,
     ) -> Result<bool, StoreError> {
-        let Some(row) = stated_row(instance, scope) else {
+        let row = match event {
+            TransportEvent::Session(
+                SessionEvent::Restricted(Hold { scope, .. }) | SessionEvent::Lifted { scope, .. },
+            ) => stated_row(instance, *scope),
+            TransportEvent::Quality(_) => Some(LIMIT_STATED.row(instance, ())),
+            _ => None,
+        };
+        let Some(row) = row else {
             return Ok(true);
         };
         if row.get(self.store()).await? > Some(stated_at) {

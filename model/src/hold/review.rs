@@ -85,8 +85,7 @@ impl HoldHistory {
     /// Returns the scopes whose restrictions have ended.
     ///
     /// The health does not show every restriction, and a wrong end would send a whole campaign
-    /// into one. So it counts if it has shown this one before, or if an operator expects the end
-    /// of one that no refusal supports.
+    /// into one. So it counts only if it has shown this one before.
     pub fn on_health(&mut self, read: HealthRead, holds: &Holds, now: Timestamp) -> Vec<HoldScope> {
         let is_current = self.restricted_at <= Some(read.begun_at);
         let Some(health) = read
@@ -96,10 +95,8 @@ impl HoldHistory {
             return Vec::new();
         };
         let was_confirmed = std::mem::replace(&mut self.is_confirmed, health == Health::Blocked);
-        let is_shown = |hold: &Hold| match hold.scope {
-            _ if hold.is_announced() => was_confirmed || read.is_asked,
-            HoldScope::Account => was_confirmed,
-            _ => false,
+        let is_shown = |hold: &Hold| {
+            was_confirmed && (hold.is_announced() || hold.scope == HoldScope::Account)
         };
         holds
             .restrictions(now)

@@ -125,7 +125,14 @@ async fn repeated_restriction_stays_ended() -> Result<()> {
     assert_eq!(holds_after(&end, 2).await, 1);
     // The end is stored in the background, so a repeat can overtake it.
     eventually(seconds(20), 0, async || {
-        manage(&scenario, "check").await;
+        for status in ["BLOCKED", "AVAILABLE"] {
+            let health = json!([{ "entity_type": "WABA", "can_send_message": status }]);
+            scenario
+                .cloud_api
+                .command(Method::PUT, "setup", &json!({ "health": health }))
+                .await;
+            manage(&scenario, "check").await;
+        }
         holds_after(&restriction, 3).await
     })
     .await;
@@ -160,5 +167,29 @@ async fn check_blames_no_setting_for_the_limit_of_calls() -> Result<()> {
         failed.contains("Meta limits requests") && !failed.contains("waba_id"),
         "{failed}"
     );
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn old_callback_does_not_lower_the_limit() -> Result<()> {
+    let scenario = start(json!({})).await?;
+
+    for (limit, time) in [
+        ("TIER_UNLIMITED", 1_700_000_002),
+        ("TIER_250", 1_700_000_001),
+    ] {
+        let value = json!({ "max_daily_conversations_per_business": limit });
+        let change = json!({ "field": "business_capability_update", "value": value });
+        let body = json!({ "entry": [{ "id": WABA_ID, "time": time, "changes": [change] }] });
+        post_signed_webhook(&scenario.node, APP_SECRET, &body.to_string())
+            .await
+            .expect_status(200);
+    }
+
+    let shown = scenario
+        .customer
+        .must_get(&format!("/instances/{}", scenario.instance))
+        .await;
+    assert_eq!(shown["messaging_limit"], "TIER_UNLIMITED");
     Ok(())
 }

@@ -168,7 +168,7 @@ impl InstanceState {
     }
 
     /// Has the same effects as a callback with the end of the restriction.
-    fn end_restriction(&mut self, scope: HoldScope, now: Timestamp) {
+    pub(super) fn end_restriction(&mut self, scope: HoldScope, now: Timestamp) {
         let (context, instance) = (&self.me.context, &self.me.instance);
         let channel = context.channels.get(instance.transport);
         if let Some(callback) = channel.and_then(|channel| channel.callback()) {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use zajil_model::channel_template::MovedToMarketing;
 use zajil_model::first_contacts::FirstContactUsage;
+use zajil_model::hold::HoldScope;
 use zajil_model::hold::review::{HealthRead, Verdict};
 use zajil_model::id::{BatchId, MessageId};
 use zajil_model::instance::Instance;
@@ -63,6 +64,8 @@ pub enum InstanceMsg {
     /// Maximum number of first contacts in 24 hours: people to whom the instance writes although
     /// they have not written to it.
     FirstContacts(u32),
+    /// A trial has shown that the restriction of this scope has ended.
+    TrialPassed(HoldScope),
     /// The used part of the daily limit of the business.
     PeopleCounted(Option<FirstContactUsage>),
     /// For each of these messages, until when its recipient's window is open.

@@ -12,6 +12,7 @@ use zajil_model::refusal::{Failure, Reason, Refusal};
 use zajil_transport::{Quality, SessionEvent, TransportEvent};
 
 use super::{ANNA, seconds};
+use crate::support::people::{person, report, written};
 use crate::support::{World, opt_out, per_second, silent_once, text};
 
 const HOUR: u64 = 3_600;
@@ -256,4 +257,31 @@ async fn number_without_messages_keeps_showing_and_verifying_its_restriction() {
 
     seconds(305).await;
     assert_eq!(held.holds().await, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn check_does_not_trust_a_health_that_never_showed_the_restriction() {
+    let held = Held::new(
+        with_health(Some(Health::Available)).await,
+        HoldScope::FirstContacts,
+    )
+    .await;
+
+    assert_eq!(held.check().await, Some(Verdict::Trial));
+
+    assert_eq!(held.attempts_after(30).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn trial_within_a_window_says_nothing_about_first_contacts() {
+    let held = Held::new(with_health(None).await, HoldScope::FirstContacts).await;
+    let world = &held.world;
+    let hello = written(&person(Some(ANNA), None), "Hello", world.clock.now());
+    report(&world.engine, &world.instance, [hello])
+        .await
+        .unwrap();
+
+    held.check().await;
+
+    assert_eq!(held.attempts_after(300).await, 1);
 }

@@ -71,12 +71,15 @@ impl AccountChange<'_> {
         if events.is_empty() {
             return;
         }
-        let is_about_hold = events
-            .iter()
-            .any(|event| matches!(event, TransportEvent::Session(_)));
+        let can_be_outdated = events.iter().any(|event| {
+            matches!(
+                event,
+                TransportEvent::Session(_) | TransportEvent::Quality(_)
+            )
+        });
         let stated_at = time
             .number()
-            .filter(|_| is_about_hold)
+            .filter(|_| can_be_outdated)
             .map(Timestamp::from_seconds);
         read.notices.push(Notice {
             account: account.into(),

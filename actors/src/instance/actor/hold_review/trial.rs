@@ -1,7 +1,9 @@
 //! The one message that may pass a restriction, to find out whether it has ended.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use zajil_model::address::Address;
 use zajil_model::hold::review::REVIEW_INTERVAL;
 use zajil_model::hold::{HeldContent, Hold, HoldScope};
 use zajil_model::id::MessageId;
@@ -10,7 +12,8 @@ use zajil_model::message::MessageRef;
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::Timestamp;
 
-use crate::instance::actor::InstanceState;
+use crate::instance::actor::daily_limit::windows_of;
+use crate::instance::actor::{InstanceMsg, InstanceState};
 
 /// Time after which a chosen message that waits for something else gives way to another.
 const CHOSEN_FOR: Duration = Duration::from_secs(30);
@@ -27,6 +30,7 @@ pub(super) enum Trial {
     },
     Sent {
         id: MessageId,
+        recipient: Address,
         scopes: Vec<HoldScope>,
         passes_at: Option<Timestamp>,
     },
@@ -107,6 +111,7 @@ impl InstanceState {
         );
         self.review.trial = Some(Trial::Sent {
             id,
+            recipient: message.message().recipient.clone(),
             scopes,
             passes_at: None,
         });
@@ -154,11 +159,32 @@ impl InstanceState {
     }
 
     pub(super) fn pass_trial(&mut self, now: Timestamp) {
-        if let Some(Trial::Sent { scopes, .. }) = self.review.trial.take() {
-            for scope in scopes {
-                self.end_restriction(scope, now);
+        let Some(Trial::Sent {
+            scopes, recipient, ..
+        }) = self.review.trial.take()
+        else {
+            return;
+        };
+        for scope in scopes {
+            match (scope, self.session.reply_window()) {
+                (HoldScope::FirstContacts, Some(length)) => {
+                    self.pass_if_first_contact(recipient.clone(), length)
+                }
+                _ => self.end_restriction(scope, now),
             }
         }
+    }
+
+    /// A message within an open window may pass a restriction of first contacts that still applies.
+    fn pass_if_first_contact(&self, recipient: Address, length: Duration) {
+        let (context, instance) = (Arc::clone(&self.me.context), Arc::clone(&self.me.instance));
+        let (send, sent_from) = (self.me.sender(), self.me.now() - PASSES_AFTER);
+        self.me.context.node.tasks.spawn(async move {
+            let ends = windows_of(&context, &instance, &[recipient], length).await;
+            if ends.is_ok_and(|ends| ends[0] < Some(sent_from)) {
+                send(InstanceMsg::TrialPassed(HoldScope::FirstContacts));
+            }
+        });
     }
 
     fn is_chosen(&self, message: &MessageRef) -> bool {

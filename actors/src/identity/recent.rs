@@ -27,6 +27,15 @@ impl RecentLinks {
         self.0.get(&key(message, address)).is_some()
     }
 
+    /// Notes that the recipient of a message is erased, under an address that its statuses may lack.
+    pub(crate) fn erase(&self, message: WaId) {
+        self.0.insert_written(FxBuildHasher.hash_one(message), ());
+    }
+
+    pub(crate) fn is_erased(&self, message: WaId) -> bool {
+        self.0.get(&FxBuildHasher.hash_one(message)).is_some()
+    }
+
     pub(crate) fn add(&self, message: WaId, address: &Address) {
         self.0.insert_written(key(message, address), ());
     }

@@ -35,18 +35,17 @@ impl InstanceState {
         let waiting = waiting.filter(|recipient| !addresses.contains(recipient));
         addresses.extend(waiting);
         let recent = &context.recent_links;
-        if addresses.iter().all(|address| recent.has(wa_id, address)) {
+        if addresses.iter().all(|address| recent.has(wa_id, address)) || recent.is_erased(wa_id) {
             return;
+        }
+        let is_erased = |address| self.opt_outs.is_erased_since(address, id.tick().time());
+        if addresses.iter().any(is_erased) {
+            return recent.erase(wa_id);
         }
         if sent_to == SentTo::Included {
             addresses
                 .iter()
                 .for_each(|address| recent.add(wa_id, address));
-        }
-        // Only now, so that the statuses of an erased message count as known and link nothing either.
-        let is_erased = |address| self.opt_outs.is_erased_since(address, id.tick().time());
-        if addresses.iter().any(is_erased) {
-            return;
         }
         let mut rows = RowGroup::default();
         for link in AddressLink::between(&addresses) {

@@ -212,7 +212,7 @@ async fn erasure_before_the_response_leaves_no_link() {
 
     world
         .whatsapp
-        .report(world.identified(&[WA_ID, USER, LISTED], SentTo::Included))
+        .report(world.identified(&[WA_ID, LISTED], SentTo::Included))
         .await;
     seconds(1).await;
     world

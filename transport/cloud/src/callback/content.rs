@@ -104,8 +104,6 @@ pub(super) struct NewAddress<'a> {
     pub(super) previous_user_id: Scalar<'a>,
     #[serde(borrow)]
     pub(super) parent_user_id: Scalar<'a>,
-    #[serde(borrow)]
-    pub(super) previous_parent_user_id: Scalar<'a>,
 }
 
 /// A contact card.

@@ -66,7 +66,7 @@ struct Context<'a> {
 }
 
 /// Converts a message, unless it has no id or sender, or was sent to a group. A notice about a new
-/// parent id becomes a second message.
+/// parent id becomes a second message: a move from the old user id, which has the requests.
 pub(super) fn read(
     json: &str,
     contacts: &Items<Contact<'_>>,
@@ -76,7 +76,7 @@ pub(super) fn read(
     let parent = item.system.and_then(|notice| {
         let new = person(&notice.wa_id, &notice.parent_user_id, None);
         moved(
-            &notice.previous_parent_user_id,
+            &notice.previous_user_id,
             new,
             &notice.body,
             time(&item.timestamp, now),

@@ -149,6 +149,6 @@ fn parent_id_moves_with_the_user_id() {
     let ids = [&notice.sender, notice.moved_to.as_ref().unwrap()].map(|one| one.user.clone());
     assert_eq!(
         ids,
-        ["SA.ENT.1", "SA.ENT.2"].map(|id| Some(id.parse().unwrap()))
+        ["SA.1", "SA.ENT.2"].map(|id| Some(id.parse().unwrap()))
     );
 }

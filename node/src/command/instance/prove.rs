@@ -9,6 +9,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow, ensure};
 use clap::Args;
 use serde_json::json;
+use tokio::signal::unix::{SignalKind, signal};
 use zajil_model::phone::Phone;
 
 use crate::client::NodeClient;
@@ -64,10 +65,12 @@ pub(super) async fn run(client: &NodeClient, args: &ProveArgs, json: bool) -> Re
     ask(&session).await?;
     session.report.write(&args.report)?;
     let mut signals = Signals::take()?;
+    let mut hangup = signal(SignalKind::hangup())?;
     session.report.waits_for_meta = false;
     let ended = tokio::select! {
         ended = Box::pin(try_all(&mut session)) => ended,
         () = signals.next() => Err(anyhow!("the proof was interrupted")),
+        _ = hangup.recv() => Err(anyhow!("the terminal was closed")),
     };
     session.report.waits_for_meta &= ended.is_ok();
     let deletion = Box::pin(session.judge(Assumption::TemplateDeletion));

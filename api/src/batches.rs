@@ -183,6 +183,9 @@ async fn change<R: AuditedRoute>(
             let mut warnings = warnings::late(&view, api.now());
             if command == BatchCommand::Start {
                 warnings.extend(warnings::at_start(api, &view).await);
+                let beyond =
+                    warnings::beyond_estimates(api, &view.record, view.eta, view.progress.accepted);
+                warnings.extend(Box::pin(beyond).await);
             }
             // A scheduled batch starts without a request, and rows can follow a start.
             if matches!(command, BatchCommand::Start | BatchCommand::Seal) {

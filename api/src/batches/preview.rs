@@ -20,7 +20,7 @@ use super::clocks;
 use super::create::complete_batch;
 use super::results::estimate_cost;
 use super::view::show_time_zone_rows;
-use super::warnings::{closed_windows, of_forecast, united_states};
+use super::warnings::{beyond_estimates, closed_windows, of_forecast, united_states};
 use crate::auth::Authorized;
 use crate::channel_templates::stop_buttons;
 use crate::envelope::{self, HandlerResult};
@@ -160,6 +160,8 @@ pub(super) async fn answer_preview(
     }));
     let forecast = Box::pin(preview.forecast(api.now())).await?;
     warnings.extend(of_forecast(preview.record(), forecast, api.now()));
+    let eta = forecast.map(|forecast| forecast.ends_at);
+    warnings.extend(Box::pin(beyond_estimates(api, preview.record(), eta, 0)).await);
     let charges = charges(&preview);
     warnings.extend(united_states(&charges));
     let cost = estimate_cost(api, preview.record().account, charges).await;

@@ -2,17 +2,21 @@
 
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{join_all, try_join_all};
 use zajil_actors::batch::{BatchRecord, BatchView, SAMPLED_PEOPLE};
 use zajil_contract::time::ApiTime;
 use zajil_model::address::Address;
 use zajil_model::batch::Forecast;
+use zajil_model::channel_template::TemplateCategory::{Marketing, Utility};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 
 use crate::state::ApiState;
+
+/// A batch that takes longer waits for a daily limit or for hours, where other batches delay it by days.
+const LONG_BATCH: Duration = Duration::from_secs(12 * 3_600);
 
 /// Warns if the batch is expected to finish after its deadline, or after its rows have expired.
 pub(super) fn late(view: &BatchView, now: Timestamp) -> Vec<String> {
@@ -70,6 +74,71 @@ pub(super) fn of_forecast(
         ));
     }
     warnings
+}
+
+/// Warns of what the estimates of end and cost leave out. `stored` is the number of the batch's own
+/// rows that wait. A failed read gives no warning: it must not fail the request.
+pub(super) async fn beyond_estimates(
+    api: &ApiState,
+    record: &BatchRecord,
+    eta: Option<Timestamp>,
+    stored: u64,
+) -> Vec<String> {
+    let is_long = eta > Some(record.start_at.unwrap_or(api.now()) + LONG_BATCH);
+    let depths = record
+        .senders
+        .iter()
+        .filter(|_| is_long)
+        .map(|sender| bulk_depth(api, record, sender.instance));
+    let waiting: u64 = join_all(depths.collect::<Vec<_>>())
+        .await
+        .into_iter()
+        .flatten()
+        .sum();
+    let others = (waiting > stored).then(|| {
+        format!(
+            "The forecast leaves out {} rows of other batches and drafts on the same instances. They \
+             share the pace and the daily limit, so more rows may expire. Start this batch after them.",
+            waiting - stored
+        )
+    });
+    others
+        .into_iter()
+        .chain(higher_price(api, record).await)
+        .collect()
+}
+
+async fn bulk_depth(api: &ApiState, record: &BatchRecord, id: InstanceId) -> Option<u64> {
+    let instance = api
+        .engine
+        .directory()
+        .instance_of(record.account, id)
+        .await
+        .ok()??;
+    let [.., bulk] = api.engine.instances().instance_view(&instance).await.depth;
+    Some(bulk)
+}
+
+async fn higher_price(api: &ApiState, record: &BatchRecord) -> Option<String> {
+    let (chosen, sender) = (
+        &record.text.channel_template.as_ref()?.template,
+        record.senders.first()?,
+    );
+    let stored = api
+        .engine
+        .directory()
+        .channel_templates(sender.instance, Some(&*chosen.name));
+    let now = stored
+        .await
+        .ok()?
+        .into_iter()
+        .find(|now| now.language == chosen.language)?;
+    (chosen.category == Utility && now.details.next_category.unwrap_or(now.category) == Marketing)
+        .then(|| {
+            "Meta moves the template from utility to marketing. From then on, its rows cost more \
+         than estimated."
+                .to_owned()
+        })
 }
 
 pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<String> {

@@ -32,7 +32,7 @@ pub(crate) fn show_faults(
         .collect()
 }
 
-/// Adds a line for each fault to the checks of the channel.
+/// Adds a line for each fault and each warning to the checks of the channel.
 pub(super) async fn add_checks(
     api: &ApiState,
     instance: &Arc<Instance>,
@@ -55,6 +55,14 @@ pub(super) async fn add_checks(
             ok: fault.cause == FaultCause::NoCallbacks,
             message: format!("{} This began {minutes} min ago.", shown.message),
             remedy: Some(shown.remedy.replace("NAME", &instance.name)),
+        });
+    }
+    for warning in super::view::of(api, instance).await.unwrap_or_default() {
+        checks.push(Check {
+            name: "notice".into(),
+            ok: true,
+            message: warning.message.into(),
+            remedy: Some(warning.remedy),
         });
     }
     checks

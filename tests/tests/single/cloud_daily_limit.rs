@@ -60,6 +60,20 @@ async fn batch_gets_the_daily_limit_that_its_preview_forecasts() -> Result<()> {
         50
     );
 
+    let sending = async || customer.get(&batch).await.data()["by_status"]["read"].take();
+    eventually(seconds(20), json!(50), sending).await;
+    let second = customer.create_batch(&new).await;
+    customer
+        .upload(&second, format!("phone\n{}\n", phone_number(400)))
+        .await;
+    let later = customer.post(&format!("{second}/start"), &json!({})).await;
+    assert!(
+        later.text().contains("rows of other batches"),
+        "{}",
+        later.text()
+    );
+    assert!(!started.to_string().contains("rows of other batches"));
+
     let mut new = instance_request("other-waba", &phone_number_id(5));
     let settings = &mut new["transport_settings"];
     settings["limit_waba_id"] = std::mem::replace(&mut settings["waba_id"], json!("77"));

@@ -73,6 +73,13 @@ async fn higher_price_pauses_a_batch_once() -> Result<()> {
         "will become marketing at 2",
     )
     .await;
+    assert_prints(&scenario, "instance check cloud-0", "warning  notice: ").await;
+    let started = scenario
+        .customer
+        .post(&format!("{batch}/start"), &json!({}))
+        .await
+        .text();
+    assert!(started.contains("cost more"), "{started}");
     change(
         &scenario,
         json!({ "name": "appointment", "category": "MARKETING" }),

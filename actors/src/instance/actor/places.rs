@@ -237,10 +237,9 @@ impl InstanceState {
     /// Number of places in the daily limit whose messages are not prepared yet.
     pub(super) fn places_ahead(&self) -> u64 {
         let known = self.places[Count::DailyLimit].known.iter();
-        let ahead = known.filter(|(id, place)| match place.state {
-            PlaceState::Asked => !place.terms.was_denied,
-            PlaceState::Taken => self.window.blocked_reason(**id) != BlockedBy::InFlight,
-            _ => false,
+        let ahead = known.filter(|(id, place)| {
+            place.state == PlaceState::Taken
+                && self.window.blocked_reason(**id) != BlockedBy::InFlight
         });
         ahead.count() as u64
     }

@@ -20,7 +20,10 @@ async fn await_feed(scenario: &CloudScenario, kind: &str, at: &str, values: Valu
             .customer
             .must_get(&format!("/messages/changes?types={kind}"))
             .await;
-        let changes = feed["changes"].as_array().unwrap().iter();
+        let changes = feed["changes"]
+            .as_array()
+            .expect("the feed is a list")
+            .iter();
         Value::from_iter(changes.map(|change| change.pointer(at).cloned()))
     })
     .await;

@@ -80,7 +80,7 @@ impl Proof {
     }
 
     async fn answer(&self, task: &str) {
-        let latest = self.shown().pop().unwrap().wamid;
+        let latest = self.shown().pop().expect("a message was shown").wamid;
         let mut message = if task.contains("Reply") {
             json!({ "text": "Noura here", "reply_to": latest })
         } else if task.contains("photo") {
@@ -101,7 +101,8 @@ impl Proof {
     }
 
     fn shown(&self) -> Vec<LedgerLine> {
-        let lines = read_ledger(&self.0.folder.path().join("ledger.ndjson")).unwrap();
+        let lines = read_ledger(&self.0.folder.path().join("ledger.ndjson"))
+            .expect("the ledger is readable");
         lines
             .map(Result::unwrap)
             .filter(|line| line.shown)
@@ -109,13 +110,16 @@ impl Proof {
     }
 
     fn report(&self) -> Value {
-        let bytes = fs::read(self.0.folder.path().join("proof.json")).unwrap();
-        serde_json::from_slice(&bytes).unwrap()
+        let bytes = fs::read(self.0.folder.path().join("proof.json")).expect("the report exists");
+        serde_json::from_slice(&bytes).expect("the report is JSON")
     }
 
     fn assumptions(&self, result: &str) -> Vec<String> {
         let report = self.report();
-        let all = report["assumptions"].as_object().unwrap().iter();
+        let all = report["assumptions"]
+            .as_object()
+            .expect("the report has assumptions")
+            .iter();
         let matching = all.filter(|(_, finding)| finding["result"] == result);
         let mut names = Vec::from_iter(matching.map(|(name, _)| name.clone()));
         names.sort();

@@ -112,6 +112,17 @@ impl Acceptor {
         self.admission.is_closed()
     }
 
+    /// Keeps an erasure that is dated ahead of the clock from covering new messages.
+    fn after_erasures(&self, mut submission: AcceptRequest) -> AcceptRequest {
+        let set = self.instances.context.opt_outs.in_memory(submission.instance.account);
+        if let Some(set) = set.filter(|set| set.has_erasure_since(self.node.clock.now())) {
+            for message in &mut submission.messages {
+                message.origin_at = message.origin_at.or_else(|| set.after_erasure(&message.recipient));
+            }
+        }
+        submission
+    }
+
     fn admit(&self, submission: AcceptRequest) -> Result<AcceptRoute, AcceptError> {
         let instance = &submission.instance;
         let permit = self.admission.acquire(instance.account, submission.bytes)?;

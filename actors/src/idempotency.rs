@@ -7,7 +7,6 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::AtomicI64;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -16,7 +15,6 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 use zajil_model::id::AccountId;
 use zajil_model::time::{Clock, Timestamp};
 use zajil_storage::idempotency::{KeyHash, RESPONSE_TTL};
@@ -96,14 +94,11 @@ pub struct Idempotency(Arc<IdempotencyInner>);
 struct IdempotencyInner {
     store: Arc<dyn Store>,
     clock: Arc<dyn Clock>,
-    tracker: TaskTracker,
     clocks: Arc<ShardClocks>,
     shard_router: ShardRouter,
     running_requests: Mutex<FxHashMap<KeyHash, RunningRequest>>,
     waiting: Semaphore,
     owner: KeyOwner,
-    /// Time of the next search for old rows, in microseconds.
-    sweep_at: AtomicI64,
 }
 
 #[derive(Clone)]
@@ -138,21 +133,17 @@ impl Idempotency {
     pub fn new(
         store: Arc<dyn Store>,
         clock: Arc<dyn Clock>,
-        tracker: TaskTracker,
         clocks: Arc<ShardClocks>,
         shard_router: ShardRouter,
     ) -> Self {
-        let now = clock.now();
         Self(Arc::new(IdempotencyInner {
             store,
             clock,
-            tracker,
             clocks,
             shard_router,
             running_requests: Mutex::default(),
             waiting: Semaphore::new(MAX_WAITING_DUPLICATES),
             owner: KeyOwner::default(),
-            sweep_at: AtomicI64::new(now.as_micros()),
         }))
     }
 
@@ -165,7 +156,6 @@ impl Idempotency {
         scope: Scope<'_>,
         body: &[u8],
     ) -> Result<IdempotencyStatus, IdempotencyError> {
-        self.sweep_when_due();
         let (key, body) = (key_hash(scope), Sha256::digest(body).into());
         let locked = tokio::time::timeout(DUPLICATE_WAIT, self.lock_key(key, body)).await;
         let lock_result = match locked {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, MessageId};
+use zajil_model::marketing_cap::MAX_GROUP;
 use zajil_model::time::Timestamp;
 use zajil_storage::StoreError;
 
@@ -102,16 +103,10 @@ impl MarketingCaps {
         let Some(cap) = self.caps.last_of(account) else {
             return Ok(());
         };
-        for mut sweep in pages::sweeps(account, now) {
-            while let Some(expired) = sweep.next(&*self.node.store, cap, now).await? {
-                let changes: Vec<_> = expired.into_iter().map(Change::Tidy).collect();
-                self.send(ChangePlaces {
-                    account,
-                    cap,
-                    changes,
-                })
-                .await?;
-            }
+        let untidy = pages::untidy(&*self.node.store, account, cap, now).await?;
+        for ids in untidy.chunks(MAX_GROUP) {
+            let changes = ids.iter().copied().map(Change::Tidy).collect();
+            self.send(ChangePlaces { account, cap, changes }).await?;
         }
         Ok(())
     }

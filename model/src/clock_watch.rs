@@ -17,6 +17,20 @@ pub const MAX_STEP: Duration = Duration::from_secs(5 * 60);
 /// Longest stop that is no jump. A clock that is ahead by less deletes data at most a day early.
 pub const MAX_STOP: Duration = Duration::from_secs(86_400);
 
+/// Longest time for which messages wait for a clock that was set back. Below it, a reading may merely
+/// be stale.
+const MAX_LAG: Duration = Duration::from_secs(10);
+
+/// Whether the clock was set back since an earlier reading.
+pub fn is_set_back(earlier: Timestamp, now: Timestamp) -> bool {
+    earlier.since(now) > MAX_LAG
+}
+
+/// Whether the stored time of a past event is further ahead than the clocks of nodes may differ.
+pub fn is_ahead(stored: Timestamp, now: Timestamp) -> bool {
+    stored.since(now) > MAX_STEP
+}
+
 /// What a node keeps for its next start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClockRecord {

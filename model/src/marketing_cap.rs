@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::clock_watch::is_ahead;
 use crate::id::MessageId;
 use crate::lifecycle::{MessageState, Status};
 use crate::time::Timestamp;
@@ -47,6 +48,12 @@ pub struct Place {
     pub message: MessageId,
     /// The message is not submitted after this time, from which its days count.
     pub use_by: Timestamp,
+}
+
+impl Place {
+    pub fn is_ahead(&self, now: Timestamp) -> bool {
+        is_ahead(self.use_by - USE_WITHIN, now)
+    }
 }
 
 impl MarketingCap {

@@ -195,7 +195,8 @@ pub struct Message {
     /// `None` outside of batches, and in rows that version 0.2 accepted.
     #[serde(rename = "row", default, skip_serializing_if = "Option::is_none")]
     pub list_position: Option<ListPosition>,
-    /// In a copy of a row or a contact: when the original was stored.
+    /// In a copy of a row or a contact: when the original was stored. To an erased person: just after
+    /// the erasure, which may be dated ahead of the clock.
     #[serde(rename = "o", default, skip_serializing_if = "Option::is_none")]
     pub origin_at: Option<Timestamp>,
 }
@@ -225,7 +226,7 @@ impl Message {
     /// Returns the time by which an erasure judges a message that was accepted at `created_at`. A
     /// copy is as old as its original, so an erasure also covers one that is made meanwhile.
     pub fn stored_since(&self, created_at: Timestamp) -> Timestamp {
-        self.origin_at.unwrap_or(created_at).min(created_at)
+        self.origin_at.unwrap_or(created_at)
     }
 
     /// Returns the earliest send time of a message that was accepted at `created_at`.

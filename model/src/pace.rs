@@ -11,7 +11,7 @@ mod prepare;
 mod token_bucket;
 
 pub use callback_brake::CallbackBrake;
-pub use daily_cap::{CapUsage, CapWait, DailyCap, MIN_RESERVATION, RESERVATIONS_PER_DAY};
+pub use daily_cap::{CapUsage, CapWait, DailyCap, MIN_RESERVATION, RESERVATIONS_PER_DAY, TWO_DAYS};
 pub use lost_answers::{LostAnswers, OUTAGE_AFTER_LOST_ANSWERS};
 pub use prepare::{
     APPEND_ALIGNMENT, GATHER_TIME, MAX_PREPARE_LEAD, MIN_PREPARE_LEAD, PrepareLead, align_append,

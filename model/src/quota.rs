@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::clock_watch::is_ahead;
 use crate::time::Timestamp;
 
 pub const WINDOW: Duration = Duration::from_secs(3_600);
@@ -47,6 +48,10 @@ impl QuotaReservation {
     pub fn reset(&self) -> Timestamp {
         let end = (self.start + WINDOW).as_micros();
         Timestamp::from_seconds(end.div_euclid(1_000_000) + i64::from(end % 1_000_000 != 0))
+    }
+
+    fn is_open(&self, now: Timestamp) -> bool {
+        now < self.reset() && !is_ahead(self.start, now)
     }
 
     /// Returns how much of the next window's quota was released since this window opened. After an
@@ -213,7 +218,7 @@ impl QuotaWindow {
 
     /// Returns the window that is open now.
     fn open(&self, now: Timestamp) -> Option<QuotaReservation> {
-        self.current.filter(|window| now < window.reset())
+        self.current.filter(|window| window.is_open(now))
     }
 
     /// Returns the reservation that follows the current one in its window. Beyond the limit, it
@@ -240,7 +245,7 @@ impl QuotaWindow {
     /// Records that a reservation is requested, and returns it. If an earlier request is pending
     /// and its window is still open, returns that reservation instead.
     fn request(&mut self, now: Timestamp, reservation: QuotaReservation) -> QuotaReservation {
-        let before = self.pending.filter(|pending| now < pending.reset());
+        let before = self.pending.filter(|pending| pending.is_open(now));
         *self.pending.insert(before.unwrap_or(reservation))
     }
 }

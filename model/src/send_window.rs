@@ -133,7 +133,7 @@ impl<T> SendWindow<T> {
     /// Adds a message at the end of its queue. Returns `false` and changes nothing if the window
     /// contains it already.
     pub fn push(&mut self, entry: WindowEntry<T>, now: Timestamp) -> bool {
-        self.now = now;
+        self.set_time(now);
         if self.entries.contains_key(&entry.id) {
             return false;
         }
@@ -176,7 +176,7 @@ impl<T> SendWindow<T> {
     /// Removes and returns an expired message. Call this while the instance cannot send. While it
     /// sends, [`Self::dequeue`] returns the expired messages.
     pub fn take_expired(&mut self, now: Timestamp) -> Option<WindowEntry<T>> {
-        self.now = now;
+        self.set_time(now);
         let ((expires_at, _), at) = self.expiries.first()?;
         (expires_at <= now).then(|| self.take_out(at))
     }
@@ -203,7 +203,7 @@ impl<T> SendWindow<T> {
     /// in the window is added at the end of its queue. Returns `false` and changes nothing if the
     /// message is waiting already.
     pub fn retry(&mut self, entry: WindowEntry<T>, now: Timestamp) -> bool {
-        self.now = now;
+        self.set_time(now);
         let Some(EntryState::InFlight(lane, recipient)) = self.entries.get(&entry.id) else {
             return self.push(entry, now);
         };
@@ -297,6 +297,7 @@ impl<T> SendWindow<T> {
     /// now. It goes to the end of its queue, so that such messages leave in the order of the calls,
     /// and keeps its place among those to its recipient.
     pub fn hasten(&mut self, id: MessageId, now: Timestamp, change: impl FnOnce(&mut T) -> bool) {
+        self.set_time(now);
         let Some(&EntryState::Waiting(at)) = self.entries.get(&id) else {
             return;
         };
@@ -309,7 +310,6 @@ impl<T> SendWindow<T> {
             let (expires_at, order) = (slot.entry.expires_at, self.orders.0);
             let before = std::mem::replace(&mut slot.order, order);
             self.orders.0 += 1;
-            self.now = now;
             self.expiries.remove((expires_at, before));
             self.expiries.insert((expires_at, order), at);
             self.delayed.remove(&(was_due, at));

@@ -16,6 +16,7 @@ use tokio::runtime::Runtime;
 use zajil_model::id::{Epoch, SHARDS, Shard};
 
 mod config;
+mod dated;
 mod db;
 pub mod feed;
 mod intents;

@@ -19,7 +19,7 @@ pub(crate) const EXPIRY: Duration = Duration::from_secs(8 * 86_400);
 
 /// Number of partitions for the list of keys that were used on one day. There are several, so that
 /// writes are spread over the database.
-pub const DAY_PARTS: u8 = 16;
+const DAY_PARTS: u8 = 16;
 
 /// Returns the key of the response row that a single node writes, with a condition. Such
 /// rows are listed by day in [`Table::IdempotencyDays`], so that expired ones can be found and
@@ -55,12 +55,8 @@ pub(crate) fn imported_row_key(key: RowKey) -> RowKey {
 /// Entry of a key in the list of the day on which it was used.
 pub fn day_entry(day: Day, key: &[u8]) -> RowKey {
     let part = key.first().copied().unwrap_or_default() % DAY_PARTS;
-    RowKey::new(Table::IdempotencyDays, day_list(day, part), key)
-}
-
-/// Partition key for one part of the list of a day.
-pub fn day_list(day: Day, part: u8) -> Vec<u8> {
-    [&day.0.to_be_bytes()[..], &[part]].concat()
+    let list = [&day.0.to_be_bytes()[..], &[part]].concat();
+    RowKey::new(Table::IdempotencyDays, list, key)
 }
 
 #[cfg(test)]

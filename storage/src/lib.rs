@@ -17,6 +17,7 @@ mod change_feed;
 mod codec;
 #[cfg(feature = "cql")]
 pub mod cql;
+mod dated;
 pub mod embedded;
 pub mod error;
 pub mod idempotency;
@@ -28,7 +29,8 @@ mod message_queries;
 pub mod metrics;
 mod projection;
 pub mod query;
-pub mod row;
+pub mod room;
+mod row;
 mod row_store;
 mod staged;
 mod store;
@@ -39,6 +41,7 @@ pub use change_feed::{
 };
 #[cfg(feature = "cql")]
 pub use cql::{CqlConfig, CqlOpenError, CqlStore};
+pub use dated::DatedPartition;
 pub use embedded::{EmbeddedConfig, EmbeddedStore, OpenError, RestoreError, restore};
 pub use error::StoreError;
 #[cfg(feature = "test-util")]
@@ -53,6 +56,7 @@ pub use query::{
     ChangePage, Cursor, ListFilter, ListPage, ListRequest, MessageRecord, StatusChange,
     StatusCounts, Totals, TotalsFilter, ZoneBacklog,
 };
+pub use room::Room;
 pub use row::{Condition, Row, RowKey, RowWrite, Table, WriteResult};
 pub use row_store::RowStore;
 pub use staged::{StageError, StagedFolder};

@@ -24,7 +24,7 @@ use crate::projection::key::QueueKey;
 use crate::projection::{Budgets, Positioned, Projection};
 use crate::row::is_violated;
 use crate::transfer::ExportSource;
-use crate::{
+use crate::{DatedPartition, 
     Append, AppendCallback, ChangeFeed, ChangePage, ExpiryRange, FeedItem, FeedQuery, Health,
     ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk,
     Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter,
@@ -351,6 +351,10 @@ impl ChangeFeed for MemoryStore {
 
 #[async_trait]
 impl Store for MemoryStore {
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+        self.projection.dated_partitions(table)
+    }
+
     async fn apply_retention(
         &self,
         now: Timestamp,

@@ -63,7 +63,7 @@ impl Acceptor {
         bulk: bool,
     ) -> Result<ReservedIds, AcceptError> {
         let shard = submission.instance.id.shard();
-        let mut submission = submission;
+        let mut submission = self.after_erasures(submission);
         for _ in 0..MAX_ATTEMPTS {
             if self.node.ownership.owns(shard) {
                 match self.admit(submission)? {

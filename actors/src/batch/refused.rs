@@ -34,19 +34,31 @@ impl Batches {
         account: AccountId,
         person: &[Address],
     ) -> Result<Vec<(BatchId, RefusedRow)>, StoreError> {
+        let found = self.refused_since(account, person, Timestamp::default()).await?;
+        Ok(found.into_iter().map(|(id, _, row)| (id, row)).collect())
+    }
+
+    /// Searches only batches that were created after a time, and returns that of each row, too.
+    pub(crate) async fn refused_since(
+        &self,
+        account: AccountId,
+        person: &[Address],
+        since: Timestamp,
+    ) -> Result<Vec<(BatchId, Timestamp, RefusedRow)>, StoreError> {
         let keys: Vec<_> = person.iter().map(Address::opt_out_key).collect();
         let (mut scan, mut found) = (self.unexpired(account).await?, Vec::new());
         while let Some(batches) = scan.next(self.store(), SCAN_ROWS).await? {
             for batch in batches {
                 let (batch, mut after) = (batch.value()?, None);
-                while let rows = self.refused_in(&batch, after, SCAN_ROWS).await?
+                while batch.life.created_at > since
+                    && let rows = self.refused_in(&batch, after, SCAN_ROWS).await?
                     && let Some(last) = rows.last()
                 {
                     after = Some(last.row);
                     let own = rows.into_iter().filter(|row| {
                         names(&batch, row, |address| keys.contains(&address.opt_out_key()))
                     });
-                    found.extend(own.map(|row| (batch.id, row)));
+                    found.extend(own.map(|row| (batch.id, batch.life.created_at, row)));
                 }
             }
         }
@@ -59,20 +71,21 @@ impl Batches {
         account: AccountId,
         oldest_kept: Timestamp,
     ) -> Result<(), StoreError> {
-        let mut scan = self.unexpired(account).await?;
-        while let Some(row) = scan
-            .next(self.store(), 1)
-            .await?
-            .and_then(|mut rows| rows.pop())
-            && let batch = row.value()?
-            && batch.life.created_at < oldest_kept
-        {
-            REFUSED.delete_partition(self.store(), batch.id).await?;
-            self.delete_cells(batch.id).await?;
-            EXPIRED
-                .row(account, ())
-                .set(self.store(), &batch.id)
-                .await?;
+        let (mut scan, mut is_first) = (self.unexpired(account).await?, true);
+        while let Some(rows) = scan.next(self.store(), SCAN_ROWS).await? {
+            for row in rows {
+                // A batch that was created while the clock was ahead comes before older ones.
+                let batch = row.value()?;
+                if batch.life.created_at >= oldest_kept {
+                    is_first = false;
+                    continue;
+                }
+                REFUSED.delete_partition(self.store(), batch.id).await?;
+                self.delete_cells(batch.id).await?;
+                if is_first {
+                    EXPIRED.row(account, ()).set(self.store(), &batch.id).await?;
+                }
+            }
         }
         Ok(())
     }

@@ -1,18 +1,13 @@
 //! Channel ids in format 2, which has one partition for each instance and day. They are read until
 //! they expire.
 
-use std::ops::Range;
-
 use zajil_model::id::{InstanceId, MessageId};
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, StoreError, Table};
 
-use super::ids::{ChannelId, Hash, RETENTION_DAYS};
+use super::ids::{ChannelId, Hash};
 use crate::rows::{TypedRow, TypedTable, read_all};
 use crate::runtime::cache::Cache;
-
-/// Number of expired days that are searched for rows, because there is no list of their days.
-const SEARCHED_DAYS: i32 = 7;
 
 /// Number of days of instances for which a node remembers whether they have rows.
 const CACHED_DAYS: usize = 100_000;
@@ -67,43 +62,6 @@ pub(super) fn channel_id_row(instance: InstanceId, day: Day, id: MessageId) -> T
     CHANNEL_IDS.row((instance, day), id)
 }
 
-pub(crate) async fn delete_expired(
-    store: &dyn RowStore,
-    instance: InstanceId,
-    today: Day,
-) -> Result<(), StoreError> {
-    delete_days(
-        store,
-        instance,
-        first_searched(today)..today.0 - RETENTION_DAYS,
-    )
-    .await
-}
-
-/// Includes tomorrow, because the clock of the channel may be ahead.
-pub(crate) async fn delete_all(
-    store: &dyn RowStore,
-    instance: InstanceId,
-    today: Day,
-) -> Result<(), StoreError> {
-    delete_days(store, instance, first_searched(today)..today.0 + 2).await
-}
-
-const fn first_searched(today: Day) -> i32 {
-    today.0 - RETENTION_DAYS - SEARCHED_DAYS
-}
-
-async fn delete_days(
-    store: &dyn RowStore,
-    instance: InstanceId,
-    days: Range<i32>,
-) -> Result<(), StoreError> {
-    for day in days.map(Day) {
-        MESSAGE_IDS.delete_partition(store, (instance, day)).await?;
-    }
-    Ok(())
-}
-
 #[cfg(test)]
 mod tests {
     use zajil_storage::MemoryStore;
@@ -113,7 +71,7 @@ mod tests {
     use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[tokio::test]
-    async fn ids_of_format_2_are_found_until_they_expire() {
+    async fn ids_of_format_2_are_found() {
         let (store, instance, day) = (MemoryStore::new(), id(1), Day(2));
         let [stored, other] = ["abc", "xyz"].map(|text| ChannelId {
             instance,
@@ -139,15 +97,11 @@ mod tests {
         store.write(rows).await.unwrap();
         let (earlier, ids) = (EarlierIds::default(), [other, stored]);
 
-        delete_expired(&store, instance, Day(10)).await.unwrap();
         assert_eq!(
             our_ids(&store, &earlier, &ids).await,
             Ok(vec![None, Some(id(3))])
         );
         let channel_id = channel_id_of(&store, instance, day, id(3)).await;
         assert_eq!(channel_id, Ok(Some("abc".into())));
-
-        delete_expired(&store, instance, Day(11)).await.unwrap();
-        assert_eq!(our_ids(&store, &earlier, &ids).await, Ok(vec![None, None]));
     }
 }

@@ -12,7 +12,7 @@ use crate::rows::{ExpiringTable, RowGroup, read_all};
 
 /// Number of days for which the rows are stored. Meta repeats an event for up to 7 days, and most
 /// replies arrive within that time.
-pub(super) const RETENTION_DAYS: i32 = 8;
+pub(crate) const RETENTION_DAYS: i32 = 8;
 
 /// Length of the hash that replaces a channel's id in the key, because the length of these ids is
 /// not limited.

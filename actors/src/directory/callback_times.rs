@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use zajil_model::clock_watch::is_ahead;
 use zajil_model::hold::{Hold, HoldScope};
 use zajil_model::id::InstanceId;
 use zajil_model::time::Timestamp;
@@ -77,7 +78,8 @@ impl Directory {
         let Some(row) = row else {
             return Ok(true);
         };
-        if row.get(self.store()).await? > Some(stated_at) {
+        let last = row.get(self.store()).await?;
+        if last.is_some_and(|last| last > stated_at && !is_ahead(last, self.now())) {
             return Ok(false);
         }
         // A time in the future would outrank all real statements.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::link::{Method, TrafficClass};
 use zajil_model::id::{AccountId, SHARD_BITS, Shard, Tick};
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{ChangePage, Cursor, FEED_RETENTION, RowStore, StoreError, Table};
+use zajil_storage::{ChangePage, Cursor, FEED_RETENTION, StoreError, Table};
 
 use super::events::{AccountEvent, EventCursor, EventPage};
 use super::owned_shards::OwnedShards;
@@ -96,18 +96,6 @@ pub(super) async fn read(
         }
     }
     page.next.log = Some(Cursor::default());
-    Ok(())
-}
-
-/// Deletes the rows of expired days.
-pub(crate) async fn delete_days(
-    store: &dyn RowStore,
-    account: AccountId,
-    days: &[Day],
-) -> Result<(), StoreError> {
-    for day in days {
-        EVENTS.delete_partition(store, (account, *day)).await?;
-    }
     Ok(())
 }
 

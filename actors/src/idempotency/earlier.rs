@@ -1,6 +1,5 @@
-//! Idempotency keys of earlier versions: the lists of 0.1, and the mark that 0.3 looks for.
+//! Idempotency keys of earlier versions: the mark that 0.3 looks for.
 
-use zajil_model::time::{Day, Timestamp};
 use zajil_storage::{Condition, RowKey, RowWrite, StoreError, Table};
 
 use super::Idempotency;
@@ -16,11 +15,5 @@ impl Idempotency {
             self.0.store.write(vec![mark]).await?;
         }
         Ok(())
-    }
-
-    /// Deletes the expired responses that version 0.1 has listed for a day.
-    pub(super) async fn sweep_earlier(&self, day: Day, now: Timestamp) -> Result<(), StoreError> {
-        let list = [b"day".as_slice(), &day.0.to_be_bytes()].concat();
-        self.sweep_list(Table::Idempotency, list, now).await
     }
 }

@@ -4,64 +4,18 @@
 //! Each key is listed under the day on which it was used. A sweep reads the lists of old days, and
 //! deletes the responses of their keys.
 
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-
-use zajil_model::time::{Day, Timestamp};
-use zajil_storage::idempotency::{DAY_PARTS, RESPONSE_TTL, day_list};
+use zajil_model::time::Timestamp;
+use zajil_storage::idempotency::RESPONSE_TTL;
 use zajil_storage::{Condition, RowWrite, StoreError, Table};
 
 use super::{Idempotency, StoredResponse};
 use crate::rows::{ScannedRow, TypedTable, decode};
 
-/// Interval between searches for old responses.
-const SWEEP_INTERVAL: Duration = Duration::from_secs(3_600);
-
-/// Number of days that a search covers. A node that was stopped for longer leaves some rows behind.
-const SWEEP_DAYS: i32 = 30;
-
 /// Number of list entries that are read and deleted together.
 const SWEEP_ROWS: usize = 200;
 
 impl Idempotency {
-    /// Starts to delete old responses if that is due.
-    pub(super) fn sweep_when_due(&self) {
-        let (now, order) = (self.0.clock.now(), Ordering::Relaxed);
-        let due = self.0.sweep_at.load(order);
-        let next = (now + SWEEP_INTERVAL).as_micros();
-        if now.as_micros() < due
-            || self
-                .0
-                .sweep_at
-                .compare_exchange(due, next, order, order)
-                .is_err()
-        {
-            return;
-        }
-        let keys = self.clone();
-        self.0.tracker.spawn(async move {
-            if let Err(error) = keys.sweep(now).await {
-                tracing::warn!(%error, "cannot delete old idempotency keys");
-            }
-        });
-    }
-
-    pub(crate) async fn sweep(&self, now: Timestamp) -> Result<(), StoreError> {
-        let newest = (now - RESPONSE_TTL).day().0 - 1;
-        let mut earlier = Ok(());
-        for day in (newest - SWEEP_DAYS..=newest).map(Day) {
-            // Cassandra marks deleted rows with tombstones for ten days, and refuses to read a list
-            // with more than 100,000 of them. Sweep the other lists in spite of such an error.
-            earlier = earlier.and(self.sweep_earlier(day, now).await);
-            for part in 0..DAY_PARTS {
-                let list = day_list(day, part);
-                self.sweep_list(Table::IdempotencyDays, list, now).await?;
-            }
-        }
-        earlier
-    }
-
-    pub(super) async fn sweep_list(
+    pub(crate) async fn sweep_list(
         &self,
         table: Table,
         partition: Vec<u8>,
@@ -72,9 +26,6 @@ impl Idempotency {
         let (store, mut scan) = (&*self.0.store, lists.scan(partition));
         while let Some(entries) = scan.next(store, SWEEP_ROWS).await? {
             for entry in &entries {
-                if self.0.tracker.is_closed() {
-                    return Ok(());
-                }
                 self.delete_old(&entry.raw.key.sort, now).await?;
             }
             // Delete the list entries last. A response whose entry is missing would never be found

@@ -118,7 +118,7 @@ impl Change {
                     place.message == message && place.use_by <= use_by
                 });
             }
-            Self::Tidy(_) => {}
+            Self::Tidy(page) => pages.date_back(page, now),
         }
         true
     }

@@ -13,7 +13,7 @@ use zajil_model::marketing_cap::{MarketingCap, Place};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
-use crate::rows::{FromBytes, SCAN_ROWS, Scan, ToBytes, TypedTable, read_all};
+use crate::rows::{FromBytes, SCAN_ROWS, ToBytes, TypedTable, read_all};
 
 /// Partitions for phone numbers, of 65,536 pages each. A group reads and writes each once. With 50
 /// million places, a page has 1.1 kB and a partition 75 MB.
@@ -21,9 +21,6 @@ const PARTITIONS: u16 = 16;
 
 /// The partition for people whose number was not known.
 const USER_IDS: u16 = PARTITIONS;
-
-/// Retention runs four times a day, and each time sweeps a quarter of the partitions.
-const SWEEPS_A_DAY: u16 = 4;
 
 const PAGES: TypedTable<(AccountId, u16), u16, Page> =
     TypedTable::plain(Table::People, "places of the marketing cap").prefixed("places");
@@ -41,9 +38,6 @@ pub(super) struct Pages {
     pages: BTreeMap<PageId, Page>,
     changed: BTreeSet<PageId>,
 }
-
-/// Searches one partition for places that count no more.
-pub(super) struct Sweep(u16, Scan<u16, Page>);
 
 #[derive(Debug, Default)]
 struct Page(Vec<Place>);
@@ -126,6 +120,15 @@ impl Pages {
         }
     }
 
+    /// Lets the places of a page that are dated ahead count from now.
+    pub(super) fn date_back(&mut self, id: PageId, now: Timestamp) {
+        let places = self.pages.get_mut(&id).into_iter().flat_map(|page| &mut page.0);
+        for place in places.filter(|place| place.is_ahead(now)) {
+            place.use_by = now;
+            self.changed.insert(id);
+        }
+    }
+
     pub(super) fn into_writes(self, account: AccountId) -> Vec<RowWrite> {
         let write = |id: &PageId| {
             let (row, page) = (PAGES.row((account, id.0), id.1), &self.pages[id]);
@@ -139,34 +142,27 @@ impl Pages {
     }
 }
 
-impl Sweep {
-    /// Returns the next pages with such places, or `None` at the end of the partition.
-    pub(super) async fn next(
-        &mut self,
-        store: &dyn RowStore,
-        cap: MarketingCap,
-        now: Timestamp,
-    ) -> Result<Option<Vec<PageId>>, StoreError> {
-        let Some(rows) = self.1.next(store, SCAN_ROWS).await? else {
-            return Ok(None);
-        };
-        let mut expired = Vec::new();
-        for row in rows {
-            if row.value()?.0.iter().any(|place| !cap.counts(place, now)) {
-                expired.extend(row.sort().map(|number| PageId(self.0, number)));
+/// Returns the pages with places that count no more, or that a wrong clock has dated ahead: at most
+/// 4 MB.
+pub(super) async fn untidy(
+    store: &dyn RowStore,
+    account: AccountId,
+    cap: MarketingCap,
+    now: Timestamp,
+) -> Result<Vec<PageId>, StoreError> {
+    let is_untidy = |place: &Place| !cap.counts(place, now) || place.is_ahead(now);
+    let mut found = Vec::new();
+    for partition in 0..=USER_IDS {
+        let mut scan = PAGES.scan((account, partition));
+        while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
+            for row in rows {
+                if row.value()?.0.iter().any(is_untidy) {
+                    found.extend(row.sort().map(|number| PageId(partition, number)));
+                }
             }
         }
-        Ok(Some(expired))
     }
-}
-
-/// Returns the sweeps that are due at this time of the day.
-pub(super) fn sweeps(account: AccountId, now: Timestamp) -> Vec<Sweep> {
-    let turn = now.since(now.day().start()).as_secs() * u64::from(SWEEPS_A_DAY) / 86_400;
-    let partitions = (turn as u16..=USER_IDS).step_by(SWEEPS_A_DAY.into());
-    partitions
-        .map(|partition| Sweep(partition, PAGES.scan((account, partition))))
-        .collect()
+    Ok(found)
 }
 
 pub(super) async fn has_user_ids(

@@ -20,26 +20,16 @@ use crate::rows::MAX_UPDATE_ATTEMPTS;
 /// clocks of two nodes.
 const GRACE: Duration = Duration::from_secs(3_600);
 
-/// Number of past days whose lists are searched. If all nodes are stopped for a longer time, some
-/// files are never deleted.
-const SEARCHED_DAYS: i32 = 30;
-
 /// Number of list entries that are read at a time.
 const LIST_ROWS: usize = 200;
 
 impl MediaLibrary {
-    /// Deletes the expired files of an account, and the parts of incomplete uploads.
-    pub(crate) async fn delete_expired(&self, account: AccountId) -> Result<(), StoreError> {
+    /// Checks the files in the list of a day if that has ended, and empties the list.
+    pub(crate) async fn sweep_list(&self, account: AccountId, day: Day) -> Result<(), StoreError> {
         // Shortly after midnight, another node may still add files to the list of yesterday.
-        let today = (self.now() - GRACE).day().0;
-        for day in (today - SEARCHED_DAYS..today).map(Day) {
-            self.empty_day_list(account, day).await?;
+        if day >= (self.now() - GRACE).day() {
+            return Ok(());
         }
-        Ok(())
-    }
-
-    /// Checks the files in the list of a past day, and empties the list.
-    async fn empty_day_list(&self, account: AccountId, day: Day) -> Result<(), StoreError> {
         let (mut scan, mut is_empty) = (DAY_LISTS.scan((account, day)), true);
         while let Some(entries) = scan.next(self.store(), LIST_ROWS).await? {
             for entry in entries {

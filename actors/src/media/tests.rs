@@ -7,7 +7,7 @@ use bytes::Bytes;
 use futures_util::stream::{self, TryStreamExt as _};
 use zajil_model::id::AccountId;
 use zajil_model::time::Mono;
-use zajil_storage::{MemoryStore, Row, Store};
+use zajil_storage::{MemoryStore, Row, Store, Table};
 
 use super::draft::Draft;
 use super::rows::{DAY_LISTS, FILES, PART_BYTES, part_row};
@@ -110,7 +110,9 @@ impl Fixture {
     /// Moves the clock, and deletes what has expired.
     async fn pass(&self, days: u32) {
         self.clock.pass(DAY * days);
-        self.library.delete_expired(account()).await.unwrap();
+        for list in self.store.dated_partitions(Table::MediaParts).await.unwrap() {
+            self.library.sweep_list(account(), list.day).await.unwrap();
+        }
     }
 
     /// Returns the first part that was stored when this file arrived.

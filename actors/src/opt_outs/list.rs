@@ -203,7 +203,7 @@ impl OptOutList {
 
     /// Returns the set of an account, even if it is still being read. Without one, a change that is
     /// durable needs no update: whoever needs the set reads it.
-    pub(super) fn in_memory(&self, account: AccountId) -> Option<Arc<SuppressionSet>> {
+    pub(crate) fn in_memory(&self, account: AccountId) -> Option<Arc<SuppressionSet>> {
         let slots = self.slots.lock();
         slots.get(&account).map(|slot| Arc::clone(&slot.set))
     }

@@ -1,6 +1,7 @@
 //! The opt-outs of one account in memory, against which every message is checked.
 
 use std::ops::Bound;
+use std::time::Duration;
 
 use parking_lot::RwLock;
 use zajil_model::address::Address;
@@ -39,6 +40,12 @@ impl SuppressionSet {
 
     pub fn is_erased(&self, address: &Address, stored_at: Timestamp) -> bool {
         self.0.read().is_erased(address, stored_at)
+    }
+
+    /// Returns the first time that the erasure of an address does not cover. New messages count as
+    /// stored then, because the clock may not have reached it.
+    pub(crate) fn after_erasure(&self, address: &Address) -> Option<Timestamp> {
+        Some(self.consent(address).erased_at()? + Duration::from_micros(1))
     }
 
     /// Whether a message has a file whose sender was erased.

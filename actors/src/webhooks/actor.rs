@@ -271,7 +271,9 @@ impl EndpointState {
     fn save(&mut self) {
         let blocks = self.park();
         let (node, id) = (&self.work.context.node, self.work.record.id);
-        let mut rows = vec![self.progress().put(id)];
+        let mut progress = self.progress();
+        progress.remove_old_response(node.clock.now());
+        let mut rows = vec![progress.put(id)];
         let attempts = self.saver.begin(node.clock.mono());
         rows.extend(delivery_log::put(id, attempts, node.clock.now()));
         let store = Arc::clone(&node.store);

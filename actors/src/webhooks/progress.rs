@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use zajil_model::id::EndpointId;
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DeliveryProgress;
-use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{FEED_RETENTION, RowStore, RowWrite, StoreError, Table};
 
 use super::event::EndpointEvent;
 use super::gap::ReportedGap;
@@ -68,6 +68,14 @@ impl EndpointProgress {
     pub(super) fn cursor_time(&self, record: &EndpointRecord) -> Timestamp {
         let written_at = self.deliveries.at.max(record.created_at);
         self.posted_until.unwrap_or(written_at)
+    }
+
+    /// An error page may repeat events, so it lives no longer. Returns whether one was removed.
+    pub(super) fn remove_old_response(&mut self, now: Timestamp) -> bool {
+        self.last_failure.as_mut().is_some_and(|FailedAttempt { at, response }| {
+            let is_old_page = response.status.is_some() && now.since(*at) > FEED_RETENTION;
+            is_old_page && !std::mem::take(&mut response.text).is_empty()
+        })
     }
 
     pub(super) fn put(&self, id: EndpointId) -> RowWrite {
@@ -156,6 +164,17 @@ mod tests {
             last_failure: Some(failure),
             ..EndpointProgress::new(record, FeedCursor::default())
         }
+    }
+
+    #[test]
+    fn error_page_is_removed_after_seven_days() {
+        let mut progress = progress(&example(Selection::default()));
+        progress.last_failure.as_mut().unwrap().response.status = Some(500);
+        let (end, second) = (NOW + FEED_RETENTION, Duration::from_secs(1));
+
+        let removed = [end, end + second, end + second].map(|now| progress.remove_old_response(now));
+
+        assert_eq!(removed, [false, true, false]);
     }
 
     #[test]

@@ -1,17 +1,32 @@
 //! Tests of the deletion of old inbound messages, webhook deliveries, files and idempotency keys.
 
+use std::sync::Arc;
 use std::time::Duration;
 
+use crate::support::batches::new_batch;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::receiver::{Receiver, start_posting};
-use crate::support::{World, per_second};
-use zajil_actors::idempotency::Scope;
-use zajil_model::time::Day;
+use crate::support::{World, WrongClock, per_second};
+use zajil_actors::batch::{NewRow, RowErrors};
+use zajil_actors::idempotency::{IdempotencyStatus, Scope};
 use zajil_model::webhook::EventKind;
-use zajil_storage::idempotency::day_entry;
-use zajil_storage::{RowKey, RowWrite, Table};
+use zajil_storage::{MemoryStore, RowKey, RowWrite, Table};
 
 const RETENTION: Duration = Duration::from_secs(45 * 86_400);
+
+impl World {
+    /// Starts with a clock that is this many seconds ahead.
+    pub(crate) async fn with_wrong_clock(ahead: i64) -> (Self, Arc<WrongClock>) {
+        let (store, clock) = (Arc::new(MemoryStore::new()), Arc::new(WrongClock::new()));
+        clock.set_ahead_by(ahead);
+        (Self::at(store, clock.clone(), per_second(10.0)).await, clock)
+    }
+
+    pub(crate) async fn sweep(&self) {
+        let swept = self.engine.delete_old_events(self.clock.now(), RETENTION);
+        Box::pin(swept).await.unwrap();
+    }
+}
 
 #[tokio::test(start_paused = true)]
 async fn unreadable_account_keeps_no_data_of_others() {
@@ -69,31 +84,79 @@ async fn emptied_lists_remain_readable() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn old_idempotency_keys_are_deleted_after_an_emptied_list() {
-    let (faults, store) = store_with_faults();
-    let world = World::on(store, per_second(1.0)).await;
-    let today = world.clock.now().day().0;
-    // All keys with the same first byte are in one list.
-    let entry = |days_ago: i32, n: u8| day_entry(Day(today - days_ago), &[7, n]);
-    let begin = async || {
-        let scope = Scope {
-            account: world.account,
-            method: "POST",
-            path: "/batches",
-            key: "order-1",
-        };
-        let begun = world.engine.idempotency().begin(scope, b"{}").await;
-        assert!(begun.is_ok());
-        tokio::time::sleep(Duration::from_secs(3_601)).await;
+async fn days_of_deleted_owners_go_on_their_date() {
+    let world = World::new(per_second(1.0)).await;
+    let (now, owner) = (world.clock.now(), 77_u64.to_be_bytes());
+    let kinds: [(_, &[u8], &[u8], _); 6] = [
+        (Table::Deliveries, &owner, &[], 7),
+        (Table::Events, &owner, &[], 7),
+        (Table::ChannelIds, &owner, &[], 8),
+        (Table::MediaParts, &owner, &[], 0),
+        (Table::IdempotencyDays, &[], &[3], 7),
+        (Table::Idempotency, b"day", &[], 7),
+    ];
+    for (table, before, after, kept) in kinds {
+        let rows = [kept, kept + 1, 100, 3_000].map(|ago| {
+            let partition = [before, &(now.day().0 - ago).to_be_bytes(), after].concat();
+            RowWrite::put(RowKey::new(table, partition, owner), Vec::new())
+        });
+        world.store.write(rows.to_vec()).await.unwrap();
+
+        world.sweep().await;
+
+        let mut left = Vec::new();
+        for row in rows {
+            left.push(world.store.row(&row.key).await.unwrap().is_some());
+        }
+        assert_eq!(left, [true, false, false, false], "{table:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn files_and_responses_are_deleted_after_a_long_stop() {
+    let (world, clock) = World::with_wrong_clock(0).await;
+    let (engine, account) = (&world.engine, world.account);
+    let bytes = futures_util::stream::iter([Ok("text".into())]);
+    let file = engine.media().upload(account, Some("a.txt"), bytes).await.unwrap();
+    let scope = Scope { account, method: "POST", path: "/batches", key: "order-1" };
+    let Ok(IdempotencyStatus::Fresh(ticket)) = engine.idempotency().begin(scope, b"{}").await else {
+        panic!("the key is new")
     };
-    let old = (0..20).map(|n| RowWrite::put(entry(20, n), Vec::new()));
-    world.store.write(old.collect()).await.unwrap();
-    faults.limit_deleted_rows(10);
-    begin().await;
+    ticket.complete(201, b"{}").await.unwrap();
+    let list = world.store.dated_partitions(Table::IdempotencyDays).await.unwrap().remove(0);
+    let entry = world.store.rows(list.table, &list.key, None, 1, false).await.unwrap().remove(0);
+    let file = RowKey::new(Table::Media, account.get().to_be_bytes(), file.id.get().to_be_bytes());
+    let response = RowKey::new(Table::Idempotency, entry.key.sort, []);
 
-    let later = RowWrite::put(entry(15, 0), Vec::new());
-    world.store.write(vec![later]).await.unwrap();
-    begin().await;
+    for (days, is_kept) in [(6, true), (400, false)] {
+        clock.set_ahead_by(days * 86_400);
+        world.sweep().await;
 
-    assert_eq!(world.store.row(&entry(15, 0)).await, Ok(None));
+        for key in [&file, &response] {
+            assert_eq!(world.store.row(key).await.unwrap().is_some(), is_kept, "{key:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn batch_that_is_dated_ahead_keeps_no_other_list() {
+    let (world, clock) = World::with_wrong_clock(0).await;
+    let (batches, mut ids) = (world.engine.batches(), Vec::new());
+    for days in [400, 0] {
+        clock.set_ahead_by(days * 86_400);
+        let new = new_batch(std::slice::from_ref(&world.instance));
+        let id = batches.create(world.account, new).await.unwrap().record.id;
+        let mut upload = batches.upload(world.account, id, 0).await.unwrap();
+        upload.append_rows(vec![Err::<NewRow, RowErrors>(Vec::new())]).await.unwrap();
+        ids.push(id);
+    }
+
+    for (days, left) in [(46, [1, 0]), (446, [0, 0])] {
+        clock.set_ahead_by(days * 86_400);
+        world.sweep().await;
+
+        for (id, left) in ids.iter().zip(left) {
+            assert_eq!(batches.refused(world.account, *id, None, 9).await.unwrap().len(), left);
+        }
+    }
 }

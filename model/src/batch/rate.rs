@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::clock_watch::is_set_back;
 use crate::pace::{MAX_RATE, Per};
 use crate::time::Timestamp;
 
@@ -45,6 +46,8 @@ pub struct PartRate {
 pub struct PartPacer {
     rate: PartRate,
     first_at: Timestamp,
+    /// The latest time that the pacer has skipped to.
+    seen: Timestamp,
     /// The first own slot that is not used.
     next: u64,
 }
@@ -99,9 +102,12 @@ impl PartRate {
 
 impl PartPacer {
     pub fn new(rate: PartRate, started_at: Timestamp, now: Timestamp) -> Self {
+        // If the clock was set back behind the start, all parts count from 1970.
+        let start = Some(started_at).filter(|at| !is_set_back(*at, now));
         let mut pacer = Self {
             rate,
-            first_at: started_at + GRACE,
+            first_at: start.unwrap_or_default() + GRACE,
+            seen: now,
             next: 0,
         };
         pacer.skip_to(now);
@@ -112,8 +118,18 @@ impl PartPacer {
         self.rate
     }
 
+    /// Returns to the slots of the present if the clock was set back, and says whether it was.
+    pub fn follow_clock(&mut self, now: Timestamp) -> bool {
+        let is_back = is_set_back(self.seen, now);
+        if is_back {
+            *self = Self::new(self.rate, self.first_at - GRACE, now);
+        }
+        is_back
+    }
+
     /// Gives up the slots before a time.
     pub fn skip_to(&mut self, at: Timestamp) {
+        self.seen = self.seen.max(at);
         let slot = at.since(self.first_at).as_secs_f64() / self.rate.batch.slot_seconds();
         self.next = self.rate.own_slot(self.next.max(slot.ceil() as u64));
     }

@@ -6,6 +6,8 @@
 //!
 //! Reservations are stored by compare-and-set, so that an older one never replaces a newer one.
 
+use std::time::Duration;
+
 use jiff::ToSpan;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -21,6 +23,9 @@ pub const MIN_RESERVATION: u64 = 50;
 /// each has at least [`MIN_RESERVATION`] messages. If the cap is 1,000 or more, a crash wastes at
 /// most a twentieth of it.
 pub const RESERVATIONS_PER_DAY: u64 = 20;
+
+/// Tomorrow ends within this time, also if the clocks change for the winter.
+pub const TWO_DAYS: Duration = Duration::from_secs(49 * 3_600);
 
 /// Civil days are counted from this date.
 const DAY_ZERO: Date = Date::constant(1970, 1, 1);
@@ -193,9 +198,13 @@ impl DailyCap {
         })
     }
 
-    /// Starts the next day if the current one has ended. If the clock is set back, the day does not
-    /// change.
+    /// Starts the next day if the current one has ended. What was counted on a day after tomorrow
+    /// counts for today. A clock that is set back by less does not change the day.
     fn roll_over(&mut self, now: Timestamp) {
+        if self.ends.since(now) > TWO_DAYS {
+            self.day = civil_day(&self.zone, now);
+            self.ends = end_of(&self.zone, self.day);
+        }
         if now < self.ends {
             return;
         }

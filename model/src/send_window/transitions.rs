@@ -2,6 +2,8 @@
 
 use super::recipient_queues::{SlotIndex, SlotState};
 use super::{EntryState, SendWindow, WindowEntry};
+use crate::clock_watch::is_set_back;
+use crate::time::Timestamp;
 
 impl<T> SendWindow<T> {
     pub(super) fn add(&mut self, entry: WindowEntry<T>, order: u64, head: bool) {
@@ -79,6 +81,22 @@ impl<T> SendWindow<T> {
             slot.state = SlotState::Ready;
             self.queues.add_ready(slot.entry.queue, slot.order, at);
         }
+    }
+
+    /// If the clock was set back, moves the waits of all messages with it.
+    pub(super) fn set_time(&mut self, now: Timestamp) {
+        let earlier = std::mem::replace(&mut self.now, now);
+        if !is_set_back(earlier, now) {
+            return;
+        }
+        let back = earlier.since(now);
+        for state in self.entries.values() {
+            if let EntryState::Waiting(at) = *state {
+                let entry = &mut self.recipients.slot_mut(at).entry;
+                entry.not_before = entry.not_before - back;
+            }
+        }
+        self.delayed = self.delayed.iter().map(|(due, at)| (*due - back, *at)).collect();
     }
 
     /// Marks delayed messages as ready when they are due.

@@ -353,3 +353,11 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn window_of_a_clock_that_was_ahead_ends_within_an_hour() {
+    let mut window = QuotaWindow::default();
+    allowed(&mut window, at(86_400), 3);
+
+    assert_eq!(allowed(&mut window, at(0), 3), (1, at(3_600)));
+}

@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 use zajil_model::id::Shard;
 
 use super::db::CqlDatabase;
-use super::{CqlInner, CqlStore, intents, read_view};
+use super::{CqlInner, CqlStore, dated, intents, read_view};
 use crate::row::{Row, RowKey, Table};
 use crate::transfer::{ExportPart, ExportSource, RowSource, unfinished_row_key};
 use crate::{RowStore as _, StoreError, idempotency};
@@ -117,6 +117,9 @@ impl RowSource for CqlRows {
             let unknown = || StoreError::corrupt("row", format!("table {table}"));
             let table = u8::try_from(table).ok().and_then(Table::from_number);
             let key = RowKey::new(table.ok_or_else(unknown)?, partition, sort);
+            if dated::is_of_list(&key) {
+                return Ok(());
+            }
             if idempotency::is_owner_row(&key) {
                 // A CQL database deletes this row automatically. Other stores find expired rows in
                 // lists by day, so add the row to the list of today.

@@ -292,6 +292,7 @@ impl KvStatements {
 
 #[derive(Debug)]
 pub(super) struct RowReads {
+    pub(super) partitions: Prepared,
     pub(super) all: Prepared,
     pub(super) get: Prepared,
     pub(super) get_many: Prepared,
@@ -323,6 +324,7 @@ impl RowReads {
                  sort < ? ORDER BY sort DESC";
         let all = "SELECT tab, part, sort, value FROM KEYSPACE.rows";
         Ok(Self {
+            partitions: with.one(Scan, "SELECT DISTINCT tab, part FROM KEYSPACE.rows").await?,
             all: with.one(Scan, all).await?,
             get: with.one(Read, get).await?,
             get_many: with.one(Read, get_many).await?,

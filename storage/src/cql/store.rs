@@ -15,9 +15,9 @@ use zajil_model::time::Timestamp;
 
 use super::shard::ShardProjection;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
-use super::{CqlStore, intents, row_table};
+use super::{CqlStore, dated, intents, row_table};
 use crate::projection::key::QueueKey;
-use crate::{
+use crate::{DatedPartition, 
     Append, AppendCallback, ChangeFeed, ChangePage, ExpiryRange, FeedItem, FeedQuery, Health,
     ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk,
     Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter,
@@ -105,7 +105,13 @@ impl RowStore for CqlStore {
             return Ok(WriteResult::Applied);
         }
         let db = Arc::clone(&self.shared.db);
-        self.run(async move { intents::write(&db, rows).await })
+        self.run(async move {
+            let entries = dated::entries_for(&rows);
+            if !entries.is_empty() {
+                intents::write(&db, entries).await?;
+            }
+            intents::write(&db, rows).await
+        })
             .await
     }
 
@@ -350,6 +356,14 @@ impl ChangeFeed for CqlStore {
 
 #[async_trait]
 impl Store for CqlStore {
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+        self.listed_partitions(table).await
+    }
+
+    async fn find_earlier_partitions(&self) -> Result<(), StoreError> {
+        self.list_earlier_partitions().await
+    }
+
     async fn apply_retention(
         &self,
         now: Timestamp,

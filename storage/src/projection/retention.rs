@@ -16,8 +16,9 @@ use super::key::{self, BlockKey, QueueKey};
 use super::load::corrupt;
 use super::queue_head::QueueHead;
 use super::{Projection, feed};
-use crate::kv::{Direction, KeyRange, Kv, KvSpace};
-use crate::{FEED_RETENTION, StoreError};
+use crate::dated::Layout;
+use crate::kv::{Direction, KeyRange, Kv, KvSpace, after_prefix};
+use crate::{DatedPartition, FEED_RETENTION, StoreError, Table};
 
 /// Maximum number of feed rows that are deleted between two flushes. Limits the memory for the
 /// deletions to some MiB.
@@ -38,6 +39,22 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         live.map_or(boundary, |live| live.min(boundary))
     }
 
+    /// Reads one row of each. They are neighbours, because keys sort by their length first.
+    pub(crate) fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+        let Some(layout) = Layout::of(table) else {
+            return Ok(Vec::new());
+        };
+        let lowest = key::partition(table, &vec![0; layout.len]);
+        let (start, end) = (lowest.len() - layout.len, lowest.len());
+        let mut rest = KeyRange::prefix(&[&lowest[..start], layout.prefix].concat());
+        let mut found = Vec::new();
+        while let Some((key, _)) = self.scan(&rest, Direction::Up, 1)?.pop() {
+            found.extend(DatedPartition::of(table, &key[start..end]));
+            rest.from = after_prefix(&key[..end]);
+        }
+        Ok(found)
+    }
+
     /// Deletes changes that are older than [`FEED_RETENTION`], but only a limited number. Returns
     /// whether more of them remain. To delete these, flush and call this again.
     ///
@@ -50,7 +67,9 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             let lsn = value.try_into().map_err(|_| corrupt("log position"))?;
             Ok((at, u64::from_be_bytes(lsn)))
         });
-        let positions = positions.collect::<Result<Vec<_>, StoreError>>()?;
+        let mut positions = positions.collect::<Result<Vec<_>, StoreError>>()?;
+        // Those of a clock that was ahead would keep new ones from being stored.
+        let ahead = positions.split_off(positions.partition_point(|(at, _)| *at <= now + POSITION_INTERVAL));
         let old = positions.partition_point(|(at, _)| *at <= now - FEED_RETENTION);
         let below = old.checked_sub(1).map(|newest| positions[newest].1);
         let feeds = self.state.read().feed_ranges.clone();
@@ -71,7 +90,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         for (stream, expired) in outdated {
             state.trim(stream, expired);
         }
-        let expired_positions = positions.iter().take(old.saturating_sub(1));
+        let expired_positions = positions.iter().take(old.saturating_sub(1)).chain(&ahead);
         expired_positions.for_each(|(at, _)| state.overlay.put(key::log_position_at(*at), None));
         if positions
             .last()

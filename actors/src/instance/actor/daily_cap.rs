@@ -8,7 +8,7 @@
 use serde::{Deserialize, Serialize};
 use zajil_model::id::{Epoch, InstanceId};
 use zajil_model::instance::Instance;
-use zajil_model::pace::{CapUsage, CapWait, DailyCap, SavedDailyCap};
+use zajil_model::pace::{CapUsage, CapWait, DailyCap, SavedDailyCap, TWO_DAYS};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table, WriteResult};
 
@@ -129,7 +129,7 @@ impl CapReservations {
 
     /// Returns until when the cap blocks all messages.
     pub(super) fn until(&self, now: Timestamp) -> Option<Timestamp> {
-        self.until.filter(|until| *until > now)
+        self.until.filter(|until| *until > now && until.since(now) <= TWO_DAYS)
     }
 
     pub(super) fn set(&mut self, instance: &Instance, now: Timestamp) {

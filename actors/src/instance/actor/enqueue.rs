@@ -47,7 +47,10 @@ impl InstanceState {
             let is_held = state
                 .failure
                 .is_some_and(|failure| failure.reason.is_of_hold());
-            let not_before = state.next_at.filter(|_| !is_held).unwrap_or(now).max(due);
+            // An attempt in the future shows that the clock was ahead, and by how much at least.
+            let ahead = state.first_attempt_at.unwrap_or(now).since(now);
+            let next_at = state.next_at.filter(|_| !is_held);
+            let not_before = next_at.map_or(now, |at| at - ahead).max(due);
             self.enqueue_at(message, state, not_before, now);
         }
     }

@@ -63,6 +63,11 @@ impl PartRates {
     }
 
     pub(super) fn release_due(&mut self, window: &mut MessageWindow, now: Timestamp) {
+        for (batch, pacer) in &mut self.pacers {
+            if pacer.follow_clock(now) {
+                self.slowed.insert(*batch, now);
+            }
+        }
         for (batch, _) in self.slowed.extract_if(|_, until| *until <= now) {
             window.set_slowed(batch, false);
         }

@@ -9,7 +9,6 @@ use zajil_model::instance::{DesiredSession, Instance};
 use super::apply::ApplyInstance;
 use super::purge::PurgeInstance;
 use super::unlink::UnlinkDevice;
-use crate::channel;
 use crate::instance::Instances;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 use crate::runtime::{Barrier, EngineError};
@@ -62,12 +61,6 @@ impl Instances {
         }
         let (instances, id) = (self.clone(), instance.id);
         self.node.tasks.spawn(async move {
-            let store = &*instances.node.store;
-            let today = instances.node.clock.now().day();
-            if let Err(error) = channel::earlier::delete_all(store, id, today).await {
-                tracing::warn!(%error, instance = %id, "cannot delete the channel ids of an instance");
-                return;
-            }
             // Delete the channel's ids of files here, because the regular deletion only reads
             // existing instances.
             if let Err(error) = instances.context.media.delete_ids(id).await {

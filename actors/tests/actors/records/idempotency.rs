@@ -10,7 +10,7 @@ use zajil_actors::runtime::shard_router::{ClusterAccess, ShardRouter};
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, RequestId};
 use zajil_model::message::{Chunk, DEFAULT_TTL_SECONDS, Message, OnAmbiguous, Payload, Queue};
 use zajil_model::time::Clock;
-use zajil_storage::{Append, Entry, RowKey, Table};
+use zajil_storage::{Append, Entry};
 
 use crate::records::support::{Node, phone, seconds};
 
@@ -20,7 +20,6 @@ fn keys(node: &Node) -> Idempotency {
     Idempotency::new(
         Arc::clone(&node.store),
         node.as_clock(),
-        node.tracker.clone(),
         Arc::clone(&node.clocks),
         ShardRouter::new(ClusterAccess::alone()),
     )
@@ -286,39 +285,4 @@ async fn pending_append_blocks_its_key_for_30_seconds() {
     ));
     node.clock.pass(seconds(30));
     drop(fresh(&keys, "order-1").await);
-}
-
-#[tokio::test]
-async fn expired_responses_are_deleted() {
-    let node = Node::new();
-    let keys = keys(&node);
-    fresh(&keys, "order-1")
-        .await
-        .complete(201, b"{}")
-        .await
-        .unwrap();
-    let day = node.clock.now().day();
-    let listed = async || {
-        let mut found = Vec::new();
-        for part in 0..16 {
-            let list = [&day.0.to_be_bytes()[..], &[part]].concat();
-            let rows = node
-                .store
-                .rows(Table::IdempotencyDays, &list, None, 10, false);
-            found.extend(rows.await.unwrap());
-        }
-        found
-    };
-    let key = listed().await[0].key.sort.clone();
-    let answer = RowKey::new(Table::Idempotency, key, []);
-    assert!(node.store.row(&answer).await.unwrap().is_some());
-
-    node.clock.pass(seconds(9 * 86_400));
-    drop(fresh(&keys, "order-2").await);
-    while !node.tracker.is_empty() {
-        tokio::task::yield_now().await;
-    }
-
-    assert!(node.store.row(&answer).await.unwrap().is_none());
-    assert!(listed().await.is_empty());
 }

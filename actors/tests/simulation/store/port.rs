@@ -12,7 +12,7 @@ use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_storage::cql::LogClock;
-use zajil_storage::{
+use zajil_storage::{DatedPartition, 
     Append, AppendCallback, Condition, ExpiryRange, Health, ListPage, ListRequest, MessageLog,
     MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
     ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
@@ -311,6 +311,10 @@ impl MessageQueries for NodeStore {
 
 #[async_trait]
 impl Store for NodeStore {
+    async fn dated_partitions(&self, _table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+        Ok(Vec::new())
+    }
+
     async fn apply_retention(
         &self,
         _now: Timestamp,

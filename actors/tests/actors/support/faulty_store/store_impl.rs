@@ -9,7 +9,7 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
-use zajil_storage::{
+use zajil_storage::{DatedPartition, 
     Append, AppendCallback, ChangeFeed, ChangePage, Entry, ExpiryRange, FeedItem, FeedQuery,
     Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog,
     QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals,
@@ -30,6 +30,10 @@ fn unreachable_error(operation: &'static str) -> StoreError {
 
 #[async_trait]
 impl RowStore for FaultyStore {
+    fn room(&self) -> zajil_storage::Room {
+        *self.room.lock()
+    }
+
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         let reserves = rows.iter().any(|row| row.key.table == Table::DayCaps);
         if reserves && self.delays_reservation.swap(false, Ordering::Relaxed) {
@@ -313,6 +317,10 @@ impl ChangeFeed for FaultyStore {
 
 #[async_trait]
 impl Store for FaultyStore {
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+        self.inner.dated_partitions(table).await
+    }
+
     async fn apply_retention(
         &self,
         now: Timestamp,

@@ -1,7 +1,8 @@
-//! Audit log of an account: lines that are appended and never changed.
+//! Audit log of an account: who changed what, and when.
 //!
 //! Each hour has a partition of its own, and a list names the hours that have lines.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -9,18 +10,21 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
-use zajil_storage::{StoreError, Table};
+use zajil_storage::{RowWrite, StoreError, Table};
 
 use crate::directory::DirectoryError;
 use crate::rows::{Scan, TypedTable};
 use crate::runtime::context::NodeContext;
 
 mod filter;
+mod unconfirmed;
 
 pub use filter::AuditFilter;
+pub use unconfirmed::Unconfirmed;
 
 /// Lifetime of a line: three years, so that a yearly audit can compare with the two before it.
 const KEPT: Duration = Duration::from_secs(1_096 * 86_400);
@@ -75,12 +79,18 @@ pub struct AuditLog {
     node: Arc<NodeContext>,
     /// Number of lines that this process has written. Distinguishes those of the same microsecond.
     written: Arc<AtomicU64>,
+    /// Positions of the lines that were withdrawn since the last line of each account. Using them
+    /// again keeps refused requests from filling a database with tombstones, which reads must skip.
+    vacant: Arc<Mutex<BTreeMap<AccountId, Vec<Position>>>>,
 }
 
 impl AuditLog {
     pub(crate) fn new(node: Arc<NodeContext>) -> Self {
-        let written = Arc::default();
-        Self { node, written }
+        Self {
+            node,
+            written: Arc::default(),
+            vacant: Arc::default(),
+        }
     }
 
     /// Stores a line under its own time.
@@ -88,15 +98,7 @@ impl AuditLog {
     /// # Errors
     /// The store failed. The line may be stored all the same.
     pub async fn append(&self, account: AccountId, line: &AuditLine) -> Result<(), StoreError> {
-        let store = &*self.node.store;
-        let at = line.at.as_micros().unsigned_abs();
-        let position = (at, self.written.fetch_add(1, Ordering::Relaxed));
-        let hour = at / HOUR_MICROS;
-        let rows = vec![
-            HOURS.row(account, hour).put(&()),
-            LINES.row((account, hour), position).put(line),
-        ];
-        store.write(rows).await.map(drop)
+        self.conclude(account, None, std::slice::from_ref(line)).await
     }
 
     /// Like [`Self::append`], so that the time of a response does not tell whether it was called.
@@ -151,6 +153,11 @@ impl AuditLog {
         Ok((lines, before.map(cursor)))
     }
 
+    fn next_position(&self, at: Timestamp) -> Position {
+        let order = self.written.fetch_add(1, Ordering::Relaxed);
+        (at.as_micros().unsigned_abs(), order)
+    }
+
     async fn read(
         &self,
         account: AccountId,
@@ -191,7 +198,7 @@ impl AuditLog {
         before: Option<Position>,
         limit: usize,
     ) -> Result<Vec<(Position, AuditLine)>, StoreError> {
-        let above = before.map(|(at, _)| at / HOUR_MICROS + 1);
+        let above = before.map(|position| hour_of(position) + 1);
         let mut scan = HOURS.scan(account).reversed().after(above);
         let mut found = Vec::new();
         while let Some(hours) = scan.next(&*self.node.store, limit).await? {
@@ -223,6 +230,20 @@ impl AuditLog {
         }
         Ok(found)
     }
+}
+
+const fn hour_of((at, _): Position) -> u64 {
+    at / HOUR_MICROS
+}
+
+/// Returns the rows of lines that are in one hour.
+fn rows_of(account: AccountId, lines: &[(Position, &AuditLine)]) -> Vec<RowWrite> {
+    let hour = lines.first().map(|(position, _)| hour_of(*position));
+    let mut rows = Vec::from_iter(hour.map(|hour| HOURS.row(account, hour).put(&())));
+    for (position, line) in lines {
+        rows.push(LINES.row((account, hour_of(*position)), *position).put(line));
+    }
+    rows
 }
 
 fn cursor((at, order): Position) -> String {

@@ -58,6 +58,8 @@ pub enum Lifted {
     Yes,
     /// The account has no entry any more, but the recipient has one, which only they can lift.
     ByRecipientOnly,
+    /// The entry of the account is lifted, but the recipient has opted out, too.
+    Partly,
 }
 
 #[derive(Clone, Debug)]
@@ -125,6 +127,7 @@ impl OptOuts {
         account: AccountId,
         entries: &[Suppression],
     ) -> Result<(usize, Barrier), EngineError> {
+        self.list.store().room().require_ample()?;
         let (set, mut seen) = (self.list.suppressions(account).await?, BTreeSet::new());
         let request = |entry: &Suppression| {
             let entered = set.consent(&entry.recipient).account;
@@ -168,7 +171,8 @@ impl OptOuts {
             self.announce(Announcement::new(account, stored));
         }
         Ok(match (consent.person.scope(), is_entered) {
-            (Some(_), _) => Lifted::ByRecipientOnly,
+            (Some(_), true) => Lifted::Partly,
+            (Some(_), false) => Lifted::ByRecipientOnly,
             (None, true) => Lifted::Yes,
             (None, false) => Lifted::NotFound,
         })
@@ -185,15 +189,18 @@ impl OptOuts {
         let enter = async move {
             let (mut all, mut missing) = (Vec::new(), BTreeSet::new());
             while !new.is_empty() {
-                opt_outs.list.store_requests(account, &new).await?;
+                match opt_outs.list.store_requests(account, &new).await {
+                    Err(error) if all.is_empty() => return Err(error.into()),
+                    stored => stored.map_err(EngineError::midway)?,
+                }
                 let barrier = opt_outs.confirm_everywhere(account, &new).await;
                 if !barrier.as_ref().is_ok_and(Barrier::is_confirmed) {
                     opt_outs.announce(Announcement::new(account, new.clone()));
                 }
-                missing.extend(barrier?.missing);
+                missing.extend(barrier.map_err(EngineError::midway)?.missing);
                 all.append(&mut new);
                 // Read the links after the barrier. Whoever stores a link later finds the requests.
-                new = opt_outs.follow(account, &all, &[]).await?;
+                new = opt_outs.follow(account, &all, &[]).await.map_err(EngineError::midway)?;
             }
             let missing = missing.into_iter().collect();
             Ok::<_, EngineError>(Barrier { missing })

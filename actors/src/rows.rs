@@ -33,7 +33,7 @@ pub(crate) mod testing;
 mod tests;
 mod update;
 
-pub(crate) use concurrent::read_all;
+pub(crate) use concurrent::{read_all, run_all};
 pub(crate) use expiring::ExpiringTable;
 use format::Format;
 pub(crate) use format::{decode, encode};

@@ -65,6 +65,7 @@ async fn update_account(
     }
     if let Some(cap) = body.marketing_cap.0 {
         warnings.extend(set_marketing_cap(&api, caller.account, cap.map(Into::into)).await?);
+        caller.changed(caller.account, Some("marketing_cap".to_owned()));
     }
     let change = |settings: &mut CampaignSettings| {
         if rules != before {
@@ -80,9 +81,7 @@ async fn update_account(
     let settings = directory
         .change_campaign_settings(caller.account, change)
         .await?;
-    caller
-        .audit(&api, caller.account, request.field_names())
-        .await;
+    caller.changed(caller.account, request.field_names());
     envelope::data(show_account_settings(&api, caller.account, settings))
         .warnings(warnings)
         .message("Account updated successfully")

@@ -8,13 +8,12 @@ use axum::extract::Request;
 use axum::response::{IntoResponse, Response};
 use http::header::AUTHORIZATION;
 use http::{HeaderMap, HeaderName, HeaderValue};
+use parking_lot::Mutex;
 use tower::Service;
 use tracing::Level;
-use zajil_actors::audit::AuditLine;
 use zajil_actors::directory::{ApiKey, AuthError, Role, SessionUser};
 use zajil_actors::key_quota::{Quota, QuotaError};
 use zajil_contract::route::{Access, DASHBOARD, INTEGRATION};
-use zajil_contract::words::AuditAction;
 use zajil_model::id::{AccountId, InstanceId};
 
 use crate::config::ACCESS_LOG;
@@ -23,7 +22,9 @@ use crate::state::ApiState;
 use account::find_account;
 
 mod access;
+mod room;
 pub(crate) mod account;
+pub(crate) mod trail;
 
 pub(crate) use access::{Anybody, Authorized, Operator};
 
@@ -52,6 +53,8 @@ pub(crate) struct Caller {
     pub(crate) account: AccountId,
     pub(crate) identity: Identity,
     pub(crate) address: IpAddr,
+    /// `None` unless the route has an audit action.
+    entry: Mutex<Option<Box<trail::Entry>>>,
 }
 
 #[derive(Debug)]
@@ -64,6 +67,15 @@ pub(crate) enum Identity {
 }
 
 impl Caller {
+    pub(crate) const fn new(account: AccountId, identity: Identity, address: IpAddr) -> Self {
+        Self {
+            account,
+            identity,
+            address,
+            entry: Mutex::new(None),
+        }
+    }
+
     pub(crate) fn may_use(&self, instance: InstanceId) -> bool {
         match &self.identity {
             Identity::Key(key, _) => key.may_use(instance),
@@ -96,33 +108,6 @@ impl Caller {
             Identity::Operator => "operator".to_owned(),
         }
     }
-
-    /// Adds an entry to the audit log. A failure is only logged, because the action is already
-    /// done.
-    pub(crate) async fn audit_as(
-        &self,
-        api: &ApiState,
-        action: AuditAction,
-        subject: impl ToString,
-        detail: Option<String>,
-    ) {
-        let line = AuditLine {
-            at: api.now(),
-            actor: self.actor(),
-            actor_name: match &self.identity {
-                Identity::Key(key, _) => Some(key.name.clone()),
-                Identity::User(signed_in, _) => Some(signed_in.user.email.clone()),
-                Identity::Operator => None,
-            },
-            action: action.to_string(),
-            subject: subject.to_string(),
-            address: Some(self.address),
-            detail,
-        };
-        if let Err(error) = api.engine.audit_log().append(self.account, &line).await {
-            tracing::error!(%error, %action, "cannot write an audit line");
-        }
-    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -151,6 +136,7 @@ pub(crate) struct RouteAccess {
     /// Whether the route accepts messages for sending. Under overload, the engine may refuse
     /// requests to such a route.
     pub(crate) accepts: bool,
+    pub(crate) is_audited: bool,
     /// The lowest role with which a user may make the request.
     pub(crate) role: Role,
 }
@@ -217,11 +203,7 @@ async fn authenticate_key(
         // The node is overloaded, so refuse the request without parsing its body.
         return with_quota_headers(ApiError::from(error).into_response(), &quota);
     }
-    let caller = Caller {
-        account: key.account,
-        identity: Identity::Key(key, quota),
-        address,
-    };
+    let caller = Caller::new(key.account, Identity::Key(key, quota), address);
     with_quota_headers(call_as(caller, request, router).await, &quota)
 }
 
@@ -289,11 +271,7 @@ async fn find_session(
         .is_some_and(|operator| operator.matches(token))
     {
         let account = named_account(state, headers).await?;
-        return Ok(Caller {
-            account,
-            identity: Identity::Operator,
-            address,
-        });
+        return Ok(Caller::new(account, Identity::Operator, address));
     }
     let signed_in = state
         .engine
@@ -305,11 +283,8 @@ async fn find_session(
     if state.engine.directory().is_suspended(account).await? {
         return Err(ApiError::Suspended);
     }
-    Ok(Caller {
-        account,
-        identity: Identity::User(signed_in, token.to_owned()),
-        address,
-    })
+    let identity = Identity::User(signed_in, token.to_owned());
+    Ok(Caller::new(account, identity, address))
 }
 
 /// Returns the token of an `Authorization: Bearer` header.

@@ -9,7 +9,6 @@ use zajil_contract::batches::{
     SealBatch, StartBatch,
 };
 use zajil_contract::page::Paged;
-use zajil_contract::route::AuditedRoute;
 use zajil_model::batch::BatchCommand;
 use zajil_model::id::BatchId;
 
@@ -163,9 +162,9 @@ async fn cancel_batch(
     change(&api, &caller, &id, request, BatchCommand::Cancel).await
 }
 
-async fn change<R: AuditedRoute>(
+async fn change(
     api: &ApiState,
-    caller: &Authorized<R>,
+    caller: &Caller,
     id: &str,
     request: Request,
     command: BatchCommand,
@@ -178,8 +177,7 @@ async fn change<R: AuditedRoute>(
                 .engine
                 .batches()
                 .command(caller.account, id, command)
-                .await?;
-            caller.audit(api, id, None).await;
+                .await.map_err(|error| caller.doubting(error))?;
             let mut warnings = warnings::late(&view, api.now());
             if command == BatchCommand::Start {
                 warnings.extend(warnings::at_start(api, &view).await);

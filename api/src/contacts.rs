@@ -215,6 +215,5 @@ async fn delete_contact(
         .directory()
         .delete_contact(caller.account, id)
         .await?;
-    caller.audit(&api, id, None).await;
     envelope::message_only("Contact deleted successfully").answer()
 }

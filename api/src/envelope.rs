@@ -71,7 +71,7 @@ impl<T: Serialize> Success<T> {
     }
 
     pub(crate) fn warnings(mut self, warnings: Vec<String>) -> Self {
-        self.warnings = warnings;
+        self.warnings.extend(warnings);
         self
     }
 

@@ -2,8 +2,9 @@
 
 use std::borrow::Cow;
 
+use axum::body::to_bytes;
 use axum::response::{IntoResponse, Response};
-use http::header::{HeaderValue, RETRY_AFTER};
+use http::header::{CONTENT_LENGTH, HeaderValue, RETRY_AFTER};
 use http::{HeaderName, StatusCode};
 use zajil_actors::accept::AcceptError;
 use zajil_actors::batch::BatchError;
@@ -28,6 +29,8 @@ const RETRY_SOON_S: u64 = 1;
 
 /// `Retry-After` while the disk is full. Somebody has to free space first.
 const RETRY_FULL_S: u64 = 30;
+
+const NOTHING_ACCEPTED: &str = "; nothing was accepted";
 
 /// Ends a sentence about a recipient with a possible opt-out.
 pub(crate) const UNDECIDED: &str = "may have opted out, and gets no marketing until you confirm or \
@@ -97,6 +100,11 @@ impl ApiError {
             message: message.into(),
             retry_after: RETRY_SOON_S,
         }
+    }
+
+    /// Whether the error is one of [`Self::unavailable`].
+    pub(crate) const fn ends_soon(&self) -> bool {
+        matches!(self, Self::Unavailable { retry_after: RETRY_SOON_S, .. })
     }
 
     /// A validation error of one field. `error` completes the sentence "The NAME field …".
@@ -216,7 +224,7 @@ Self::RecipientUndecided => format!("The recipient {UNDECIDED}").into(),
             Self::IdempotencyMismatch => "This Idempotency-Key was used with another body.".into(),
             Self::RateLimited(_) => "Too many requests.".into(),
             Self::Unavailable { message, .. } => {
-                format!("Unavailable: {message}; nothing was accepted.").into()
+                format!("Unavailable: {message}{NOTHING_ACCEPTED}.").into()
             }
             Self::OutcomeUnknown => {
                 "The request may have been carried out. If it had an Idempotency-Key, repeat it with the \
@@ -239,6 +247,28 @@ Self::RecipientUndecided => format!("The recipient {UNDECIDED}").into(),
             _ => None,
         }
     }
+}
+
+/// Adds to an error response what the request has stored. Its status stays, but not the code
+/// `unavailable`, which promises that nothing was done.
+pub(crate) async fn after_change(response: Response, note: &str) -> Response {
+    let (mut parts, body) = response.into_parts();
+    let body = to_bytes(body, usize::MAX).await.unwrap_or_default();
+    let Ok(mut failure) = serde_json::from_slice::<Failure>(&body) else {
+        return Response::from_parts(parts, body.into());
+    };
+    if failure.error_code == ErrorCode::Unavailable {
+        failure.error_code = ErrorCode::OutcomeUnknown;
+        parts.extensions.insert(ErrorCode::OutcomeUnknown);
+    }
+    // Console and command line show the errors of fields instead of the message.
+    let of_fields = failure.errors.iter_mut().flat_map(FieldErrors::values_mut);
+    for text in of_fields.flatten().take(1).chain([&mut failure.message]) {
+        *text = format!("{} {note}", text.replace(NOTHING_ACCEPTED, ""));
+    }
+    parts.headers.remove(CONTENT_LENGTH);
+    let body = response::json(parts.status, &failure).into_body();
+    Response::from_parts(parts, body)
 }
 
 /// Returns the first error and the number of further ones, in the format of Laravel.

@@ -8,7 +8,7 @@ use zajil_contract::keys::{
 };
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_model::access::{DEFAULT_RATE_LIMIT, MAX_RATE_LIMIT};
-use zajil_model::id::KeyId;
+use zajil_model::id::{KeyId, UserId};
 
 use crate::auth::{Authorized, Caller, Identity};
 use crate::body::MAX_BODY;
@@ -44,6 +44,7 @@ fn show_key(key: &ApiKey, text: Option<&KeySecret>) -> ShownKey {
         allowed_ips: key.allowed_ips.iter().map(ToString::to_string).collect(),
         allowed_instances: key.allowed_instances.iter().map(|id| id.get()).collect(),
         expires_at: optional_time(key.expires_at),
+        overlap_ends_at: key.former.as_ref().map(|former| ApiTime(former.until)),
         revoked_at: optional_time(key.revoked_at),
         last_used_at: optional_time(key.last_used_at),
         created_at: ApiTime(key.created_at),
@@ -89,12 +90,8 @@ async fn create_api_key(
     let path = "allowed_instances";
     let allowed_instances = find_listed(&api, &caller, path, &named, &mut report).await?;
     let warnings = report.into_warnings()?;
-    let user = match &caller.identity {
-        Identity::User(signed_in, _) => Some(signed_in.user.id),
-        Identity::Key(..) | Identity::Operator => None,
-    };
     let new = NewKey {
-        user,
+        user: user_of(&caller),
         name: body.name.0,
         permissions: permissions.unwrap_or_default().0.into_iter().collect(),
         rate_limit,
@@ -107,7 +104,7 @@ async fn create_api_key(
         .directory()
         .create_key(caller.account, new)
         .await?;
-    caller.audit(&api, key.id, Some(key.name.clone())).await;
+    caller.changed(key.id, Some(key.name.clone()));
     envelope::data(show_key(&key, Some(&text)))
         .status(StatusCode::CREATED)
         .message("API key created successfully. It is shown only once.")
@@ -126,7 +123,6 @@ async fn revoke_api_key(
         .directory()
         .revoke_key(caller.account, id)
         .await?;
-    caller.audit(&api, id, None).await;
     envelope::data(show_key(&key, None))
         .message("API key revoked")
         .answer()
@@ -149,15 +145,20 @@ async fn rotate_api_key(
     let (key, text) = api
         .engine
         .directory()
-        .rotate_key(caller.account, id, overlap)
+        .rotate_key(caller.account, id, overlap, user_of(&caller))
         .await?;
-    caller
-        .audit(&api, id, Some(format!("overlap {overlap} s")))
-        .await;
+    caller.changed(id, Some(format!("overlap {overlap} s")));
     envelope::data(show_key(&key, Some(&text)))
         .message("API key rotated. The new key is shown only once.")
         .warnings(warnings)
         .answer()
+}
+
+fn user_of(caller: &Caller) -> Option<UserId> {
+    match &caller.identity {
+        Identity::User(signed_in, _) => Some(signed_in.user.id),
+        Identity::Key(..) | Identity::Operator => None,
+    }
 }
 
 async fn quota_cap(api: &ApiState, caller: &Caller) -> Result<u64, ApiError> {

@@ -21,6 +21,7 @@ use zajil_contract::route::INTEGRATION;
 use zajil_contract::route::RouteClass;
 use zajil_contract::words::ErrorCode;
 
+use crate::auth::trail::Trail;
 use crate::auth::{self, RouteAccess};
 use crate::error::ApiError;
 use crate::limits::RequestSlot;
@@ -85,10 +86,14 @@ impl Middleware {
         let id = request_id(&request);
         let method = request.method().clone();
         let (access, class) = path.access(&method);
+        let limit = (class != RouteClass::NoTimeout).then_some(&state.request_timeout);
         let response = match self.acquire_slot(access) {
+            Ok(slot) if access.is_audited => {
+                let inner = self.run_audited(slot, access, request);
+                run_with_timeout(inner, &method, limit).await
+            }
             Ok(_slot) => {
                 let inner = auth::authenticate(state, access, request, router.clone());
-                let limit = (class != RouteClass::NoTimeout).then_some(&state.request_timeout);
                 run_with_timeout(inner, &method, limit).await
             }
             Err(refusal) => refusal.into_response(),
@@ -114,6 +119,26 @@ impl Middleware {
 }
 
 impl Middleware {
+    /// Runs a request in a task, which outlasts its client and its time limit, and keeps its slot.
+    async fn run_audited(
+        &self,
+        slot: RequestSlot,
+        access: RouteAccess,
+        mut request: Request,
+    ) -> Response {
+        let (state, router, trail) = (self.0.state.clone(), self.0.router.clone(), Trail::default());
+        request.extensions_mut().insert(trail.clone());
+        let task = self.0.state.engine.tasks().spawn(async move {
+            let _slot = slot;
+            let response = auth::authenticate(&state, access, request, router).await;
+            trail.conclude(&state, response).await
+        });
+        task.await.unwrap_or_else(|error| {
+            tracing::error!(%error, "a handler did not end");
+            ApiError::Internal.into_response()
+        })
+    }
+
     /// Admits a request, or refuses it before any work is spent on it.
     fn acquire_slot(&self, access: RouteAccess) -> Result<RequestSlot, ApiError> {
         let state = &self.0.state;

@@ -106,6 +106,7 @@ async fn create_suppression(
     let recipient = recipient.ok_or(ApiError::Internal)?;
     request
         .run_once(&api, &caller, async {
+            caller.intends(&api, None, recipient.masked()).await?;
             let entry = opt_outs::Suppression {
                 recipient: recipient.clone(),
                 scope: body.scope.unwrap_or_default(),
@@ -118,7 +119,6 @@ async fn create_suppression(
                 .opt_outs()
                 .suppress(caller.account, entry.clone())
                 .await?;
-            caller.audit(&api, recipient.masked(), None).await;
             let status = status(&barrier, StatusCode::CREATED);
             envelope::data(Suppression {
                 missing: barrier.missing,
@@ -150,6 +150,7 @@ async fn delete_suppression(
     let country = validate::query(url.uri(), |form| country::country(form, country))?;
     let recipient = field::stored_address(&phone, country).and_then(storable);
     let recipient = recipient.map_err(|error| ApiError::field("phone_number", error))?;
+    caller.intends(&api, None, recipient.masked()).await?;
     let lifted = api
         .engine
         .opt_outs()
@@ -163,8 +164,11 @@ async fn delete_suppression(
                 None => ApiError::NotFound,
             });
         }
+        Lifted::Partly => {
+            caller.changed(recipient.masked(), Some("their own opt-out stays".to_owned()));
+            return Err(ApiError::WrongState(BY_RECIPIENT_ONLY.into()));
+        }
         Lifted::ByRecipientOnly => return Err(ApiError::WrongState(BY_RECIPIENT_ONLY.into())),
     }
-    caller.audit(&api, recipient.masked(), None).await;
     envelope::message_only("Suppression removed").answer()
 }

@@ -239,6 +239,7 @@ impl WriteRequest {
         match api.engine.idempotency().begin(scope, &self.body).await? {
             IdempotencyStatus::Fresh(ticket) => Ok(IdempotencyCheck::New(Some(ticket))),
             IdempotencyStatus::Replay { status, body, at } => {
+                caller.unchanged();
                 let body = Box::pin(without_erased(api, caller, body, at)).await?;
                 Ok(IdempotencyCheck::Replay(Reply::unchecked(replay(
                     status, body,

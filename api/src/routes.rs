@@ -1,6 +1,6 @@
 //! Puts together the service of the Integration and Dashboard APIs from the routes of all features.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::response::Response;
 use axum::routing::get;
@@ -50,17 +50,19 @@ const FEATURES: [fn(&mut Router<ApiState>); 21] = [
 pub fn integration_router(state: ApiState) -> Middleware {
     let router = features();
     let routes = router.routes();
-    let documents = openapi::documents(&routes);
-    let open = documents.iter().map(|(path, _)| *path);
+    let open = openapi::PATHS.into_iter();
     let table = RouteTable::new(&routes, open.chain(docs::PATHS).chain([CALLBACKS]));
     let callbacks = get(callbacks::verify_callback).post(callbacks::receive_callback);
     let mut router = router
         .into_axum()
         .merge(docs::router())
         .route(CALLBACKS, callbacks);
-    for (path, json) in documents {
-        let json: Arc<str> = json.into();
-        router = router.route(path, get(move |url: RequestUrl| serve_document(url, json)));
+    // They take longer than the rest of a start, and most nodes are never asked for them.
+    let documents = Arc::new(LazyLock::new(move || openapi::documents(&routes)));
+    for (index, path) in openapi::PATHS.into_iter().enumerate() {
+        let documents = Arc::clone(&documents);
+        let serve = move |url| async move { serve_document(&url, &documents[index]) };
+        router = router.route(path, get(serve));
     }
     let router = router.method_not_allowed_fallback(async || ApiError::MethodNotAllowed);
     Middleware::new(state.clone(), table, router.with_state(state))
@@ -75,7 +77,7 @@ fn features() -> Router<ApiState> {
 }
 
 /// Returns an OpenAPI document with the address at which the client reached this node.
-async fn serve_document(url: RequestUrl, json: Arc<str>) -> Response {
+fn serve_document(url: &RequestUrl, json: &str) -> Response {
     // The origin may come from the client's `Host` header, so escape it for JSON.
     let origin = Value::from(url.origin()).to_string();
     let json = json.replace(openapi::ORIGIN, &origin[1..origin.len() - 1]);

@@ -63,9 +63,7 @@ async fn create_template(
                 .directory()
                 .create_template(caller.account, &body.name.0, &body.content)
                 .await?;
-            caller
-                .audit(&api, template.id, Some(template.name.clone()))
-                .await;
+            caller.changed(template.id, Some(template.name.clone()));
             envelope::data(show_template(&template))
                 .status(StatusCode::CREATED)
                 .message("Template created successfully")

@@ -115,7 +115,6 @@ async fn delete_webhook(
 ) -> HandlerResult<Nothing> {
     let id = endpoint_id(&id)?;
     api.engine.webhooks().delete(caller.account, id).await?;
-    caller.audit(&api, id, None).await;
     envelope::message_only("Webhook deleted successfully").answer()
 }
 

@@ -3,11 +3,12 @@
 use zajil_model::time::Timestamp;
 
 use super::AuditLine;
+use super::unconfirmed::SUFFIX;
 
 /// All given fields must match.
 #[derive(Clone, Debug, Default)]
 pub struct AuditFilter {
-    /// A whole action, or its part before the dot.
+    /// A whole action, or its part before the dot. Both also select unconfirmed lines.
     pub action: Option<String>,
     /// An actor, or their name.
     pub actor: Option<String>,
@@ -28,7 +29,8 @@ impl AuditFilter {
                     .any(|value| wanted.eq_ignore_ascii_case(value))
             })
         };
-        is(&self.action, &line.action, line.action.split('.').next())
+        let action = line.action.trim_end_matches(SUFFIX);
+        (is(&self.action, action, action.split('.').next()) || is(&self.action, &line.action, None))
             && is(&self.actor, &line.actor, line.actor_name.as_deref())
             && is(&self.subject, &line.subject, None)
     }

@@ -52,22 +52,19 @@ impl Directory {
     /// # Errors
     /// `Field` if the name is empty, too long or taken.
     pub async fn create_account(&self, name: &str) -> Result<Account, DirectoryError> {
-        self.create_account_with(name, AccountDefaults::default())
-            .await
+        let account = self.new_account(name, AccountDefaults::default()).await?;
+        self.add_account(account).await
     }
 
-    /// Creates an account with these defaults.
-    ///
-    /// # Errors
-    /// The same as for [`create_account`](Self::create_account).
-    pub async fn create_account_with(
+    /// Returns an account that has an id, and is not stored yet.
+    pub async fn new_account(
         &self,
         name: &str,
         defaults: AccountDefaults,
     ) -> Result<Account, DirectoryError> {
         let name = name.trim();
         check_length("name", name, 1, MAX_NAME)?;
-        let account = Account {
+        Ok(Account {
             id: self.inner.ids.allocate().await?,
             name: name.to_owned(),
             created_at: self.now(),
@@ -79,7 +76,11 @@ impl Directory {
             country: defaults.country,
             suspended: false,
             max_rate_limit: None,
-        };
+        })
+    }
+
+    /// Stores a [new account](Self::new_account), unless its name is taken.
+    pub async fn add_account(&self, account: Account) -> Result<Account, DirectoryError> {
         match self.store().write(account_rows(&account).into()).await? {
             WriteResult::Applied => Ok(account),
             WriteResult::Conflict { .. } => Err(DirectoryError::taken("name")),

@@ -100,7 +100,8 @@ impl OptOuts {
                     opt_outs
                         .feed
                         .write_with((account.shard(), account), &event, Vec::new())
-                        .await?;
+                        .await
+                        .map_err(EngineError::midway)?;
                 }
             }
             Ok::<_, EngineError>(Some(barrier))

@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 use zajil_model::address::Address;
+use zajil_model::clock_watch::{MAX_STEP, is_ahead};
 use zajil_model::id::{AccountId, MessageId};
 use zajil_model::suppression::{OptOutRequest, Wish};
 use zajil_model::time::Timestamp;
@@ -12,7 +13,7 @@ use super::messages::PAGE;
 use crate::directory::DirectoryError;
 use crate::inbound;
 use crate::instance::{CancelError, ChangeError};
-use crate::rows::{SCAN_ROWS, TypedTable, read_all};
+use crate::rows::{SCAN_ROWS, TypedTable, run_all};
 use crate::runtime::{Barrier, EngineError};
 
 /// Erasures that retention carries out once more, by their time and a random number. That completes
@@ -29,6 +30,7 @@ pub struct Erased {
     pub cancelled: usize,
     pub inbound: usize,
     pub contacts: usize,
+    /// Also names the steps that have failed.
     pub barrier: Barrier,
 }
 
@@ -37,11 +39,20 @@ struct Erasure {
     addresses: Vec<Address>,
     at: Timestamp,
     source: String,
+    /// Whether the links are still to be deleted. Those that are made after that stay.
+    #[serde(default)]
+    has_links: bool,
+    /// Set when all steps have succeeded.
+    #[serde(default)]
+    begun_at: Option<Timestamp>,
 }
 
 impl People {
     /// Erases what is stored about a person, under all their addresses: up to the time `until`, or
     /// all of it. `source` is that of an opt-out.
+    ///
+    /// # Errors
+    /// The erasure was not recorded. Later failures are in the barrier.
     pub async fn erase(
         &self,
         account: AccountId,
@@ -58,23 +69,24 @@ impl People {
                 .await?,
             at: until.unwrap_or_else(|| self.node.clock.now()),
             source: source.to_owned(),
+            has_links: true,
+            begun_at: None,
         };
         let people = self.clone();
         let erase = async move {
+            let begun_at = Some(erasure.at);
             let (outbound, waiting) = people.survey(account, &mut erasure, until).await?;
             let row = UNCHECKED.row(account, (erasure.at, rand::random()));
             row.set(&*people.node.store, &erasure).await?;
-            let erased = people.carry_out(account, &erasure).await?;
-            let cancelled = people.cancel(account, waiting).await?;
-            // The address that was asked for goes last: a repetition finds the others through it.
-            for address in erasure.addresses.iter().rev() {
-                people.opt_outs.identity.unlink(account, address).await?;
+            let (mut erased, is_complete) = people.carry_out(account, &erasure).await;
+            erased.outbound = outbound;
+            let cancelled = people.cancel(account, waiting, &mut erased.cancelled).await;
+            erased.note("waiting messages", cancelled);
+            if is_complete {
+                (erasure.has_links, erasure.begun_at) = (false, begun_at);
+                erased.note("links", row.set(&*people.node.store, &erasure).await);
             }
-            Ok(Erased {
-                outbound,
-                cancelled,
-                ..erased
-            })
+            Ok(erased)
         };
         self.node.run_to_end(erase).await?
     }
@@ -83,8 +95,10 @@ impl People {
         let (store, mut scan) = (&*self.node.store, UNCHECKED.scan(account));
         while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
             for row in rows {
-                self.carry_out(account, &row.value()?).await?;
-                self.schedule_scrubs().await?;
+                let (_, is_complete) = self.carry_out(account, &row.value()?).await;
+                if !is_complete {
+                    return Err(EngineError::unavailable("an erasure is unfinished").into());
+                }
                 store.write(vec![row.delete()]).await?;
             }
         }
@@ -92,7 +106,7 @@ impl People {
     }
 
     /// Counts the messages to the person, and returns the waiting ones. Moves the erasure behind all
-    /// messages, because the clock of another node may be ahead.
+    /// their data, because a clock may be or have been ahead.
     async fn survey(
         &self,
         account: AccountId,
@@ -110,7 +124,7 @@ impl People {
                 ..ListFilter::default()
             };
             self.visit_messages(filter, |record| {
-                newest = newest.max(record.chunk.created_at);
+                newest = newest.max(record.chunk.created_at).max(record.stored_since());
                 count += usize::from(!set.is_erased(address, record.stored_since()));
                 waiting.extend((!record.state.status.is_settled()).then(|| record.id()));
             })
@@ -124,20 +138,21 @@ impl People {
             PAGE,
         )
         .await?;
-        erasure.at = until.unwrap_or_else(|| {
-            replies
-                .iter()
-                .map(|record| record.received_at)
-                .fold(newest, Ord::max)
-        });
+        let contacts = self.directory.contacts_of(account, &erasure.addresses).await?;
+        let refused = self.batches.refused_since(account, &erasure.addresses, newest).await?;
+        let times = replies.iter().map(|record| record.received_at);
+        let times = times.chain(contacts.iter().map(|contact| contact.created_at));
+        newest = times.chain(refused.iter().map(|(_, at, _)| *at)).fold(newest, Ord::max);
+        if is_ahead(newest, erasure.at) {
+            // Stored responses and events are a little younger than their messages.
+            newest = newest + MAX_STEP;
+        }
+        erasure.at = until.unwrap_or(newest);
         Ok((count, waiting))
     }
 
-    async fn carry_out(
-        &self,
-        account: AccountId,
-        erasure: &Erasure,
-    ) -> Result<Erased, ChangeError> {
+    /// Goes on after a step has failed. Also returns whether none has.
+    async fn carry_out(&self, account: AccountId, erasure: &Erasure) -> (Erased, bool) {
         let request = |address: &Address| OptOutRequest {
             recipient: address.clone(),
             wish: Wish::Erase,
@@ -148,13 +163,25 @@ impl People {
             is_copy: Some(address) != erasure.addresses.first(),
         };
         let requests = erasure.addresses.iter().map(request).collect();
-        Ok(Erased {
+        let entered = self.opt_outs.enter(account, requests).await;
+        let mut erased = Erased {
             at: erasure.at,
-            barrier: self.opt_outs.enter(account, requests).await?,
-            inbound: self.delete_inbound(account, erasure).await?,
-            contacts: self.delete_contacts(account, erasure).await?,
+            barrier: entered.clone().unwrap_or_default(),
             ..Erased::default()
-        })
+        };
+        let inbound = self.delete_inbound(account, erasure, &mut erased.inbound).await;
+        let contacts = self.delete_contacts(account, erasure, &mut erased.contacts).await;
+        let mut is_complete = erased.note("outbound", entered)
+            & erased.note("inbound", inbound)
+            & erased.note("contacts", contacts);
+        // The address that was asked for goes last: a repetition finds the others through it.
+        for address in erasure.addresses.iter().rev() {
+            if is_complete && erasure.has_links {
+                let unlinked = self.opt_outs.identity.unlink(account, address).await;
+                is_complete = erased.note("links", unlinked);
+            }
+        }
+        (erased, is_complete)
     }
 
     /// An instance cancels the others when their turn comes.
@@ -162,7 +189,8 @@ impl People {
         &self,
         account: AccountId,
         waiting: Vec<MessageId>,
-    ) -> Result<usize, EngineError> {
+        count: &mut usize,
+    ) -> Result<(), EngineError> {
         let cancel = |id| async move {
             match self.instances.cancel(account, id).await {
                 Ok(_) => Ok(1),
@@ -170,32 +198,30 @@ impl People {
                 Err(CancelError::Engine(error)) => Err(error),
             }
         };
-        Ok(read_all(waiting.into_iter().map(cancel))
-            .await?
-            .into_iter()
-            .sum())
+        sum_all(waiting.into_iter().map(cancel).collect(), count).await
     }
 
     async fn delete_inbound(
         &self,
         account: AccountId,
         erasure: &Erasure,
-    ) -> Result<usize, ChangeError> {
-        let (store, mut before, mut count) = (&*self.node.store, None, 0);
+        count: &mut usize,
+    ) -> Result<(), ChangeError> {
+        let (store, mut before) = (&*self.node.store, None);
         loop {
             let mut page =
                 inbound::of_person(store, (account, None), &erasure.addresses, before, PAGE)
                     .await?;
             let Some(last) = page.last() else {
-                return Ok(count);
+                return Ok(());
             };
             before = Some(last.id);
-            page.retain(|record| record.received_at <= erasure.at);
+            page.retain(|record| erasure.covers(record.received_at));
             let delete = |record| async move {
                 self.media.delete_inbound(account, &record).await?;
-                inbound::delete(store, account, &record).await
+                inbound::delete(store, account, &record).await.map(|()| 1)
             };
-            count += read_all(page.into_iter().map(delete)).await?.len();
+            sum_all(page.into_iter().map(delete).collect(), count).await?;
         }
     }
 
@@ -203,18 +229,49 @@ impl People {
         &self,
         account: AccountId,
         erasure: &Erasure,
-    ) -> Result<usize, DirectoryError> {
+        count: &mut usize,
+    ) -> Result<(), DirectoryError> {
         let mut contacts = self
             .directory
             .contacts_of(account, &erasure.addresses)
             .await?;
-        contacts.retain(|contact| contact.created_at <= erasure.at);
+        contacts.retain(|contact| erasure.covers(contact.created_at));
         for contact in &contacts {
             match self.directory.delete_contact(account, contact.id).await {
-                Ok(()) | Err(DirectoryError::NotFound(_)) => {}
+                Ok(()) | Err(DirectoryError::NotFound(_)) => *count += 1,
                 Err(error) => return Err(error),
             }
         }
-        Ok(contacts.len())
+        Ok(())
     }
+}
+
+impl Erasure {
+    /// A complete erasure has left only what was written while it ran. Other rows are new, even if
+    /// it is dated behind them.
+    fn covers(&self, stored_at: Timestamp) -> bool {
+        let is_concurrent = |begun: Timestamp| (begun - MAX_STEP..=begun).contains(&stored_at);
+        self.begun_at.map_or(stored_at <= self.at, is_concurrent)
+    }
+}
+
+impl Erased {
+    /// Returns whether a step has succeeded, and names it as missing if not.
+    fn note<T>(&mut self, step: &str, result: Result<T, impl std::fmt::Debug>) -> bool {
+        let noted = result.map_err(|error| {
+            tracing::warn!(step, ?error, "an erasure is unfinished");
+            self.barrier.missing.push(step.to_owned());
+        });
+        noted.is_ok()
+    }
+}
+
+/// Runs all steps, also if some fail, and adds their results to `sum`.
+async fn sum_all<E: Send>(
+    steps: Vec<impl Future<Output = Result<usize, E>> + Send>,
+    sum: &mut usize,
+) -> Result<(), E> {
+    let results = run_all(steps).await;
+    *sum += results.iter().flatten().sum::<usize>();
+    results.into_iter().try_for_each(|result| result.map(drop))
 }

@@ -17,3 +17,10 @@ where
     let results = stream::iter(reads).buffered(MAX_CONCURRENT_READS);
     results.try_collect()
 }
+
+/// Like [`read_all`], for changes: one that fails does not interrupt the others.
+pub(crate) fn run_all<F: Future<Output: Send> + Send>(
+    changes: Vec<F>,
+) -> impl Future<Output = Vec<F::Output>> + Send {
+    stream::iter(changes).buffered(MAX_CONCURRENT_READS).collect()
+}

@@ -47,6 +47,12 @@ pub enum EngineError {
 }
 
 impl EngineError {
+    /// For an error after the first write of a change, which must not say that nothing was done.
+    pub(crate) fn midway(error: impl std::fmt::Debug) -> Self {
+        tracing::warn!(?error, "a change is stored only in part");
+        Self::OutcomeUnknown
+    }
+
     pub(crate) const fn unavailable(reason: &'static str) -> Self {
         Self::Unavailable(Cow::Borrowed(reason))
     }

@@ -1,11 +1,18 @@
-//! Tests of the audit log: pages across hours and formats, and its lifetime.
+//! Tests of the audit log: pages, lifetime, and the counts of erasures that fail midway.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::{World, per_second};
+use crate::support::faulty_store::FaultyStore;
+use crate::support::people::{person, report, written};
+use crate::support::{World, per_second, phone, text};
+use zajil_actors::directory::NewContact;
+use zajil_actors::people::Erased;
 use zajil_actors::audit::{AuditFilter, AuditLine};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowKey, RowWrite, Table};
+
+const SARA: &str = "+966501234567";
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -85,4 +92,81 @@ async fn lines_are_kept_for_three_years() {
     engine.delete_old_events(later, YEAR / 12).await.unwrap();
 
     assert_eq!(subjects(&world, 10).await, [3, 2]);
+}
+
+async fn faulty_world() -> (World, Arc<FaultyStore>) {
+    let store = Arc::new(FaultyStore::default());
+    (World::on(store.clone(), per_second(1.0)).await, store)
+}
+
+#[tokio::test(start_paused = true)]
+async fn withdrawn_lines_leave_the_log_readable() {
+    let (world, store) = faulty_world().await;
+    let (log, account, now) = (world.engine.audit_log(), world.account, world.clock.now());
+    store.limit_deleted_rows(5);
+    log.append(account, &line(now, 1)).await.unwrap();
+
+    for _ in 0..100 {
+        let begun = log.begin(account, None, line(now, 0)).await.unwrap();
+        log.conclude(account, Some(begun), &[]).await.unwrap();
+    }
+    log.append(account, &line(now, 2)).await.unwrap();
+    log.begin(account, None, line(now, 3)).await.unwrap();
+
+    assert_eq!(subjects(&world, 9).await, [3, 2, 1]);
+}
+
+/// Stores a reply that links the number to a user id.
+async fn reply(world: &World, words: &str) {
+    let message = written(&person(Some(SARA), Some("SA.7")), words, world.clock.now());
+    report(&world.engine, &world.instance, [message]).await.unwrap();
+}
+
+async fn erase(world: &World) -> Erased {
+    let people = world.engine.people();
+    people.erase(world.account, &phone(SARA).into(), "api", None).await.unwrap()
+}
+
+async fn addresses(world: &World) -> usize {
+    let identity = world.engine.identity();
+    identity.addresses_of(world.account, &phone(SARA).into()).await.unwrap().len()
+}
+
+#[tokio::test(start_paused = true)]
+async fn erasure_counts_and_unlinks_although_a_cancel_fails() {
+    let (world, store) = faulty_world().await;
+    let mut later = text(SARA, "later");
+    later.send_at = Some(world.clock.now() + MINUTE * 60);
+    world.send(vec![later]).await;
+    reply(&world, "Hi").await;
+    store.pause_appends();
+
+    let erased = erase(&world).await;
+
+    assert_eq!(erased.barrier.missing, ["waiting messages"]);
+    assert_eq!((erased.outbound, erased.cancelled, erased.inbound), (1, 0, 1));
+    assert_eq!(addresses(&world).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn retention_deletes_links_only_for_an_unfinished_erasure() {
+    let (world, store) = faulty_world().await;
+    let contact = NewContact { phone: phone(SARA), name: None, label: None, group_id: None };
+    world.engine.directory().create_contact(world.account, contact).await.unwrap();
+    reply(&world, "Hi").await;
+    let sweep = || world.engine.delete_old_events(world.clock.now(), YEAR);
+    let counts_of_contacts = [&b"contacts"[..], &world.account.get().to_be_bytes()].concat();
+
+    store.fail_reads_of_partition(counts_of_contacts);
+    assert_eq!(erase(&world).await.barrier.missing, ["contacts"]);
+    assert_eq!(addresses(&world).await, 2);
+    store.fail_reads_of_partition(b"nothing".to_vec());
+    sweep().await.unwrap();
+    assert_eq!(addresses(&world).await, 1);
+
+    erase(&world).await;
+    tokio::time::sleep(MINUTE).await;
+    reply(&world, "Hi again").await;
+    sweep().await.unwrap();
+    assert_eq!(addresses(&world).await, 2);
 }

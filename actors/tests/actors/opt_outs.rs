@@ -147,6 +147,7 @@ async fn entries_of_account_and_person_are_independent() {
     assert!(world.suppresses(ANNA).await && world.suppresses("SA.17").await);
 
     world.receive(&anna, "STOP", 7).await;
+    assert_eq!(world.lift("SA.17").await, Lifted::Partly);
     assert_eq!(world.lift("SA.17").await, Lifted::ByRecipientOnly);
     assert!(world.suppresses(ANNA).await);
 

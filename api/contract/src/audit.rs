@@ -39,7 +39,8 @@ pub struct AuditLine {
     pub actor: String,
     /// Email address of the user or name of the key at that time.
     pub actor_name: Option<String>,
-    /// Name of the action, such as `key.created`.
+    /// Name of the action, such as `key.created`. It ends in `.unconfirmed` while the request runs,
+    /// and afterwards if its outcome is unknown.
     #[schema(value_type = String)]
     pub action: AuditAction,
     /// Id or name of what was changed.

@@ -30,6 +30,7 @@ routes! {
     DeleteMedia {
         delete_media: DELETE "/media/{id}",
         access: KeyOrUser(Grant::SEND, Sender),
+        audit: MediaDeleted,
         path: [id: u64 = "The id of the file"],
         returns: Nothing,
         reference: "Media" [200 = "The file is deleted."],
@@ -55,6 +56,7 @@ routes! {
         access: KeyOrUser(Grant::SEND, Sender),
         class: NoTimeout,
         repeatable: true,
+        no_audit: Routine,
         query: [
             filename: String = "Name that recipients of a document see. Default: the name in the \
                 form",

@@ -20,6 +20,7 @@ routes! {
     RecordAnswers {
         record_answers: POST "/instances/{instance}/proof/answers",
         access: User(Admin),
+        no_audit: Node,
         path: [instance: String = (about::INSTANCE) (example "my-instance")],
         body: RecordingRequest,
         returns: Vec<RecordedAnswer>,
@@ -32,6 +33,7 @@ routes! {
     RunProbe {
         run_probe: POST "/instances/{instance}/proof/probes",
         access: User(Admin),
+        no_audit: Message,
         path: [instance: String = (about::INSTANCE) (example "my-instance")],
         body: ProbeRequest,
         returns: ProbeResult,

@@ -39,10 +39,6 @@ pub trait JsonRoute: Route<Data: DeserializeOwned + Send> {}
 
 impl<R: Route<Data: DeserializeOwned + Send>> JsonRoute for R {}
 
-/// A route that writes to the audit log.
-pub trait AuditedRoute: Route {
-    const ACTION: AuditAction;
-}
 
 /// The `Data` of a route whose response has only a message.
 pub type Nothing = ();
@@ -60,8 +56,23 @@ pub struct RouteInfo {
     pub path: &'static str,
     pub access: Access,
     pub class: RouteClass,
+    pub audit: Audit,
     /// `None` for the operations API, which has no OpenAPI document.
     pub description: Option<Description>,
+}
+
+/// The action of a route in the audit log, or why it has none.
+#[derive(Debug, PartialEq, Eq)]
+pub enum Audit {
+    Action(AuditAction),
+    /// It reads, or renews a copy of what a channel knows.
+    ChangesNothing,
+    /// It concerns single messages, of which there are thousands a second.
+    Message,
+    /// Programs store contacts and files as often as messages. Each record has its own time.
+    Routine,
+    /// It concerns a node, and so no account.
+    Node,
 }
 
 /// Who may call a route. This also decides which APIs have it.

@@ -1,4 +1,5 @@
-//! Extractors that check whether a caller may use a route, as its declaration says.
+//! Extractors that check whether a caller may use a route, as its declaration says, and begin its
+//! entry in the audit log.
 
 use std::marker::PhantomData;
 use std::net::IpAddr;
@@ -6,9 +7,10 @@ use std::sync::Arc;
 
 use axum::extract::{FromRef, FromRequestParts};
 use http::request::Parts;
-use zajil_contract::route::{Access, AuditedRoute, Grant, Route};
+use zajil_contract::route::{Access, Grant, Route};
 use zajil_model::id::AccountId;
 
+use super::trail::{Trail, subject_of_path};
 use super::{Caller, Identity, bearer};
 use crate::error::ApiError;
 use crate::router::ForRoute;
@@ -20,32 +22,32 @@ pub(crate) struct Authorized<R>(Arc<Caller>, PhantomData<R>);
 
 /// A request with the operator's token to the route `R` of the operations API.
 #[derive(Debug)]
-pub(crate) struct Operator<R>(IpAddr, PhantomData<R>);
+pub(crate) struct Operator<R>(IpAddr, Trail, PhantomData<R>);
 
 /// A request to the route `R`, which needs no credentials.
 #[derive(Debug)]
-pub(crate) struct Anybody<R>(PhantomData<R>);
+pub(crate) struct Anybody<R>(Trail, PhantomData<R>);
 
-impl<R: AuditedRoute> Authorized<R> {
-    /// Adds the action of the route to the audit log.
-    pub(crate) async fn audit(
+impl<R: Route> Operator<R> {
+    /// Begins the audit entry of an account. Call it before the change.
+    pub(crate) async fn acting_for(
         &self,
         api: &ApiState,
-        subject: impl ToString,
-        detail: Option<String>,
-    ) {
-        self.audit_as(api, R::ACTION, subject, detail).await;
+        account: AccountId,
+    ) -> Result<Arc<Caller>, ApiError> {
+        let caller = Arc::new(Caller::new(account, Identity::Operator, self.0));
+        self.1.begin(api, R::INFO, caller, account.to_string()).await
     }
 }
 
-impl<R> Operator<R> {
-    pub(crate) fn acting_for(&self, account: AccountId) -> Authorized<R> {
-        let caller = Caller {
-            account,
-            identity: Identity::Operator,
-            address: self.0,
-        };
-        Authorized(Arc::new(caller), PhantomData)
+impl<R: Route> Anybody<R> {
+    /// Begins the audit entry of a login. Call it before the token is shown.
+    pub(crate) async fn signed_in(
+        &self,
+        api: &ApiState,
+        caller: Caller,
+    ) -> Result<Arc<Caller>, ApiError> {
+        self.0.begin(api, R::INFO, Arc::new(caller), String::new()).await
     }
 }
 
@@ -60,8 +62,15 @@ impl<R> std::ops::Deref for Authorized<R> {
 impl<R: Route> FromRequestParts<ApiState> for Authorized<R> {
     type Rejection = ApiError;
 
-    async fn from_request_parts(parts: &mut Parts, _: &ApiState) -> Result<Self, ApiError> {
-        Ok(Self(authorize(parts, R::INFO.access.grant())?, PhantomData))
+    async fn from_request_parts(parts: &mut Parts, api: &ApiState) -> Result<Self, ApiError> {
+        let mut caller = authorize(parts, R::INFO.access.grant())?;
+        super::room::require(api, R::INFO)?;
+        if let Some(trail) = parts.extensions.remove::<Trail>() {
+            // Boxed, so that the futures of sends stay small.
+            let subject = Box::pin(subject_of_path(api, caller.account, parts)).await?;
+            caller = Box::pin(trail.begin(api, R::INFO, caller, subject)).await?;
+        }
+        Ok(Self(caller, PhantomData))
     }
 }
 
@@ -74,6 +83,7 @@ where
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, ApiError> {
         Ok(Self(
             operator_address(parts, &ApiState::from_ref(state))?,
+            parts.extensions.remove().unwrap_or_default(),
             PhantomData,
         ))
     }
@@ -82,9 +92,9 @@ where
 impl<R: Route, S: Sync> FromRequestParts<S> for Anybody<R> {
     type Rejection = ApiError;
 
-    async fn from_request_parts(_: &mut Parts, _: &S) -> Result<Self, ApiError> {
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
         const { assert!(matches!(R::INFO.access, Access::Login | Access::Probe)) };
-        Ok(Self(PhantomData))
+        Ok(Self(parts.extensions.remove().unwrap_or_default(), PhantomData))
     }
 }
 

@@ -84,9 +84,7 @@ pub(super) async fn list_batch_messages(
         )
     })?;
     let batch = find_record(&api, &caller, &id).await?;
-    caller
-        .audit(&api, batch.id, Some("messages".to_owned()))
-        .await;
+    caller.changed(batch.id, Some("messages".to_owned()));
     let begin = (
         MessageStream::new(&api, &batch, status, cursor),
         sender_names(&batch),

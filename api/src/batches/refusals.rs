@@ -94,9 +94,7 @@ pub(super) async fn get_batch_refusals(
 ) -> HandlerResult<File> {
     let csv = CsvText::from_query(url.uri())?;
     let batch = super::find(&api, &caller, &id).await?;
-    caller
-        .audit(&api, batch, Some("refused.csv".to_owned()))
-        .await;
+    caller.changed(batch, Some("refused.csv".to_owned()));
     let rows = RefusedRows {
         api,
         account: caller.account,

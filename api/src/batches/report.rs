@@ -38,9 +38,7 @@ pub(super) async fn get_batch_report(
     let query = ReportQuery::read(url.uri())?;
     let batch = find_record(&api, &caller, &id).await?;
     let report = Report::open(&api, &batch, query, csv).await?;
-    caller
-        .audit(&api, batch.id, Some("report.csv".to_owned()))
-        .await;
+    caller.changed(batch.id, Some("report.csv".to_owned()));
     let stream = stream::try_unfold(report, |mut report| async move {
         let text = report.step().await?;
         Ok((!text.is_empty()).then_some((text, report)))

@@ -7,11 +7,12 @@
 use std::collections::BTreeMap;
 
 use axum::extract::{Request, State};
-use zajil_actors::batch::{BatchRecord, UploadProgress};
+use zajil_actors::batch::{BatchRecord, Upload, UploadProgress};
 use zajil_contract::batches::UploadRecipients;
 use zajil_contract::lists::UploadResult;
 use zajil_contract::validate::{ObjectReader, field};
 use zajil_lists::{Language, ListOptions};
+use zajil_model::id::BatchId;
 use zajil_model::phone::Country;
 
 use super::find_record;
@@ -102,12 +103,16 @@ pub(super) async fn upload_recipients(
     let batches = api.engine.batches();
     let mut upload = batches.upload(caller.account, id, query.from_row).await?;
     let (stored, mut rows) = (upload.progress().progress.rows_received, 0);
+    caller.unchanged();
     // Each block is stored durably before the next one is read.
     while let Some(block) = list.next_block().await? {
         rows += block.len() as u64;
         api.metrics.rows(block.len() as u64);
         let read = |row| reader.read(row);
-        Box::pin(upload.append_rows(block.into_iter().map(read).collect())).await?;
+        Box::pin(upload.append_rows(block.into_iter().map(read).collect()))
+            .await
+            .map_err(|error| caller.doubting(error))?;
+        report_rows(&caller, id, stored, &upload);
     }
     let uploaded = upload.progress();
     let skipped = rows.min(stored.saturating_sub(query.from_row));
@@ -127,6 +132,14 @@ pub(super) async fn upload_recipients(
     .message(message)
     .warnings(warnings)
     .answer()
+}
+
+/// Reports the rows that an upload has added to the number that the batch had `before`.
+pub(super) fn report_rows(caller: &Caller, batch: BatchId, before: u64, upload: &Upload) {
+    let received = upload.progress().progress.rows_received;
+    if received > before {
+        caller.changed(batch, Some(format!("{} rows", received - before)));
+    }
 }
 
 pub(super) const fn upload_message(upload: &UploadProgress) -> &'static str {

@@ -4,11 +4,9 @@ use std::sync::Arc;
 
 use axum::extract::{Request, State};
 use zajil_actors::channel_management::ExampleFile;
-use zajil_contract::channel_templates::{CreateChannelTemplate, EditChannelTemplate};
 use zajil_contract::channel_templates::{
     DeleteChannelTemplate, ListedChannelTemplate, NamedChannelTemplate, UnpauseChannelTemplate,
 };
-use zajil_contract::route::AuditedRoute;
 use zajil_contract::route::Nothing;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCommand};
 use zajil_model::instance::Instance;
@@ -88,19 +86,14 @@ pub(super) async fn apply(
     if let Some(obstacle) = command.obstacle() {
         return Err(ApiError::WrongState(obstacle.into()));
     }
-    let action = match command {
-        TemplateCommand::Create(_) => CreateChannelTemplate::ACTION,
-        TemplateCommand::Edit(..) => EditChannelTemplate::ACTION,
-        TemplateCommand::Unpause(_) => UnpauseChannelTemplate::ACTION,
-        TemplateCommand::Delete(_) => DeleteChannelTemplate::ACTION,
-    };
     let [name, language] = <[&str; 2]>::from(command.name_and_language()).map(str::to_owned);
+    caller.intends(api, None, name.clone()).await?;
     let changed = api
         .engine
         .channel_templates()
         .change(instance, command, files)
-        .await?;
-    caller.audit_as(api, action, name, Some(language)).await;
+        .await.map_err(|error| caller.doubting(error))?;
+    caller.changed(name, Some(language));
     for button in buttons {
         stop_buttons::declare(api, caller, button).await?;
     }

@@ -8,7 +8,8 @@ use zajil_contract::channel_templates::{
     DeclareStopButton, DeclaredStopButton, ListStopButtons, NO_STOP_BUTTON, NamedStopButton,
     NewStopButton, RemoveStopButton, StopButton, StopButtonChoice,
 };
-use zajil_contract::route::{AuditedRoute, Nothing};
+use zajil_contract::route::Nothing;
+use zajil_contract::words::AuditAction;
 use zajil_contract::validate::typed::read_strictly;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateDraft};
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, is_same_label};
@@ -115,7 +116,7 @@ pub(super) async fn remove_stop_button(
                 "is not declared in this template: see GET /channel-templates/stop-buttons.";
             return Err(ApiError::field("label", error));
         }
-        caller.audit(&api, name, Some(label)).await;
+        caller.changed(name, Some(label));
         envelope::message_only("Stop button removed")
             .warnings(warnings)
             .answer()
@@ -159,9 +160,7 @@ pub(super) async fn declare(
         .declare_stop_button(caller.account, &button)
         .await?;
     let detail = Some(format!("{} ({})", button.label, button.scope.label()));
-    caller
-        .audit_as(api, DeclareStopButton::ACTION, &button.template, detail)
-        .await;
+    caller.changed_as(AuditAction::StopButtonDeclared, &button.template, detail);
     Ok(button)
 }
 

@@ -52,6 +52,7 @@ pub(super) async fn create_contact_group(
                 .directory()
                 .name_contact_group(caller.account, None, name)
                 .await?;
+            caller.changed(group.id, None);
             envelope::data(show_contact_group(group, Some(0)))
                 .status(StatusCode::CREATED)
                 .message("Group created successfully")
@@ -74,6 +75,7 @@ pub(super) async fn name_contact_group(
         .directory()
         .name_contact_group(caller.account, Some(id), name)
         .await?;
+    caller.changed(id, None);
     envelope::data(show_contact_group(
         group,
         group_size(&api, &caller, id).await?,

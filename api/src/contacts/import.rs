@@ -35,9 +35,7 @@ pub(super) async fn import_contacts(
     request: Request,
 ) -> HandlerResult<Imported> {
     let (imported, warnings) = run(&api, &caller, &url, request, Mode::Store).await?;
-    caller
-        .audit(&api, format!("{} contacts", imported.added), None)
-        .await;
+    caller.changed(format!("{} contacts", imported.added), None);
     envelope::data(imported)
         .status(StatusCode::CREATED)
         .message("Contacts imported")
@@ -92,13 +90,16 @@ async fn run(
             counts.other_group += u64::from(group.is_some() && row.group_id != group);
         }
         let outcomes = match mode {
-            Mode::Store => contacts.store(rows).await?,
+            Mode::Store => contacts.store(rows).await.inspect_err(|_| caller.may_have_changed())?,
             Mode::Preview => contacts.preview(rows).await?,
         };
         for outcome in outcomes {
             import.result.added += u64::from(outcome.is_new);
             import.result.existing += u64::from(!outcome.is_new);
             count(&mut counts, outcome, options);
+        }
+        if import.result.added + counts.joined + counts.renamed > 0 {
+            caller.changed(format!("{} contacts", import.result.added), None);
         }
     }
     import.result.contacts = Some(counts);

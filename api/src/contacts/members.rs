@@ -48,8 +48,8 @@ pub(super) async fn clear_contact_group(
         .engine
         .directory()
         .clear_group(caller.account, group)
-        .await?;
-    answer(changed, Vec::new(), group_size(&api, &caller, group).await?)
+        .await.inspect_err(|_| caller.may_have_changed())?;
+    answer(&api, &caller, group, changed, Vec::new()).await
 }
 
 async fn change(
@@ -75,8 +75,8 @@ async fn change(
     }
     let changed = directory
         .change_members(account, group, found, membership)
-        .await?;
-    answer(changed, not_found, group_size(api, caller, group).await?)
+        .await.inspect_err(|_| caller.may_have_changed())?;
+    answer(api, caller, group, changed, not_found).await
 }
 
 async fn read(
@@ -102,11 +102,15 @@ async fn read(
     Ok((ids, phones))
 }
 
-fn answer(
+async fn answer(
+    api: &ApiState,
+    caller: &Caller,
+    group: i64,
     changed: u64,
     not_found: Vec<String>,
-    size: Option<u64>,
 ) -> HandlerResult<MembersChanged> {
+    caller.changed(group, Some(format!("{changed} contacts")));
+    let size = group_size(api, caller, group).await?;
     let unknown = not_found.len();
     let warning = (unknown > 0)
         .then(|| format!("Ids and numbers that no contact has: {unknown}. See `not_found`."));

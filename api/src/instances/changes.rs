@@ -8,7 +8,6 @@ use zajil_contract::instances::{
     ConnectInstance, CreateInstance, DeleteInstance, DisconnectInstance, InstanceChange,
     InstanceDetail, LogoutInstance, NewInstance, Unconfirmed, UpdateInstance,
 };
-use zajil_contract::route::AuditedRoute;
 use zajil_model::instance::{DesiredSession, Instance};
 
 use super::body::{check_instance_change, check_new_instance};
@@ -60,9 +59,7 @@ pub(super) async fn create_instance(
             "The instance exists, but gets no events yet: {error}. Run its check to see what to do."
         )),
     }
-    caller
-        .audit(&api, instance.id, Some(instance.name.clone()))
-        .await;
+    caller.changed(instance.id, Some(instance.name.clone()));
     let response = instance_response(&api, &instance, Barrier::confirmed()).await;
     response
         .status(StatusCode::CREATED)
@@ -96,7 +93,6 @@ pub(super) async fn update_instance(
         .instances()
         .change_instance_and_secrets(caller.account, instance.id, apply, secrets)
         .await?;
-    caller.audit(&api, instance.id, None).await;
     if has_secrets {
         warnings.extend(Box::pin(secret_warnings(&api, &changed.instance)).await);
     }
@@ -113,26 +109,28 @@ pub(super) async fn delete_instance(
     PathParam(named): PathParam,
 ) -> HandlerResult<Option<Unconfirmed>> {
     let instance = find(&api, &caller, &named).await?;
+    let batches = api.engine.batches().using(caller.account, instance.id).await?;
+    let warnings = Vec::from_iter(batches.iter().map(|batch| {
+        format!(
+            "Batch {0} ({1}) uses this instance, whose unsent rows are cancelled. To send them \
+             after the end of the batch: zajil batch retry --reason cancelled {0}",
+            batch.id, batch.name
+        )
+    }));
     let deleted = api
         .engine
         .instances()
         .delete_instance(caller.account, instance.id)
         .await?;
-    caller
-        .audit(
-            &api,
-            deleted.instance.id,
-            Some(deleted.instance.name.clone()),
-        )
-        .await;
+    caller.changed(deleted.instance.id, Some(deleted.instance.name.clone()));
     if deleted.barrier.is_confirmed() {
-        return envelope::message_only("Instance deleted successfully").answer();
+        return envelope::message_only("Instance deleted successfully").warnings(warnings).answer();
     }
     envelope::data(Some(Unconfirmed {
         missing: deleted.barrier.missing,
     }))
     .status(StatusCode::ACCEPTED)
-    .message("Instance deleted. Messages in flight may still be sent.")
+    .message("Instance deleted. Messages in flight may still be sent.").warnings(warnings)
     .answer()
 }
 
@@ -168,21 +166,24 @@ async fn set_desired_session(
 ) -> HandlerResult<InstanceDetail> {
     let instance = find(api, caller, named).await?;
     let is_still_listed =
-        desired == DesiredSession::LoggedOut && !api.engine.instances().unlink(&instance).await?;
+        desired == DesiredSession::LoggedOut && !api.engine.instances().unlink(&instance).await.map_err(|error| caller.doubting(error))?;
     let id = instance.id;
     let changing = api
         .engine
         .instances()
         .change_session(caller.account, id, desired);
-    let (changed, connected) = changing.await?;
-    let (action, message) = match desired {
-        DesiredSession::Connected => (ConnectInstance::ACTION, "Instance connecting"),
-        DesiredSession::Disconnected => (DisconnectInstance::ACTION, "Instance disconnected"),
-        DesiredSession::LoggedOut => (LogoutInstance::ACTION, "Instance logged out"),
+    let (changed, connected) = changing.await.inspect_err(|_| {
+        if desired == DesiredSession::LoggedOut {
+            caller.may_have_changed();
+        }
+    })?;
+    let message = match desired {
+        DesiredSession::Connected => "Instance connecting",
+        DesiredSession::Disconnected => "Instance disconnected",
+        DesiredSession::LoggedOut => "Instance logged out",
     };
     let warning = connect_warning(&changed.instance, connected)
         .or(is_still_listed.then(|| STILL_LISTED.to_owned()));
-    caller.audit_as(api, action, id, None).await;
     let response = instance_response(api, &changed.instance, changed.barrier).await;
     response
         .message(message)

@@ -56,8 +56,7 @@ pub(super) async fn register_instance(
     let (body, report) = request.parse::<Registration>()?;
     let warnings = report.into_warnings()?;
     let registered = api.engine.instances().register(&instance, &body.pin.0);
-    let barrier = registered.await?;
-    caller.audit(&api, instance.id, None).await;
+    let barrier = registered.await.map_err(|error| caller.doubting(error))?;
     let response = instance_response(&api, &instance, barrier).await;
     response
         .message("Number registered")

@@ -2,7 +2,6 @@
 
 use axum::extract::{Request, State};
 use zajil_contract::instances::{InstanceDetail, PauseInstance, PurgeInstance, ResumeInstance};
-use zajil_contract::route::AuditedRoute;
 use zajil_model::instance::Instance;
 
 use super::instance_response;
@@ -37,11 +36,7 @@ async fn set_paused(
     request: Request,
     paused: bool,
 ) -> HandlerResult<InstanceDetail> {
-    let (action, message) = if paused {
-        (PauseInstance::ACTION, "Instance paused")
-    } else {
-        (ResumeInstance::ACTION, "Instance resumed")
-    };
+    let message = if paused { "Instance paused" } else { "Instance resumed" };
     let request = WriteRequest::empty(api, request).await?;
     let work = async {
         let id = find(api, caller, named).await?.id;
@@ -51,7 +46,6 @@ async fn set_paused(
             .instances()
             .change_instance(caller.account, id, change);
         let changed = changing.await?;
-        caller.audit_as(api, action, id, None).await;
         let response = instance_response(api, &changed.instance, changed.barrier);
         response.await.message(message).answer()
     };
@@ -68,7 +62,6 @@ pub(super) async fn purge_instance(
     let work = async {
         let instance = find(&api, &caller, &named).await?;
         let barrier = api.engine.instances().purge(&instance).await?;
-        caller.audit(&api, instance.id, None).await;
         let response = instance_response(&api, &instance, barrier).await;
         response.message("Unsent messages cancelled").answer()
     };

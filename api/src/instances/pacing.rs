@@ -43,7 +43,6 @@ pub(super) async fn set_pacing(
         .instances()
         .change_instance(caller.account, instance.id, change)
         .await?;
-    caller.audit(&api, instance.id, None).await;
     let code = status(&changed.barrier, StatusCode::OK);
     let set = PacingSet {
         pacing: Pacing::from(&changed.instance.pace),

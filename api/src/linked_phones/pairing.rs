@@ -44,8 +44,9 @@ pub(super) async fn start_pairing(
     let view = ask(&api, &instance, PairingAction::Start(phone)).await?;
     let mut response = envelope::data(show_pairing(view.pairing));
     if view.is_new {
-        caller.audit(&api, instance.id, None).await;
         response = response.status(StatusCode::CREATED);
+    } else {
+        caller.unchanged();
     }
     warnings.push(RISK.to_owned());
     response.warnings(warnings).answer()
@@ -68,7 +69,6 @@ pub(super) async fn cancel_pairing(
 ) -> HandlerResult<PairingShown> {
     let instance = find(&api, &caller, &named).await?;
     let view = ask(&api, &instance, PairingAction::Cancel).await?;
-    caller.audit(&api, instance.id, None).await;
     envelope::data(show_pairing(view.pairing)).answer()
 }
 

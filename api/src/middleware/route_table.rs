@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use http::Method;
-use zajil_contract::route::{RouteClass, RouteInfo};
+use zajil_contract::route::{Audit, RouteClass, RouteInfo};
 use zajil_model::access::Role;
 
 use crate::auth::{AuthScheme, RouteAccess};
@@ -77,6 +77,7 @@ impl PathPolicy {
         let access = RouteAccess {
             scheme: self.scheme,
             accepts: class == RouteClass::AcceptsMessages,
+            is_audited: route.is_some_and(|route| matches!(route.audit, Audit::Action(_))),
             role: route
                 .and_then(|route| route.access.role())
                 .unwrap_or(Role::Admin),

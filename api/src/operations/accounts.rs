@@ -11,7 +11,6 @@ use zajil_contract::operations::{
     AccountDetail, ChangeAccount, CreateAccount, CreateAccountUser, ListAccounts, ListAllUsers,
     SuspendAccount,
 };
-use zajil_contract::route::AuditedRoute;
 use zajil_contract::time::ApiTime;
 use zajil_contract::users::AccountUser;
 use zajil_contract::validate::field;
@@ -50,13 +49,10 @@ pub(super) async fn create_account(
         country: body.country,
     };
     let directory = ops.api.engine.directory();
-    let account = directory
-        .create_account_with(&body.name.0, defaults)
-        .await?;
-    operator
-        .acting_for(account.id)
-        .audit(&ops.api, account.id, Some(account.name.clone()))
-        .await;
+    let account = directory.new_account(&body.name.0, defaults).await?;
+    let caller = operator.acting_for(&ops.api, account.id).await?;
+    let account = directory.add_account(account).await?;
+    caller.changed(account.id, Some(account.name.clone()));
     envelope::data(show_account(&account))
         .status(StatusCode::CREATED)
         .message("Account created successfully")
@@ -116,6 +112,7 @@ pub(super) async fn change_account(
     if body.possible_opt_outs_stop_marketing.is_some() {
         ops.api.require_upgraded("Possible opt-outs")?;
     }
+    let caller = operator.acting_for(&ops.api, named.id).await?;
     let change = |account: &mut Account| apply(&body, account);
     let account = directory.change_account(named.id, change).await?;
     ops.api.engine.opt_outs().on_account_changed(&account);
@@ -126,10 +123,7 @@ pub(super) async fn change_account(
         .flatten()
         .filter(|(name, value)| before[name] != **value);
     let detail = Vec::from_iter(changed.map(|(name, value)| format!("{name} {value}"))).join(", ");
-    operator
-        .acting_for(account.id)
-        .audit(&ops.api, account.id, Some(detail))
-        .await;
+    caller.changed(account.id, Some(detail));
     envelope::data(show_account(&account))
         .message("Account updated successfully")
         .warnings(warnings)
@@ -153,21 +147,18 @@ pub(super) async fn suspend(
     let id = find_account(api, Some(&account_id.0), "account_id")
         .await?
         .id;
+    let caller = operator.acting_for(api, id).await?;
+    if !suspended {
+        caller.intends(api, Some(AuditAction::AccountResumed), id.to_string()).await?;
+    }
     let account = api
         .engine
         .directory()
         .change_account(id, |account| account.suspended = suspended)
         .await?;
-    let action = if suspended {
-        SuspendAccount::ACTION
-    } else {
-        AuditAction::AccountResumed
-    };
-    operator
-        .acting_for(id)
-        .audit_as(api, action, id, None)
-        .await;
+    caller.changed(id, Some("not for all instances: repeat the request".to_owned()));
     let barrier = api.engine.instances().hold_account(id, suspended).await?;
+    caller.changed(id, None);
     warnings.extend(
         barrier
             .missing
@@ -218,7 +209,7 @@ pub(super) async fn create_user(
     let account = find_account(&ops.api, named, "account_id").await?;
     let name = given_name.unwrap_or(&body.email.0);
     let (caller, role) = (
-        operator.acting_for(account.id),
+        operator.acting_for(&ops.api, account.id).await?,
         body.role.unwrap_or(Role::Admin),
     );
     users::create(

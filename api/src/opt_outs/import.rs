@@ -65,8 +65,6 @@ pub(super) async fn import_suppressions(
     }
     let (mut imported, warnings) = import.finish(&list)?;
     store(&api, &caller, &group, &mut imported).await?;
-    let subject = format!("{} recipients", imported.added);
-    caller.audit(&api, subject, None).await;
     let missing = imported.missing.clone();
     envelope::data(imported)
         .status(status(&Barrier { missing }, StatusCode::CREATED))
@@ -84,6 +82,7 @@ async fn store(
     let opt_outs = api.engine.opt_outs();
     let (added, barrier) = opt_outs.suppress_many(caller.account, group).await?;
     imported.added += added as u64;
+    caller.changed(format!("{} recipients", imported.added), None);
     imported.existing += (group.len() - added) as u64;
     imported.missing.extend(barrier.missing);
     imported.missing.sort_unstable();

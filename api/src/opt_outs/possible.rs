@@ -8,7 +8,6 @@ use zajil_contract::opt_outs::{
     ListPossibleOptOuts, OptOutDecision, PossibleOptOut,
 };
 use zajil_contract::page::Paged;
-use zajil_contract::route::AuditedRoute;
 use zajil_contract::time::ApiTime;
 use zajil_contract::validate::field;
 use zajil_contract::validate::typed::read_strictly;
@@ -94,16 +93,15 @@ async fn decide(
     let country = country.or(default_country(api, caller).await?);
     let address = field::stored_address(written, country);
     let address = address.map_err(|error| ApiError::field("phone_number", error))?;
+    caller.intends(api, None, address.masked()).await?;
     let opt_outs = api.engine.opt_outs();
     let decided = opt_outs.decide(caller.account, &address, decision, caller.source());
     let barrier = decided
         .await?
         .ok_or(ApiError::WrongState(NOTHING_TO_DECIDE.into()))?;
-    let (action, detail) = match decision {
-        Decision::Confirm(scope) => (ConfirmPossibleOptOut::ACTION, Some(scope.label().into())),
-        Decision::Dismiss => (DismissPossibleOptOut::ACTION, None),
-    };
-    caller.audit_as(api, action, address.masked(), detail).await;
+    if let Decision::Confirm(scope) = decision {
+        caller.changed(address.masked(), Some(scope.label().into()));
+    }
     let status = status(&barrier, StatusCode::OK);
     let decided = OptOutDecision {
         phone_number: address.to_string(),

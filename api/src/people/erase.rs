@@ -21,19 +21,18 @@ pub(super) async fn erase_person(
         caller.account,
         named_person(&api, &caller, &address, &url).await?,
     );
+    let opt_outs = api.engine.opt_outs().list().entries(account, &address).await?;
+    caller.intends(&api, None, address.masked()).await?;
     let erased = api
         .engine
         .people()
         .erase(account, &address, caller.source(), None)
         .await?;
-    let detail = format!("{} outbound, {} inbound", erased.outbound, erased.inbound);
-    caller.audit(&api, address.masked(), Some(detail)).await;
-    let opt_outs = api
-        .engine
-        .opt_outs()
-        .list()
-        .entries(account, &address)
-        .await?;
+    let mut detail = format!("{} outbound, {} inbound", erased.outbound, erased.inbound);
+    if !erased.barrier.is_confirmed() {
+        detail.push_str("; not finished everywhere");
+    }
+    caller.changed(address.masked(), Some(detail));
     let status = status(&erased.barrier, StatusCode::OK);
     envelope::data(Erasure {
         erased_at: ApiTime(erased.at),

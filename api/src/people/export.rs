@@ -56,7 +56,7 @@ pub(super) async fn export_person(
         url,
     });
     let fields = json!(export.without_messages().await?).to_string();
-    caller.audit(&export.api, address.masked(), None).await;
+    caller.changed(address.masked(), None);
     let text = |text: &str| stream::iter([Ok(Bytes::from(text.to_owned()))]);
     let begin = format!(
         r#"{{"success":true,"data":{},"inbound":["#,

@@ -48,7 +48,7 @@ pub(super) async fn create_webhook(
     let created = request.run_once(&api, &caller, async {
         let (record, _) = api.engine.webhooks().create(caller.account, new).await?;
         let host = record.url.host().to_owned();
-        caller.audit(&api, record.id, Some(host)).await;
+        caller.changed(record.id, Some(host));
         envelope::data(show_webhook(&EndpointView::new(record)))
             .status(StatusCode::CREATED)
             .message("Webhook created successfully. Its secret is shown only once.")

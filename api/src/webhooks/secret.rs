@@ -63,7 +63,7 @@ pub(super) async fn rotate_webhook_secret(
         let endpoints = api.engine.webhooks();
         let view = endpoints.get(caller.account, id).await?;
         let (record, _) = endpoints.rotate_secret(caller.account, id).await?;
-        caller.audit(&api, id, None).await;
+        caller.changed(id, None);
         envelope::data(show_webhook(&EndpointView { record, ..view }))
             .message("Secret rotated. The new secret is shown only once.")
             .answer()

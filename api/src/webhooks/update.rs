@@ -2,7 +2,6 @@
 
 use axum::extract::{Request, State};
 use zajil_actors::webhooks::EndpointChange;
-use zajil_contract::route::AuditedRoute;
 use zajil_contract::validate::short_list::ShortList;
 use zajil_contract::webhooks::{ShownEndpoint, UpdateWebhook, WebhookChange};
 use zajil_contract::words::AuditAction;
@@ -40,6 +39,13 @@ pub(super) async fn update_webhook(
     }
     let warnings = report.into_warnings()?;
     check_events(&api, body.events.iter().flat_map(|events| &events.0))?;
+    // The rest of a URL may be secret.
+    let host = body.url.as_ref().map(|url| format!("; host {}", url.0.host()));
+    let detail = Some(request.field_names().unwrap_or_default() + &host.unwrap_or_default());
+    if let Some(enabled) = body.enabled {
+        let action = if enabled { AuditAction::WebhookEnabled } else { AuditAction::WebhookDisabled };
+        caller.intends(&api, Some(action), id.to_string()).await?;
+    }
     let change = EndpointChange {
         url: body.url.map(|url| url.0),
         events: body.events.map(|events| events.0.into_iter().collect()),
@@ -52,12 +58,7 @@ pub(super) async fn update_webhook(
     };
     let endpoints = api.engine.webhooks();
     endpoints.change(caller.account, id, change).await?;
-    let action = match body.enabled {
-        Some(true) => AuditAction::WebhookEnabled,
-        Some(false) => AuditAction::WebhookDisabled,
-        None => UpdateWebhook::ACTION,
-    };
-    caller.audit_as(&api, action, id, None).await;
+    caller.changed(id, detail);
     let view = endpoints.get(caller.account, id).await?;
     envelope::data(show_webhook(&view))
         .message("Webhook updated successfully")

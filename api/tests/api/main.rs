@@ -2,6 +2,7 @@
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
 mod audiences;
+mod audit;
 mod batch_rules;
 mod batches;
 mod channel_templates;
@@ -24,6 +25,7 @@ mod php;
 mod placeholders;
 mod reports;
 mod resources;
+mod retries;
 mod send_options;
 mod sends;
 mod server;

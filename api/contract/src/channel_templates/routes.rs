@@ -28,6 +28,7 @@ routes! {
         sync_channel_templates: POST "/channel-templates/sync",
         access: KeyOrUser(Grant::TEMPLATES, Sender),
         repeatable: true,
+        no_audit: ChangesNothing,
         body: SyncTemplates,
         returns: Vec<ListedChannelTemplate>,
         reference: "Templates" [200 = "The templates of the instance."],

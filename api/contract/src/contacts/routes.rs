@@ -34,6 +34,7 @@ routes! {
     CreateContact {
         create_contact: POST "/contacts",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        no_audit: Routine,
         body: NewContact,
         returns: Contact,
         reference: "Contacts" [201 = "The new contact."],
@@ -54,6 +55,7 @@ routes! {
     ReplaceContact {
         replace_contact: PUT "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        no_audit: Routine,
         path: [id: u64 = "The id of the contact"],
         body: ContactChange,
         returns: Contact,
@@ -66,6 +68,7 @@ routes! {
     UpdateContact {
         update_contact: PATCH "/contacts/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        no_audit: Routine,
         path: [id: u64 = "The id of the contact"],
         body: ContactChange,
         returns: Contact,
@@ -96,6 +99,7 @@ routes! {
     CreateContactGroup {
         create_contact_group: POST "/contact-groups",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        audit: ContactGroupCreated,
         body: ContactGroupName,
         returns: ContactGroup,
         reference: "Contacts" [201 = "The new group."],
@@ -105,6 +109,7 @@ routes! {
     NameContactGroup {
         name_contact_group: PUT "/contact-groups/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        audit: ContactGroupNamed,
         path: [id: i64 = "The id of the group" (example "5")],
         body: ContactGroupName
             (example r#"{"name": "Newsletter"}"#),
@@ -118,6 +123,7 @@ routes! {
     DeleteContactGroup {
         delete_contact_group: DELETE "/contact-groups/{id}",
         access: KeyOrUser(Grant::CONTACTS, Sender),
+        audit: ContactGroupDeleted,
         path: [id: i64 = "The id of the group" (example "5")],
         returns: Nothing,
         reference: "Contacts" [200 = "The name is deleted."],
@@ -131,6 +137,7 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
         repeatable: true,
+        audit: ContactGroupJoined,
         path: [id: i64 = "The id of the group" (example "5")],
         body: ContactSelection,
         returns: MembersChanged,
@@ -145,6 +152,7 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
         repeatable: true,
+        audit: ContactGroupLeft,
         path: [id: i64 = "The id of the group" (example "5")],
         body: ContactSelection,
         returns: MembersChanged,
@@ -159,6 +167,7 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
         repeatable: true,
+        audit: ContactGroupCleared,
         path: [id: i64 = "The id of the group" (example "5")],
         returns: MembersChanged,
         reference: "Contacts" [200 = "The number of changes, and the size of the group."],
@@ -205,6 +214,7 @@ routes! {
         access: KeyOrUser(Grant::CONTACTS, Sender),
         class: NoTimeout,
         repeatable: true,
+        no_audit: ChangesNothing,
         query: [
             group_id: i64 = "Group of the rows that name none",
             recipient_column: String = "Column with the phone numbers. Default: the only one \

@@ -38,6 +38,7 @@ routes! {
     ReadInbound {
         read_inbound: POST "/messages/inbound/{id}/read",
         access: KeyOrUser(Grant::SEND, Sender),
+        no_audit: Message,
         path: [id: u64 = (about::MESSAGE)],
         returns: Nothing,
         reference: "Messages" [200 = "The message is marked as read."],

@@ -100,6 +100,7 @@ routes! {
     CheckInstance {
         check_instance: POST "/instances/{instance}/check",
         access: User(Admin),
+        no_audit: ChangesNothing,
         path: [instance: String = (about::INSTANCE) (example "my-instance")],
         returns: InstanceChecks,
         reference: "Instances" [200 = "The results of all checks, passed or not."],

@@ -78,6 +78,7 @@ routes! {
     CheckNumbers {
         check_numbers: POST "/instances/{instance}/check-numbers",
         access: KeyOrUser(Grant::SEND, Sender),
+        no_audit: ChangesNothing,
         path: [instance: String = (about::INSTANCE)],
         body: NumbersToCheck,
         returns: Vec<CheckedNumber>,
@@ -92,6 +93,7 @@ routes! {
     SendTyping {
         send_typing: POST "/instances/{instance}/typing",
         access: KeyOrUser(Grant::SEND, Sender),
+        no_audit: Message,
         path: [instance: String = (about::INSTANCE)],
         body: TypingNotice,
         returns: Nothing,

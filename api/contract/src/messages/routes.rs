@@ -69,6 +69,7 @@ routes! {
     CancelMessage {
         cancel_message: POST "/messages/{id}/cancel",
         access: KeyOrUser(Grant::SEND, Sender),
+        no_audit: Message,
         path: [id: u64 = (about::MESSAGE)],
         returns: MessageStatus,
         reference: "Messages" [200 = "The message is cancelled."],

@@ -86,7 +86,8 @@ pub struct Erasure {
     pub contacts: usize,
     /// Whether an opt-out is in force. Without one, new messages reach the person.
     pub opted_out: bool,
-    /// With status 202: the instances and nodes that have not confirmed the erasure yet.
+    /// With status 202: the instances and nodes that have not confirmed the erasure yet, and the
+    /// steps that have failed, such as `contacts`.
     pub missing: Vec<String>,
 }
 

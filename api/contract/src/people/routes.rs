@@ -38,8 +38,8 @@ routes! {
         returns: Erasure,
         reference: "People" [
             200 = "No node shows the person any more.",
-            202 = "The erasure is stored. The instances and nodes in `missing` have not \
-                confirmed it yet.",
+            202 = "The erasure is stored. `missing` has the instances and nodes that have not \
+                confirmed it yet, and the steps that have failed. Repeat the request.",
         ],
     }
 

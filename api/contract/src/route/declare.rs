@@ -13,7 +13,7 @@
 ///         access: User(Admin),
 ///         class: NoTimeout,                     (default: Ordinary)
 ///         repeatable: true,                     (a POST without an Idempotency-Key)
-///         audit: KeyRotated,
+///         audit: KeyRotated,                    (or a reason, such as `no_audit: Message`)
 ///         path: [id: u64 = "The id of the key"],
 ///         query: [ids: String = "Ids of messages" (required)(example "1,2")],
 ///         body: Rotation (example "{}"),        (JSON)
@@ -24,8 +24,9 @@
 /// }
 /// ```
 ///
-/// Only the name, `access` and `returns` are required. `reference` has the tag and the statuses in
-/// the API reference. Routes of the operations API have none.
+/// Only the name, `access` and `returns` are required, and `audit` or `no_audit` unless the method
+/// is GET. `reference` has the tag and the statuses in the API reference. Routes of the operations
+/// API have none.
 macro_rules! routes {
     ($(
         $(#[doc = $line:literal])+
@@ -35,6 +36,7 @@ macro_rules! routes {
             $(class: $class:ident,)?
             $(repeatable: $repeatable:literal,)?
             $(audit: $action:ident,)?
+            $(no_audit: $reason:ident,)?
             $(path: [$($segment:ident: $segment_type:ty = $about_segment:tt
                 $(($($segment_detail:tt)+))*),+ $(,)?],)?
             $(query: [$($filter:ident: $filter_type:ty = $about_filter:tt
@@ -65,6 +67,7 @@ macro_rules! routes {
                             @first $(($crate::route::RouteClass::$class))?
                             ($crate::route::RouteClass::Ordinary)
                         ),
+                        audit: $crate::route::routes!(@audit $method [$($action)?] [$($reason)?]),
                         description: $crate::route::routes!(
                             @description [$($tag [$($successes)+])?] ($data $($entry)?)
                             lines: &[$($line),+],
@@ -91,10 +94,6 @@ macro_rules! routes {
                 };
             }
 
-            $(impl $crate::route::AuditedRoute for $route {
-                const ACTION: $crate::words::AuditAction = $crate::words::AuditAction::$action;
-            })?
-
             $crate::route::routes!(@call $route [$($($segment)+)?] $($body$(<$lifetime>)?)?);
 
             $(impl $crate::route::Call<$route> {
@@ -109,6 +108,18 @@ macro_rules! routes {
     };
     (@first ($value:expr) $($others:tt)*) => {
         $value
+    };
+    (@audit $method:ident [$action:ident] []) => {
+        $crate::route::Audit::Action($crate::words::AuditAction::$action)
+    };
+    (@audit $method:ident [] [$reason:ident]) => {
+        $crate::route::Audit::$reason
+    };
+    (@audit GET [] []) => {
+        $crate::route::Audit::ChangesNothing
+    };
+    (@audit $($other:tt)+) => {
+        compile_error!("this route needs either `audit` or `no_audit`")
     };
     (@call $route:ident [$($segment:ident)*]) => {
         impl $route {

@@ -82,6 +82,7 @@ routes! {
     ResendWebhookEvents {
         resend_webhook_events: POST "/webhooks/{id}/resend",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
+        audit: WebhookResent,
         path: [id: u64 = (about::WEBHOOK)],
         body: WebhookResend,
         returns: Nothing,
@@ -109,6 +110,7 @@ routes! {
     TestWebhook {
         test_webhook: POST "/webhooks/{id}/test",
         access: KeyOrUser(Grant::WEBHOOKS, Admin),
+        no_audit: Message,
         path: [id: u64 = (about::WEBHOOK)],
         body: WebhookTest,
         returns: ReceiverAnswer,

@@ -82,6 +82,10 @@ words! {
         BatchResumed = "batch.resumed", BatchRetried = "batch.retried",
         BatchSealed = "batch.sealed", BatchStarted = "batch.started",
         BatchUpdated = "batch.updated", ContactDeleted = "contact.deleted",
+        BatchRowsAdded = "batch.rows_added", MediaDeleted = "media.deleted",
+        ContactGroupCleared = "contact_group.cleared", ContactGroupJoined = "contact_group.joined",
+        ContactGroupCreated = "contact_group.created", ContactGroupLeft = "contact_group.left",
+        ContactGroupDeleted = "contact_group.deleted", ContactGroupNamed = "contact_group.named",
         ContactImported = "contact.imported", InstanceConnected = "instance.connected",
         InstanceCreated = "instance.created", InstanceDeleted = "instance.deleted",
         InstanceDisconnected = "instance.disconnected", InstanceLoggedOut = "instance.logged_out",
@@ -92,6 +96,7 @@ words! {
         KeyCreated = "key.created", KeyRevoked = "key.revoked", KeyRotated = "key.rotated",
         PersonErased = "person.erased", PersonExported = "person.exported",
         RestoreCarriedOver = "restore.carried_over", RestoreReleased = "restore.released",
+        RestoreConfirmed = "restore.confirmed",
         StopButtonDeclared = "stop_button.declared", StopButtonRemoved = "stop_button.removed",
         SuppressionConfirmed = "suppression.confirmed",
         SuppressionDismissed = "suppression.dismissed",
@@ -105,6 +110,7 @@ words! {
         WebhookCreated = "webhook.created", WebhookDeleted = "webhook.deleted",
         WebhookDisabled = "webhook.disabled", WebhookEnabled = "webhook.enabled",
         WebhookSecretRotated = "webhook.secret_rotated", WebhookUpdated = "webhook.updated",
+        WebhookResent = "webhook.resent",
     }
     /// Type of an entry of the change feed.
     ChangeType {

@@ -38,6 +38,7 @@ mod drafts;
 mod figures;
 mod forecast;
 pub(crate) mod get;
+pub(crate) mod incomplete;
 mod job;
 mod kind;
 mod list_order;
@@ -54,6 +55,7 @@ pub mod record;
 mod refused;
 pub(crate) mod remote_upload;
 mod reports;
+pub(crate) mod restore;
 mod retry;
 mod row_conversion;
 mod row_lookup;
@@ -76,7 +78,8 @@ pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, R
 pub use remote_upload::Upload;
 pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
-pub use retry::RetryPlan;
+pub use retry::{RetryPlan, RetryRequest};
+pub use restore::former_batches;
 pub use row_conversion::{NewRow, RowErrors};
 
 pub use source::{RowSource, UploadRow};
@@ -214,26 +217,14 @@ impl Batches {
         limit: usize,
     ) -> Result<ListPage, BatchError> {
         let record = self.record(account, id).await?;
-        let instances = record
-            .senders
-            .iter()
-            .map(|sender| sender.instance)
-            .collect();
         let filter = ListFilter {
-            instances,
+            instances: record.totals_filter().instances,
             status,
             batch: Some(id),
             ..ListFilter::default()
         };
-        Ok(self
-            .shown()
-            .list(ListRequest {
-                filter,
-                before,
-                skip: 0,
-                limit,
-            })
-            .await?)
+        let request = ListRequest::new(filter, before, limit);
+        Ok(self.shown().list(request).await?)
     }
 
     /// # Errors

@@ -175,15 +175,23 @@ impl BatchActor {
         record: &mut BatchRecord,
     ) -> Result<CommandEffect, BatchError> {
         let (now, was) = (self.ports.clock.now(), record.life.state);
+        record.check_job(job)?;
         let effect = match job {
+            BatchJob::Restore(step, _) => step.apply(record, now),
             BatchJob::Command(command, after, _) => {
                 if *command == BatchCommand::Start && was == BatchState::Draft {
+                    record.check_complete()?;
                     retry::check_start(record, now)?;
                     check_end(record.rules.end_at, None, now)?;
+                }
+                if *command == BatchCommand::Seal && record.copying.is_some() {
+                    record.check_complete()?;
                 }
                 record.life.command_after(*after, *command, now)?
             }
             BatchJob::Change(change, _) => change.apply(record, now)?,
+            BatchJob::MarkCopy(mark, _) => mark.apply(record)?,
+            BatchJob::Start if record.is_incomplete() => CommandEffect::Unchanged,
             // Another node may have moved the start.
             BatchJob::Start if record.start_at.is_none_or(|at| at > now) => {
                 CommandEffect::Unchanged
@@ -380,6 +388,8 @@ impl BatchActor {
             self.begin(myself, state, BatchJob::RetryNotify, 0);
         } else if !life.state.is_ended() && now >= life.times_out_at() {
             self.begin(myself, state, BatchJob::Tick(u64::MAX), 0);
+        } else if life.state == BatchState::Draft && life.doubt.is_some() {
+            // Its start waits for the operator.
         } else if life.state == BatchState::Draft {
             if record.start_at.is_some_and(|at| at <= now) {
                 self.begin(myself, state, BatchJob::Start, 0);

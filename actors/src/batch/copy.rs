@@ -71,6 +71,9 @@ pub(super) fn convert(
         .into_iter()
         .filter(|copied| Some(copied.source) > before.copied)
     {
+        progress.rows_received += 1;
+        progress.copied = Some(row.source);
+        let number = record.next_number(progress) - 1;
         let (to, origin_at) = (&row.message.recipient, row.message.origin_at);
         if origin_at.is_some_and(|at| suppressed.is_erased(to, at))
             || suppressed.suppresses(to, record.text.purpose())
@@ -80,12 +83,10 @@ pub(super) fn convert(
             progress.accepted += 1;
             converted
                 .zones
-                .extend(row.zone.map(|zone| (progress.rows_received, zone)));
+                .extend(row.zone.map(|zone| (number, zone)));
             let of_instance = converted.messages.entry(row.instance).or_default();
-            of_instance.push((progress.rows_received, row.message));
+            of_instance.push((number, row.message));
         }
-        progress.rows_received += 1;
-        progress.copied = Some(row.source);
     }
     converted
 }

@@ -99,12 +99,7 @@ impl NewBatch {
         account: AccountId,
         now: Timestamp,
     ) -> BatchRecord {
-        let senders = self.instances.iter().map(|instance| Sender {
-            instance: instance.id,
-            name: instance.name.clone(),
-            weight: instance.pace.rate_per_second(),
-            transport: instance.transport,
-        });
+        let senders = self.instances.iter().map(|instance| Sender::of(instance));
         BatchRecord {
             id,
             account,
@@ -123,6 +118,7 @@ impl NewBatch {
             rules: self.rules,
             pause_cause: None,
             retry_of: None,
+            copying: None,
             exclude: self.exclude,
         }
     }

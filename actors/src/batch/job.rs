@@ -6,6 +6,8 @@ use zajil_model::batch::auto_pause::PauseCause;
 
 use super::BatchError;
 use super::change::ChangeBatch;
+use super::incomplete::MarkCopy;
+use super::restore::RestoreStep;
 use crate::runtime::Barrier;
 
 pub(super) type BatchReply = oneshot::Sender<Result<Barrier, BatchError>>;
@@ -14,6 +16,8 @@ pub(super) enum BatchJob {
     /// A command, and the number of commands that the batch had executed when this one was issued.
     Command(BatchCommand, u64, BatchReply),
     Change(Box<ChangeBatch>, BatchReply),
+    MarkCopy(Box<MarkCopy>, BatchReply),
+    Restore(RestoreStep, BatchReply),
     /// The start time has come.
     Start,
     /// Regular check, with the number of unsettled messages.
@@ -29,7 +33,7 @@ impl BatchJob {
     /// caller.
     pub(super) fn answer(self, answer: Result<Barrier, BatchError>) {
         match (self, answer) {
-            (Self::Command(_, _, reply) | Self::Change(_, reply), answer) => {
+            (Self::Command(_, _, reply) | Self::Change(_, reply) | Self::Restore(_, reply) | Self::MarkCopy(_, reply), answer) => {
                 drop(reply.send(answer))
             }
             (Self::Start | Self::Tick(_) | Self::Pause(_) | Self::RetryNotify, Err(error)) => {
@@ -41,6 +45,6 @@ impl BatchJob {
 
     /// Whether the instances must be notified.
     pub(super) const fn notifies_instances(&self) -> bool {
-        !matches!(self, Self::Command(BatchCommand::Seal, _, _))
+        !matches!(self, Self::Command(BatchCommand::Seal, _, _) | Self::MarkCopy(..))
     }
 }

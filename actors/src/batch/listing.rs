@@ -4,10 +4,11 @@ use std::cmp::Reverse;
 
 use futures_util::future::join_all;
 use zajil_model::batch::{BatchState, Prominence};
-use zajil_model::id::{AccountId, BatchId};
+use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_storage::{StatusCounts, StoreError};
 
-use super::{BatchRecord, Batches, store};
+use super::record::Sender;
+use super::{BatchError, BatchRecord, Batches, store};
 
 /// Batches that one page reads in search of a state, so that its time does not grow with their number.
 const MAX_SEARCHED: usize = 1_000;
@@ -67,6 +68,22 @@ impl Batches {
         records.sort_by_key(|record| (prominence(record), Reverse(record.id)));
         records.truncate(limit);
         Ok(records)
+    }
+
+    /// Returns the batches that name an instance and have not ended.
+    pub async fn using(&self, account: AccountId, id: InstanceId) -> Result<Vec<BatchRecord>, BatchError> {
+        let mut records = self.unfinished(account).await?;
+        records.retain(|record| record.senders.iter().any(|sender| sender.instance == id));
+        Ok(records)
+    }
+
+    pub async fn deleted_senders(&self, record: &BatchRecord) -> Result<Vec<Sender>, BatchError> {
+        let (directory, mut deleted) = (&self.0.ports.directory, Vec::new());
+        for sender in &record.senders {
+            let found = directory.instance_of(record.account, sender.instance);
+            deleted.extend(found.await?.is_none().then(|| sender.clone()));
+        }
+        Ok(deleted)
     }
 
     /// Reads the batches that have not ended. Skips a damaged row, so that it hides no other.

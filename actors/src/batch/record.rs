@@ -11,7 +11,7 @@ use zajil_model::batch::retry::RetryOf;
 use zajil_model::batch::{Batch, BatchRules, BatchState};
 use zajil_model::channel_template::ChannelTemplate;
 use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, TemplateId};
-use zajil_model::instance::TransportKind;
+use zajil_model::instance::{Instance, TransportKind};
 use zajil_model::message::{MediaMessage, OnAmbiguous, Payload, Purpose};
 use zajil_model::phone::Country;
 use zajil_model::refusal::Failure;
@@ -106,6 +106,17 @@ pub struct Sender {
     pub transport: TransportKind,
 }
 
+impl Sender {
+    pub(super) fn of(instance: &Instance) -> Self {
+        Self {
+            instance: instance.id,
+            name: instance.name.clone(),
+            weight: instance.pace.rate_per_second(),
+            transport: instance.transport,
+        }
+    }
+}
+
 const fn simulator() -> TransportKind {
     TransportKind::SIMULATOR
 }
@@ -154,9 +165,23 @@ pub struct BatchRecord {
     /// People whose rows every upload skips. Stored from format 4 on.
     #[serde(default, skip_serializing_if = "Audience::is_empty")]
     pub exclude: Audience,
+    /// The audience whose copy has begun and not ended; an empty one in a retry. Stored from format 4
+    /// on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copying: Option<Audience>,
 }
 
 impl BatchRecord {
+    /// Returns the number by which parts know the first row after this progress. A retry uses the ids
+    /// of the originals, which stay the same when a repeated block has other rows.
+    pub(super) fn next_number(&self, progress: &Progress) -> u64 {
+        if self.retry_of.is_some() && self.copying.is_some() {
+            progress.copied.map_or(0, |id| id.get() + 1)
+        } else {
+            progress.rows_received
+        }
+    }
+
     /// Returns what a failure of a row means to the sender.
     pub fn advice(&self, channels: &Channels, failure: Failure) -> Advice {
         // Only real channels have codes of their own.

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use rustc_hash::FxHashMap;
+use rustc_hash::{FxHashMap, FxHashSet};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, oneshot};
 use zajil_model::address::Address;
 use zajil_model::id::{Epoch, InstanceId, MessageId};
@@ -45,6 +45,9 @@ const RECIPIENT_PAGE_SIZE: usize = 10_000;
 pub(super) struct UploadCache {
     /// Recipients of accepted rows; `None` if they must be read from the store.
     recipients: Option<PersonSet>,
+    /// Recipients of an interrupted block of an audience, who have a message that is not counted.
+    /// The repeated audience brings them at other row numbers, where their part would add another.
+    uncounted: FxHashSet<Address>,
     excluded: Excluded,
     /// Content of the progress row, as last read or written.
     progress_row: Version,
@@ -75,7 +78,6 @@ pub struct LocalUpload {
     _permit: OwnedSemaphorePermit,
     record: Arc<BatchRecord>,
     wording: Wording,
-    senders: Vec<(InstanceId, f64)>,
     channels: FxHashMap<InstanceId, Arc<dyn TransportFactory>>,
     /// Number of the client's next row.
     next: u64,
@@ -107,11 +109,6 @@ impl LocalUpload {
         // Whether rows get zones can change until the lock is held.
         let record = shared.record();
         let wording = Wording::parse(&record.text);
-        let senders = record
-            .senders
-            .iter()
-            .map(|sender| (sender.instance, sender.weight))
-            .collect();
         let channels = channels(&batches.0.ports.directory, &record);
         let mut upload = Self {
             ports: batches.0.ports.clone(),
@@ -122,7 +119,6 @@ impl LocalUpload {
             _permit: permit,
             record,
             wording,
-            senders,
             channels,
             next: from_row,
             first_refusals: Vec::new(),
@@ -227,32 +223,41 @@ impl LocalUpload {
         let row = store::PROGRESS.row(self.record.id, ());
         let (progress, progress_row) = row.get_with_version(&*self.ports.rows).await?;
         let progress = progress.unwrap_or_default();
-        let mut recipients = PersonSet::default();
-        if self.record.duplicates == Duplicates::Skip && progress.accepted > 0 {
-            for (instance, _) in &self.senders {
-                let addresses = self.covered_recipients(*instance, progress).await?;
-                for block in addresses.chunks(RECIPIENT_PAGE_SIZE) {
-                    recipients.add(self.batches.people(self.record.account, block).await?);
+        let (account, is_copying) = (self.record.account, self.record.copying.is_some());
+        let (mut recipients, mut uncounted, mut stored) = (PersonSet::default(), Vec::new(), 0_usize);
+        if self.record.duplicates == Duplicates::Skip && (progress.accepted > 0 || is_copying) {
+            for sender in &self.record.senders {
+                let [covered, others] = self.covered_recipients(sender.instance, progress).await?;
+                for block in covered.chunks(RECIPIENT_PAGE_SIZE) {
+                    recipients.add(self.batches.people(account, block).await?);
                 }
+                stored += covered.len() + others.len();
+                uncounted.extend(others.into_iter().filter(|_| is_copying));
             }
+        }
+        // A batch that counts more rows than it has would never finish.
+        let missing = stored.saturating_sub(progress.accepted as usize);
+        if uncounted.len() > missing {
+            recipients.add(self.batches.people(account, &uncounted.split_off(missing)).await?);
         }
         *self.shared.progress.lock() = progress;
         self.cache.recipients = Some(recipients);
+        self.cache.uncounted = uncounted.iter().map(Address::duplicate_key).collect();
         self.cache.progress_row = progress_row;
         Ok(())
     }
 
-    /// Returns the recipients of a part, but only from the rows that the stored progress covers.
+    /// Returns the recipients of a part: of the rows that the stored progress covers, and of the others.
     async fn covered_recipients(
         &self,
         instance: InstanceId,
         progress: Progress,
-    ) -> Result<Vec<Address>, BatchError> {
+    ) -> Result<[Vec<Address>; 2], BatchError> {
         let (ports, batch) = (&self.ports, self.record.id);
         loop {
             let part_progress = store::load_part_progress(ports, batch, instance).await?;
-            // Ignore messages that the stored progress does not cover, because the client sends
-            // their rows again. Such messages come from an interrupted block, or from a late append
+            // The client sends the rows of messages that the stored progress does not cover
+            // again. Such messages come from an interrupted block, or from a late append
             // of a former owner.
             let is_covered = |id: MessageId| {
                 let part_progress = part_progress.as_ref();
@@ -261,7 +266,7 @@ impl LocalUpload {
             let recipients = self.read_recipients(instance, is_covered).await?;
             // The first block of the part may have been appended while the recipients were read. If
             // the part has a progress row by now, read again.
-            let may_be_first = part_progress.is_none() && !recipients.is_empty();
+            let may_be_first = part_progress.is_none() && !recipients[0].is_empty();
             if !may_be_first
                 || store::load_part_progress(ports, batch, instance)
                     .await?
@@ -272,21 +277,21 @@ impl LocalUpload {
         }
     }
 
-    /// Reads the recipients of a part. Returns those of the messages for which `selects` returns
-    /// `true`.
+    /// Reads the recipients of a part. Returns those of the selected messages, and the others.
     async fn read_recipients(
         &self,
         instance: InstanceId,
         selects: impl Fn(MessageId) -> bool,
-    ) -> Result<Vec<Address>, StoreError> {
+    ) -> Result<[Vec<Address>; 2], StoreError> {
         let (queries, batch) = (&self.ports.queries, self.record.id);
-        let (mut recipients, mut after) = (Vec::new(), None);
+        let (mut recipients, mut after) = ([Vec::new(), Vec::new()], None);
         loop {
             let page = queries
                 .recipients(instance, batch, after, RECIPIENT_PAGE_SIZE)
                 .await?;
-            let selected = page.iter().filter(|(id, _)| selects(*id));
-            recipients.extend(selected.map(|(_, recipient)| recipient.clone()));
+            for (id, recipient) in &page {
+                recipients[usize::from(!selects(*id))].push(recipient.clone());
+            }
             match page.last() {
                 Some((last, _)) => after = Some(*last),
                 None => return Ok(recipients),
@@ -306,11 +311,12 @@ impl LocalUpload {
             .suppressions(self.record.account)
             .await?;
         let people = self.batches.people_of(self.record.account, &rows).await?;
+        let senders = self.senders(before).await?;
         let cache = &mut *self.cache;
         let converter = RowConverter {
             record: &self.record,
             wording: &self.wording,
-            senders: &self.senders,
+            senders: &senders,
             channels: &self.channels,
             suppressed: &suppressed,
             excluded: &cache.excluded.people,
@@ -319,7 +325,29 @@ impl LocalUpload {
             converter.check_columns(&rows)?;
         }
         let recipients = cache.recipients.get_or_insert_default();
-        Ok(converter.convert(before, from, rows, people, recipients))
+        let mut converted = converter.convert(before, from, rows, people, recipients);
+        if !cache.uncounted.is_empty() {
+            for rows in converted.messages.values_mut() {
+                rows.retain(|(_, row)| !cache.uncounted.remove(&row.recipient.duplicate_key()));
+            }
+        }
+        Ok(converted)
+    }
+
+    /// Returns the instances that get new rows, with their weights. A deleted one gets them only if
+    /// it has rows of the block that is being repeated, is the last, or the channels differ.
+    async fn senders(&self, before: Progress) -> Result<Vec<(InstanceId, f64)>, BatchError> {
+        let mut senders: Vec<_> = self.record.senders.iter().collect();
+        for deleted in self.batches.deleted_senders(&self.record).await? {
+            let part = store::load_part_progress(&self.ports, self.record.id, deleted.instance).await?;
+            if part.is_none_or(|part| part.next_row <= before.rows_received)
+                && senders.len() > 1
+                && senders.iter().all(|other| other.transport == deleted.transport)
+            {
+                senders.retain(|sender| sender.instance != deleted.instance);
+            }
+        }
+        Ok(senders.iter().map(|sender| (sender.instance, sender.weight)).collect())
     }
 
     /// Stores a block, and notifies the instances that have new rows.
@@ -379,8 +407,8 @@ impl LocalUpload {
         refused_rows: Vec<RowWrite>,
     ) -> Result<(), BatchError> {
         let block = (
-            self.shared.progress.lock().rows_received,
-            progress.rows_received,
+            self.record.next_number(&self.shared.progress.lock()),
+            self.record.next_number(progress),
         );
         part_append::append_parts(&self.batches, &self.record, messages, zones, block).await?;
         // Store the progress last. If this write does not happen, the client repeats the block, and

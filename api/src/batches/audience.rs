@@ -108,14 +108,30 @@ async fn copy(
     let audience = lookup.find(body).await?;
     let mut rows = AudienceRows::open(api, record, &audience)?;
     let mut upload = continue_upload(api, record).await?;
+    let before = upload.progress().progress.rows_received;
     let mut next = rows.next_block().await?;
     if next.is_none() && audience.batches.is_empty() {
         return Err(ApiError::field("group_id", EMPTY_GROUP));
     }
+    let (batches, is_marked) = (api.engine.batches(), api.engine.is_upgraded());
+    let taken = upload.progress().progress.accepted;
+    if is_marked {
+        batches.begin_copy(record, &audience).await.map_err(|error| caller.doubting(error))?;
+    }
     while let Some(block) = next {
         let (read, stored) = join(rows.next_block(), upload.append_rows(block)).await;
-        stored.map_err(|error| rows.explained(error))?;
+        let is_refused = matches!(stored, Err(BatchError::Field { .. }));
+        let is_as_before = upload.progress().progress.accepted == taken && record.copying.is_none();
+        // An audience that does not fit the text leaves the batch open for another.
+        if is_marked && is_refused && is_as_before {
+            batches.end_copy(record, &audience).await?;
+        }
+        stored.map_err(|error| caller.doubting(rows.explained(error)))?;
+        super::upload::report_rows(caller, record.id, before, &upload);
         next = read?;
+    }
+    if is_marked {
+        batches.end_copy(record, &audience).await?;
     }
     warnings.extend(rows.warnings());
     let uploaded = upload.progress();

@@ -2,15 +2,15 @@
 
 use axum::extract::{Request, State};
 use http::StatusCode;
+use zajil_actors::batch::{RetryPlan, RetryRequest};
 use zajil_contract::batches::{BatchDetail, NewRetry, PreviewBatchRetry, RetryBatch, RetryPreview};
 use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::typed::FromObject;
-use zajil_model::batch::retry::Ending;
-use zajil_model::time::Timestamp;
 
-use super::find;
+use super::create::find_senders;
+use super::{find, may_use};
 use super::view::show_batch_detail;
-use crate::auth::Authorized;
+use crate::auth::{Authorized, Caller};
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
 use crate::request::{PathParam, WriteRequest};
@@ -23,26 +23,16 @@ pub(super) async fn retry_batch(
     request: Request,
 ) -> HandlerResult<BatchDetail> {
     let request = WriteRequest::empty(&api, request).await?;
-    let (endings, start_at) = read(&request)?;
     request
         .run_once(&api, &caller, async {
-            let (batches, id) = (api.engine.batches(), find(&api, &caller, &id).await?);
-            let plan = batches.plan_retry((caller.account, id), endings).await?;
-            let waits_until = Some(plan.not_before).filter(|at| *at > api.now());
-            let view = Box::pin(batches.retry(plan, start_at)).await?;
-            let source = Some(id.to_string());
-            caller.audit(&api, view.record.id, source).await;
-            let wait = waits_until.map(|at| {
-                format!(
-                    "WhatsApp asks for a wait, so the retry cannot start before {}. To send the \
-                     other rows sooner, cancel it, and name their reasons.",
-                    ApiTime(at)
-                )
-            });
+            let (batches, plan) = (api.engine.batches(), Box::pin(plan(&api, &caller, &id, &request)).await?);
+            let retry = Box::pin(batches.begin_retry(&plan)).await.map_err(|error| caller.doubting(error))?;
+            caller.changed(retry.id, Some(id.clone()));
+            let view = Box::pin(batches.fill_retry(&plan, &retry)).await?;
             envelope::data(show_batch_detail(&api, &view, Vec::new()).await)
                 .status(StatusCode::CREATED)
                 .message("Batch created successfully")
-                .warnings(wait.into_iter().collect())
+                .warnings(warnings(&api, &plan, &id))
                 .answer()
         })
         .await
@@ -54,26 +44,55 @@ pub(super) async fn preview_batch_retry(
     PathParam(id): PathParam,
     request: Request,
 ) -> HandlerResult<RetryPreview> {
-    let (endings, _) = read(&WriteRequest::empty(&api, request).await?)?;
-    let batch = (caller.account, find(&api, &caller, &id).await?);
-    let plan = api.engine.batches().plan_retry(batch, endings).await?;
+    let request = WriteRequest::empty(&api, request).await?;
+    let plan = Box::pin(plan(&api, &caller, &id, &request)).await?;
+    let (waiting_rows, waiting_until) = plan.waiting.unzip();
     let preview = RetryPreview {
-        rows: plan.rows() as u64,
+        rows: plan.rows.len() as u64,
         not_before: optional_time(Some(plan.not_before).filter(|at| *at > api.now())),
+        waiting_rows: waiting_rows.unwrap_or(0),
+        waiting_until: optional_time(waiting_until),
     };
-    envelope::data(preview).answer()
+    envelope::data(preview).warnings(warnings(&api, &plan, &id)).answer()
 }
 
-/// Reads the body, which may be left out. An ignored field would send other rows than were meant.
-fn read(request: &WriteRequest) -> Result<(Vec<Ending>, Option<Timestamp>), ApiError> {
-    if request.body.is_empty() {
-        return Ok((Vec::new(), None));
+/// The body may be left out. An ignored field would send other rows than were meant.
+async fn plan(api: &ApiState, caller: &Caller, id: &str, request: &WriteRequest) -> Result<RetryPlan, ApiError> {
+    let mut wanted = RetryRequest::default();
+    if !request.body.is_empty() {
+        let (body, mut report) = request.read(|form| {
+            let body = NewRetry::read(form);
+            form.refuse_others("is not known: a retry has reasons, start_at and instances.");
+            body
+        })?;
+        if let Some(named) = body.instances {
+            api.require_upgraded("Retries with other instances")?;
+            wanted.instances = find_senders(api, caller, &named.0, &mut report).await?;
+        }
+        report.into_warnings()?;
+        (wanted.endings, wanted.start_at) = (body.reasons.unwrap_or_default().0, body.start_at);
     }
-    let (body, report) = request.read(|form| {
-        let body = NewRetry::read(form);
-        form.refuse_others("is not known: a retry has reasons and start_at.");
-        body
-    })?;
-    report.into_warnings()?;
-    Ok((body.reasons.unwrap_or_default().0, body.start_at))
+    let batch = (caller.account, find(api, caller, id).await?);
+    let plan = api.engine.batches().plan_retry(batch, wanted).await?;
+    match &plan.interrupted {
+        Some(retry) if !may_use(caller, retry) => Err(ApiError::NotFound),
+        _ => Ok(plan),
+    }
+}
+
+fn warnings(api: &ApiState, plan: &RetryPlan, source: &str) -> Vec<String> {
+    let continued = plan.interrupted.as_ref().map(|retry| {
+        format!("This continues the incomplete retry {}, with its reasons, start and instances.", retry.id)
+    });
+    let start = ApiTime(plan.not_before);
+    let start = (plan.not_before > api.now())
+        .then(|| format!("WhatsApp asks for a wait, so the retry cannot start before {start}."));
+    let left = plan.waiting.map(|(rows, until)| {
+        format!(
+            "Rows that are left out, because WhatsApp asks for a wait until {}: {rows}. Start this \
+             retry, and then make another: zajil batch retry {source}",
+            ApiTime(until)
+        )
+    });
+    [continued, start, left].into_iter().flatten().collect()
 }

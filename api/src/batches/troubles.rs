@@ -27,7 +27,7 @@ pub(crate) fn show_batch_pause(
         channel_code: failure.and_then(channel_code),
         count: counted.map(|cause| cause.count),
         of: counted.map(|cause| cause.of),
-        message: cause.map_or_else(|| "A client has paused the batch.".to_owned(), sentence),
+        message: cause.map(sentence).or_else(|| record.why_unconfirmed()).unwrap_or_else(|| "A client has paused the batch.".to_owned()),
         remedy: failure
             .map(|failure| advice(failure).remedy)
             .map(str::to_owned),
@@ -84,6 +84,7 @@ pub(super) fn show_failed_rows(
         trace_id: error.and_then(|error| error.trace_id.clone()),
         remedy: advice.remedy.to_owned(),
         retryable: matches!(advice.resend, Resend::Yes | Resend::After(_)),
+        retryable_on_request: matches!(advice.resend, Resend::OnRequest),
     }
 }
 

@@ -22,6 +22,7 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         id: sender.instance.get(),
         name: sender.name.clone(),
     };
+    let copying = record.copying.as_ref().filter(|_| record.is_incomplete());
     let not_before = record.retry_of.map(|retry| retry.not_before);
     BatchSummary {
         id: record.id.get(),
@@ -45,6 +46,9 @@ pub(crate) fn show_batch_summary(record: &BatchRecord) -> BatchSummary {
         end_at: optional_time(record.rules.end_at),
         rate: record.rules.rate.map(Rate::from),
         exclude: Exclusion::of(&record.exclude),
+        incomplete: record.is_incomplete(),
+        incomplete_audience: copying.and_then(Exclusion::of),
+        unconfirmed: record.why_unconfirmed(),
         retry_of: record.retry_of.map(|retry| retry.batch.get()),
         not_before: optional_time(not_before.filter(|at| *at > record.life.created_at)),
     }
@@ -56,6 +60,7 @@ pub(super) async fn show_batch_detail(
     missing: Vec<String>,
 ) -> BatchDetail {
     let cost = estimate_cost(api, view.record.account, view.results.charges().collect()).await;
+    let deleted_instances = deleted_instances(api, &view.record).await;
     let name_of = |id| {
         let sender = view
             .record
@@ -101,8 +106,15 @@ pub(super) async fn show_batch_detail(
         opt_outs: view.results.of(MessageResult::OptedOut),
         cost: Some(cost),
         retries: view.retries.iter().map(|id| id.get()).collect(),
+        deleted_instances,
         missing,
     }
+}
+
+/// Empty after a failed read: the request may have had its effect.
+pub(super) async fn deleted_instances(api: &ApiState, record: &BatchRecord) -> Vec<String> {
+    let deleted = api.engine.batches().deleted_senders(record).await;
+    deleted.into_iter().flatten().map(|sender| sender.name).collect()
 }
 
 pub(super) fn show_time_zone_rows(rows: &ZoneRows) -> TimeZoneRows {

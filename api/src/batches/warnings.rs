@@ -10,9 +10,11 @@ use zajil_model::batch::Forecast;
 use zajil_model::channel_template::TemplateCategory::{Marketing, Utility};
 use zajil_model::id::InstanceId;
 use zajil_model::instance::TransportSettings;
+use zajil_model::lifecycle::Status;
 use zajil_model::results::{Charge, PriceCategory};
 use zajil_model::time::Timestamp;
 
+use super::view::deleted_instances;
 use crate::state::ApiState;
 
 /// A batch that takes longer waits for a daily limit or for hours, where other batches delay it by days.
@@ -151,8 +153,20 @@ pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<String> {
     ))
 }
 
+/// Warns of rows that a deletion or a purge has cancelled, and of closed windows.
+pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<String> {
+    let deleted = deleted_instances(api, &view.record).await.into_iter();
+    let mut warnings = Vec::from_iter(deleted.map(|name| format!("The instance {name} was deleted.")));
+    if let rows @ 1.. = view.counts[Status::Cancelled as usize] {
+        warnings.push(format!("Rows that are cancelled already: {rows}. To send them after the end of the batch: \
+             zajil batch retry --reason cancelled {}", view.record.id));
+    }
+    warnings.extend(last_windows(api, view).await);
+    warnings
+}
+
 /// Like [`closed_windows`], for the last rows of a batch.
-pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Option<String> {
+async fn last_windows(api: &ApiState, view: &BatchView) -> Option<String> {
     let record = &view.record;
     let mut senders = record.senders.iter();
     senders.find(|sender| window(api, record, sender.instance).is_some())?;

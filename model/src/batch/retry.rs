@@ -1,7 +1,7 @@
 //! Decides which rows of an ended batch a retry sends again, and when it may start.
 //!
 //! A message settles once, so a retry is a new batch. No two retries take the same row: each takes
-//! only rows that the earlier ones would not have taken.
+//! only rows of which the others hold no copy.
 
 use std::time::Duration;
 
@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::advice::Resend;
 use crate::id::BatchId;
 use crate::lifecycle::{MessageState, Status};
+use crate::message::Message;
 use crate::refusal::{Failure, Reason};
 use crate::time::Timestamp;
 
@@ -23,6 +24,26 @@ pub const MAX_RETRIES: usize = 20;
 /// How often a row is sent again that failed by the channel's limit for its person. The channel
 /// blocks the person for longer after repeated attempts.
 const MAX_LIMITED_GENERATION: u8 = 2;
+
+/// Due time of a row that need not wait. No clock that is set back can delay it.
+pub const AT_ONCE: Timestamp = Timestamp::from_micros(0);
+
+/// What a row and all its copies have in common. Rows of version 0.2 have only their recipient.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct RowIdentity(Option<u32>, u64);
+
+impl RowIdentity {
+    pub fn of(message: &Message) -> Self {
+        let row = message.list_position.map(|position| position.0);
+        Self(row, message.recipient.stable_hash())
+    }
+}
+
+/// Whether the person has certainly not got the message so far.
+pub const fn is_unsent(state: &MessageState) -> bool {
+    use Status::{Delivered, Read, Sent, Unknown};
+    !state.may_have_been_sent() && !matches!(state.status, Sent | Delivered | Read | Unknown)
+}
 
 /// A way in which rows have ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +77,7 @@ impl Ending {
 pub struct Selection {
     /// If empty: expired rows, and those whose failure can pass.
     pub endings: Vec<Ending>,
-    /// Rows that end later are left to another retry.
+    /// No copied row has ended later. Nodes of version 0.3 conclude from it which rows are taken.
     pub ended_by: Timestamp,
     /// 1 for the retry of a batch that is no retry itself.
     pub generation: u8,
@@ -79,27 +100,26 @@ impl Selection {
         state: &MessageState,
         resend: impl Fn(Failure) -> Resend,
     ) -> Option<Timestamp> {
-        let ended_at = state.ended_at.filter(|at| *at <= self.ended_by)?;
+        let ended_at = state.ended_at?;
         let names = |ending| self.endings.contains(&ending);
         let is_default = self.endings.is_empty();
-        let wait = match (state.status, state.failure) {
+        Some(match (state.status, state.failure) {
             _ if state.doubtful => return None,
-            (Status::Expired, _) if is_default || names(Ending::Expired) => Duration::ZERO,
-            (Status::Cancelled, _) if names(Ending::Cancelled) => Duration::ZERO,
+            (Status::Expired, _) if is_default || names(Ending::Expired) => AT_ONCE,
+            (Status::Cancelled, _) if names(Ending::Cancelled) => AT_ONCE,
             (Status::Failed, Some(failure)) => {
                 let is_named =
                     names(Ending::Reason(failure.reason)) || names(Ending::Code(failure.code));
                 match resend(failure) {
                     _ if !is_default && !is_named => return None,
-                    Resend::OnRequest if is_named => Duration::ZERO,
-                    Resend::Yes => Duration::ZERO,
-                    Resend::After(wait) if self.generation <= MAX_LIMITED_GENERATION => wait,
+                    Resend::OnRequest if is_named => AT_ONCE,
+                    Resend::Yes => AT_ONCE,
+                    Resend::After(wait) if self.generation <= MAX_LIMITED_GENERATION => ended_at + wait,
                     Resend::Never | Resend::OnRequest | Resend::After(_) => return None,
                 }
             }
             _ => return None,
-        };
-        Some(ended_at + wait)
+        })
     }
 }
 

@@ -1,25 +1,38 @@
 //! The retry of a batch sends each row again that nobody has got, once.
 
+use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_actors::batch::{BatchError, BatchView};
+use zajil_actors::batch::{BatchError, BatchView, RetryPlan, RetryRequest};
 use zajil_actors::directory::PageRequest;
 use zajil_model::batch::BatchCommand;
 use zajil_model::batch::retry::Ending;
 use zajil_model::id::BatchId;
 use zajil_model::refusal::{Reason, Refusal};
+use zajil_model::time::Timestamp;
+use zajil_storage::MemoryStore;
 use zajil_transport::TransportEvent;
 
 use super::{like_meta, seconds};
+use crate::support::clocks::WrongClock;
 use crate::support::faulty_store::store_with_faults;
 use crate::support::whatsapp::PERSON_LIMITED;
 use crate::support::{World, opt_out, per_second};
 
 impl World {
-    async fn retry(&self, id: BatchId, endings: &[Ending]) -> Result<BatchView, BatchError> {
-        let batches = self.engine.batches();
-        let plan = batches.plan_retry((self.account, id), endings.to_vec());
-        batches.retry(plan.await?, None).await
+    pub(super) async fn retry(&self, id: BatchId, endings: &[Ending]) -> Result<BatchView, BatchError> {
+        let (batches, plan) = (self.engine.batches(), self.plan(id, endings, None).await?);
+        batches.fill_retry(&plan, &batches.begin_retry(&plan).await?).await
+    }
+
+    async fn plan(&self, id: BatchId, endings: &[Ending], start_at: Option<Timestamp>) -> Result<RetryPlan, BatchError> {
+        let request = RetryRequest { endings: endings.to_vec(), start_at, instances: Vec::new() };
+        self.engine.batches().plan_retry((self.account, id), request).await
+    }
+
+    /// Retries a batch, and returns who gets the retry.
+    async fn resent(&self, id: BatchId, endings: &[Ending]) -> Vec<u64> {
+        self.recipients_of(&self.retry(id, endings).await.unwrap()).await
     }
 
     async fn fail(&self, row: usize, reason: Reason, code: u32) {
@@ -78,6 +91,7 @@ async fn retry_takes_only_rows_that_can_pass() {
         (id, 1)
     );
     assert_eq!(world.recipients_of(&retry).await, [1, 4]);
+    assert_eq!(world.plan(id, &[], None).await.unwrap().rows, []);
 }
 
 #[tokio::test(start_paused = true)]
@@ -167,4 +181,100 @@ async fn interrupted_retry_continues_without_doubling_a_row() {
         (retry.progress.accepted, retry.counts.iter().sum::<u64>()),
         (2_500, 2_500)
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn clock_that_is_set_back_hides_no_failure() {
+    let clock = Arc::new(WrongClock::new());
+    let world = World::at(Arc::new(MemoryStore::new()), clock.clone(), per_second(80.0)).await;
+    let id = world.start_batch(world.offer_batch(), 4).await;
+    seconds(3).await;
+    world.fail(1, Reason::Dropped, 35).await;
+    assert_eq!(world.resent(id, &[]).await, [1]);
+    world.fail(2, Reason::Dropped, 35).await;
+
+    clock.set_ahead_by(-120);
+    world.fail(3, Reason::Dropped, 35).await;
+
+    assert_eq!(world.resent(id, &[]).await, [2, 3]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn wait_of_limited_people_delays_no_other_row() {
+    let (world, id) = finished(4).await;
+    world.fail(1, Reason::NotAllowed, PERSON_LIMITED).await;
+    world.fail(2, Reason::Dropped, 35).await;
+    let (waiting, until) = world.plan(id, &[], None).await.unwrap().waiting.unwrap();
+    let tomorrow = world.plan(id, &[], Some(until)).await.unwrap();
+    assert_eq!((waiting, tomorrow.rows.len(), tomorrow.not_before), (1, 2, until));
+
+    assert_eq!(world.resent(id, &[]).await, [2]);
+    let limited = world.retry(id, &[]).await.unwrap().record;
+    world.fail(3, Reason::Dropped, 35).await;
+    assert_eq!(world.resent(id, &[]).await, [3]);
+
+    assert_eq!(limited.retry_of.unwrap().not_before, until);
+    assert_eq!(world.plan(id, &[], None).await.unwrap().rows, []);
+    world.command(limited.id, BatchCommand::Cancel).await;
+    assert_eq!(world.plan(id, &[], None).await.unwrap().rows.len(), 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_delivery_of_the_original_ends_further_retries() {
+    let (world, mut id) = finished(2).await;
+    for generation in 0..3 {
+        world.fail(2 * generation, Reason::Dropped, 35).await;
+        world.fail(2 * generation + 1, Reason::Dropped, 35).await;
+        if generation < 2 {
+            let retry = world.retry(id, &[]).await.unwrap();
+            assert_eq!(world.recipients_of(&retry).await, [0, 1]);
+            id = retry.record.id;
+        }
+    }
+
+    let (wa_id, at) = (world.whatsapp.frames()[0].wa_id, world.clock.now());
+    world.callback(vec![TransportEvent::Received { wa_id, at }]).await;
+
+    assert_eq!(world.resent(id, &[]).await, [1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn incomplete_retry_starts_neither_by_command_nor_by_time() {
+    let (world, id) = finished(2).await;
+    world.fail(1, Reason::Dropped, 35).await;
+    let batches = world.engine.batches();
+    let plan = world.plan(id, &[], Some(world.clock.now())).await.unwrap();
+    let retry = batches.begin_retry(&plan).await.unwrap().id;
+    assert_eq!(batches.begin_retry(&plan).await, Err(BatchError::Outdated));
+
+    for command in [BatchCommand::Start, BatchCommand::Seal] {
+        let refused = batches.command(world.account, retry, command).await.unwrap_err();
+        assert!(refused.to_string().ends_with(&format!("zajil batch retry {id}")), "{refused}");
+    }
+    seconds(5).await;
+    assert_eq!(world.batch(retry).await.record.life.started_at, None);
+
+    assert_eq!(world.retry(id, &[]).await.unwrap().record.id, retry);
+    seconds(5).await;
+    assert_eq!(world.whatsapp.frames().len(), 3);
+}
+
+/// Version 0.3 could start a retry that lacked rows.
+#[tokio::test(start_paused = true)]
+async fn rows_that_a_retry_never_copied_are_offered_again() {
+    let (mut world, id) = finished(3).await;
+    for row in 0..3 {
+        world.fail(row, Reason::Dropped, 35).await;
+    }
+    let mut plan = world.plan(id, &[], None).await.unwrap();
+    plan.rows.truncate(1);
+    let retry = world.engine.batches().begin_retry(&plan).await.unwrap();
+    world.engine.batches().fill_retry(&plan, &retry).await.unwrap();
+    world.change(|instance| instance.paused = true).await;
+    world.command(retry.id, BatchCommand::Start).await;
+    world.command(retry.id, BatchCommand::Cancel).await;
+    world.change(|instance| instance.paused = false).await;
+
+    assert_eq!(world.resent(id, &[]).await, [1, 2]);
+    assert_eq!(world.resent(retry.id, &[Ending::Cancelled]).await, [0]);
 }

@@ -178,12 +178,7 @@ async fn closed_rows_expire_and_their_retry_keeps_the_zone() {
     seconds(610).await;
     assert_eq!(world.rows_with(id, Status::Expired).await, 3_000);
 
-    let batches = world.engine.batches();
-    let plan = batches
-        .plan_retry((world.account, id), Vec::new())
-        .await
-        .unwrap();
-    let retry = batches.retry(plan, None).await.unwrap();
+    let retry = world.retry(id, &[]).await.unwrap();
     world.command(retry.record.id, BatchCommand::Start).await;
     seconds(5).await;
     assert_eq!(

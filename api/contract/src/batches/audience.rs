@@ -64,7 +64,7 @@ request_body! {
 #[derive(Debug, Default)]
 pub struct AudienceGroups(pub Vec<i64>);
 
-/// The people whose rows a batch skips.
+/// The people whom a batch skips, or has not wholly copied.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct Exclusion {
     /// Ids of groups of contacts.
@@ -73,7 +73,7 @@ pub struct Exclusion {
     pub batches: Vec<ExcludedRows>,
 }
 
-/// Rows of an earlier batch whose people are skipped.
+/// Rows of an earlier batch in such an audience.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
 pub struct ExcludedRows {
     /// Id of the batch.

@@ -5,7 +5,7 @@ use zajil_model::batch::MAX_TEST_ROW;
 use zajil_model::batch::retry::Ending;
 use zajil_model::time::Timestamp;
 
-use super::{AutoPauseRules, MAX_NAME, SendingHours, SendingHoursFields};
+use super::{AutoPauseRules, InstanceList, MAX_NAME, SendingHours, SendingHoursFields};
 use crate::instances::{Rate, RateFields};
 use crate::json::JsonValue;
 use crate::validate::typed::{
@@ -34,6 +34,10 @@ request_body! {
         /// Time at which the retry starts automatically (RFC 3339).
         #[schema(value_type = Option<String>, format = DateTime)]
         start_at: Option<Timestamp>,
+        /// Ids or names of 1 to 100 instances of the same channel. Default: those of the batch that
+        /// still exist.
+        #[schema(value_type = Option<Vec<String>>, format = "InstanceIdOrName", max_items = 100)]
+        instances: Option<InstanceList>,
     }
 }
 

@@ -69,12 +69,20 @@ pub struct BatchSummary {
     pub end_at: Option<ApiTime>,
     /// Highest rate of all its instances together.
     pub rate: Option<Rate>,
+    /// After a restore: why the batch can neither send nor be retried, and what to do.
+    pub unconfirmed: Option<String>,
     /// Id of the batch whose rows this one sends again.
     pub retry_of: Option<u64>,
     /// Earliest start of a retry, if WhatsApp asks for a wait.
     pub not_before: Option<ApiTime>,
     /// People whose rows are skipped.
     pub exclude: Option<Exclusion>,
+    /// Whether the rows of a retry or of an audience are not all copied. The batch then cannot be
+    /// started or sealed. If the request was interrupted, repeat it.
+    #[serde(default)]
+    pub incomplete: bool,
+    /// The audience that is not wholly copied.
+    pub incomplete_audience: Option<Exclusion>,
 }
 
 /// A batch with its progress.
@@ -123,6 +131,9 @@ pub struct BatchDetail {
     /// Ids of the batches that send its rows again, oldest first.
     #[schema(required = false)]
     pub retries: Vec<u64>,
+    /// Names of its instances that were deleted. Their unsent rows are `cancelled`.
+    #[serde(default)]
+    pub deleted_instances: Vec<String>,
     /// Unsettled rows by time zone, if the batch has sending hours.
     #[schema(required = false)]
     pub time_zones: Vec<TimeZoneRows>,
@@ -160,6 +171,11 @@ pub struct RetryPreview {
     pub rows: u64,
     /// Earliest start, if WhatsApp asks for a wait.
     pub not_before: Option<ApiTime>,
+    /// Rows that are left to another retry, because WhatsApp asks for a wait.
+    #[serde(default)]
+    pub waiting_rows: u64,
+    /// When the last of them may be sent.
+    pub waiting_until: Option<ApiTime>,
 }
 
 /// A message of a test.

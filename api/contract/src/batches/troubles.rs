@@ -73,4 +73,7 @@ pub struct FailedRows {
     pub remedy: String,
     /// Whether a retry without `reasons` takes such rows.
     pub retryable: bool,
+    /// Whether a retry takes such rows only if `reasons` names them.
+    #[serde(default)]
+    pub retryable_on_request: bool,
 }

@@ -26,6 +26,9 @@ pub struct RetryArgs {
     /// Start the retry at this time, such as 2027-03-12T09:00:00+03:00.
     #[arg(long, value_name = "TIME")]
     pub start_at: Option<String>,
+    /// Send with this instance. Can be repeated [default: those of the batch that still exist].
+    #[arg(long = "instance", value_name = "NAME")]
+    pub instances: Vec<String>,
     /// Show how many rows would be taken. Stores nothing.
     #[arg(long)]
     pub dry_run: bool,
@@ -34,6 +37,8 @@ pub struct RetryArgs {
 pub(super) async fn run(client: &NodeClient, args: RetryArgs, json: bool) -> Result<()> {
     let reasons = Some(args.reasons).filter(|reasons| !reasons.is_empty());
     let body = NewRetry::fields().reasons(reasons).start_at(args.start_at);
+    let instances = Some(args.instances).filter(|named| !named.is_empty());
+    let body = body.given(instances, |body, named| body.instances(named));
     eprintln!("searching the rows of batch {}", args.id);
     if !args.dry_run {
         return super::show(client, RetryBatch::call(args.id, body), json).await;

@@ -1,11 +1,13 @@
 //! A batch for people: its counts, then what holds it up, and the next step.
 
-use zajil_contract::batches::{BatchDetail, BatchPause, BatchSummary, BatchWait, FailedRows};
+use zajil_contract::batches::{BatchDetail, BatchPause, BatchWait, FailedRows};
 use zajil_contract::words::{BatchState, PausedBy, Status, WaitReason};
 
 use super::{hours, results};
 use crate::command::rate;
 use crate::output::{self, Column, Field, shown, shown_time};
+
+mod steps;
 
 const COLUMNS: &[Column<BatchDetail>] = &[
     ("id", |detail| shown(&detail.batch.id)),
@@ -40,7 +42,7 @@ const COLUMNS: &[Column<BatchDetail>] = &[
     ("not confirmed", |detail| shown(&detail.missing)),
 ];
 
-pub(super) fn text(detail: &BatchDetail) -> String {
+pub fn text(detail: &BatchDetail) -> String {
     let batch = &detail.batch;
     let instance = match &batch.instances[..] {
         [only] => Some(only.name.as_str()),
@@ -53,6 +55,8 @@ pub(super) fn text(detail: &BatchDetail) -> String {
             "The time is too short: unsent rows expire at {expiry}.\n"
         ));
     }
+    let deleted = detail.deleted_instances.iter();
+    paragraphs.extend(deleted.map(|name| format!("The instance {} was deleted.\n", shown(name))));
     paragraphs.extend(own_pause(detail).map(|pause| paused(pause, instance)));
     paragraphs.extend(obstacles(detail).map(waiting));
     paragraphs.extend(detail.waiting.iter().flat_map(faults));
@@ -74,10 +78,7 @@ pub(super) fn text(detail: &BatchDetail) -> String {
     paragraphs.extend(results::zones(&detail.time_zones, is_running));
     paragraphs.extend(results::replies(detail));
     paragraphs.extend(detail.cost.as_ref().and_then(results::cost));
-    let steps = [start_step(batch), retry_step(detail)]
-        .into_iter()
-        .flatten();
-    paragraphs.extend(steps.reduce(|first, second| first + &second));
+    paragraphs.extend(Some(steps::text(detail)).filter(|steps| !steps.is_empty()));
     paragraphs.join("\n")
 }
 
@@ -149,39 +150,6 @@ fn failure(rows: &FailedRows, instance: Option<&str>) -> String {
     let (reason, message) = (shown(&rows.reason), shown(&rows.message));
     let (count, code) = (rows.count, code(rows.channel_code));
     format!("{count} failed as {reason}: {message}{code}\n{details}")
-}
-
-fn start_step(batch: &BatchSummary) -> Option<String> {
-    let (when, verb) = match (&batch.state, batch.not_before) {
-        (BatchState::Paused, _) => ("When the cause is gone".to_owned(), "resume"),
-        (BatchState::Draft, _) if !batch.sealed || batch.start_at.is_some() => return None,
-        (BatchState::Draft, Some(time)) => (
-            format!("To send it, not before {}", shown_time(time)),
-            "start",
-        ),
-        (BatchState::Draft, None) => ("To send it".to_owned(), "start"),
-        _ => return None,
-    };
-    Some(format!("{when}: zajil batch {verb} {}\n", batch.id))
-}
-
-fn retry_step(detail: &BatchDetail) -> Option<String> {
-    let retryable = detail.failures.iter().filter(|rows| rows.retryable);
-    let failed: u64 = retryable.map(|rows| rows.count).sum();
-    let rows = failed + detail.by_status.of(&Status::Expired);
-    let (when, option) = match detail.batch.state {
-        _ if rows == 0 => return None,
-        _ if !detail.retries.is_empty() => (
-            "It was retried. To see whether rows are left".to_owned(),
-            " --dry-run",
-        ),
-        BatchState::Finished | BatchState::Cancelled => (format!("To send {rows} rows again"), ""),
-        _ => (format!("After its end, to send {rows} rows again"), ""),
-    };
-    Some(format!(
-        "{when}: zajil batch retry{option} {}\n",
-        detail.batch.id
-    ))
 }
 
 fn code(channel_code: Option<u32>) -> String {

@@ -1,20 +1,25 @@
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::*;
 use crate::command::sample;
 
 const TIME: &str = "2027-01-15T08:10:00.000000Z";
 
-#[test]
-fn paused_batch_names_cause_remedy_and_commands() {
-    let counts = json!({
+fn screen(changes: &Value) -> String {
+    let mut batch = json!({
+        "id": 7, "name": "sale", "state": "paused", "sealed": true, "instances": [], "ttl": 60,
+        "duplicates": "skip", "on_ambiguous": "unknown", "created_at": TIME,
         "rows_received": 985, "taken": 985, "duplicate_rows": 0, "suppressed": 0, "refused": 0,
         "by_status": {}, "per_instance": [], "rate_now": 0.04, "held_back": 0, "retries": [],
         "time_zones": [], "replies": 0, "button_taps": [], "opt_outs": 0,
     });
+    batch.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+    text(&sample(batch))
+}
+
+#[test]
+fn paused_batch_names_cause_remedy_and_commands() {
     let batch = json!({
-        "id": 7, "name": "sale", "state": "paused", "sealed": true, "instances": [], "ttl": 60,
-        "duplicates": "skip", "on_ambiguous": "unknown", "created_at": TIME,
         "pause": {
             "by": "rule", "since": TIME, "message": "80 failed.", "channel_code": 135_000,
             "remedy": "Wait.",
@@ -32,7 +37,7 @@ fn paused_batch_names_cause_remedy_and_commands() {
         ],
     });
 
-    let shown = text(&sample(output::merged(batch, counts)));
+    let shown = screen(&batch);
 
     let expected = "Paused by itself: 80 failed. (code 135000)\n  To do: Wait.\n\n\
         80 failed as dropped: Dropped.\n  WhatsApp says: no\\u{1b}[2J\n\n\
@@ -55,4 +60,30 @@ fn held_rows_show_the_next_try() {
     let start = "3 rows of shop wait: Refused. (code 190)\n  Next try: 2027-01-15 08:10:00 UTC (";
     assert!(shown.starts_with(start), "{shown}");
     assert!(shown.ends_with(")\n  To do: Check shop.\n"), "{shown}");
+}
+
+#[test]
+fn each_kind_of_unsent_row_has_its_command() {
+    let rows = json!({"batch_id": 3, "outcome": "tapped", "button": "I'm in"});
+    let audience = json!({"group_ids": [-5], "batches": [rows]});
+    let failure = json!({
+        "count": 5, "reason": "invalid_content", "channel_code": 131_009, "message": "",
+        "remedy": "", "retryable": false, "retryable_on_request": true,
+    });
+    let deleted = json!({
+        "by_status": {"cancelled": 2}, "instances": [{"id": 1, "name": "shop"}],
+        "deleted_instances": ["shop"],
+    });
+    let resume = r"send --draft --resume 7 --group=-5 --from-batch 3:tapped='I'\''m in'";
+    for (batch, command) in [
+        (json!({"incomplete": true, "retry_of": 3}), "retry 3"),
+        (json!({"incomplete": true, "incomplete_audience": audience}), resume),
+        (json!({"incomplete": true, "duplicates": "keep"}), "cancel 7"),
+        (json!({"state": "cancelled", "retry_of": 3}), "show 3"),
+        (json!({"failures": [failure]}), "retry --reason 131009 7"),
+        (deleted, "retry --reason cancelled --instance NAME 7"),
+    ] {
+        let shown = screen(&batch);
+        assert!(shown.contains(&format!(": zajil batch {command}\n")), "{shown}");
+    }
 }

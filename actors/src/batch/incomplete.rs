@@ -1,0 +1,112 @@
+//! Marks a batch while the rows of a retry or of an audience are copied into it. If the copy is
+//! interrupted, the mark stays, so that the batch is not taken for a whole one.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::batch::CommandEffect;
+use zajil_model::batch::audience::Audience;
+use zajil_model::id::{AccountId, BatchId};
+
+use super::command::RunBatchCommand;
+use super::job::BatchJob;
+use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, Duplicates, notify};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// Nodes of version 0.3 do not know it.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct MarkCopy {
+    account: AccountId,
+    id: BatchId,
+    audience: Audience,
+    is_done: bool,
+    /// As in [`RunBatchCommand`].
+    after: u64,
+}
+
+impl Batches {
+    /// # Errors
+    /// `NotPossible` if the copy of another audience is incomplete.
+    pub async fn begin_copy(&self, record: &BatchRecord, audience: &Audience) -> Result<BatchView, BatchError> {
+        self.mark_copy(record, audience, false).await
+    }
+
+    /// Also seals a retry.
+    pub async fn end_copy(&self, record: &BatchRecord, audience: &Audience) -> Result<BatchView, BatchError> {
+        self.mark_copy(record, audience, true).await
+    }
+
+    async fn mark_copy(&self, record: &BatchRecord, audience: &Audience, is_done: bool) -> Result<BatchView, BatchError> {
+        let request = MarkCopy {
+            account: record.account,
+            id: record.id,
+            audience: audience.clone(),
+            is_done,
+            after: record.life.commands,
+        };
+        Ok(Box::pin(self.ask_owner(record.id, request)).await?.view)
+    }
+}
+
+impl BatchRecord {
+    pub const fn is_incomplete(&self) -> bool {
+        self.life.takes_rows() && (self.copying.is_some() || self.retry_of.is_some())
+    }
+
+    pub(super) fn check_complete(&self) -> Result<(), BatchError> {
+        let remedy = match (self.retry_of, self.duplicates) {
+            _ if !self.is_incomplete() => return Ok(()),
+            (Some(retry), _) => format!("repeat the retry: zajil batch retry {}", retry.batch),
+            (None, Duplicates::Skip) => "add the same audience again, or cancel the batch.".into(),
+            (None, Duplicates::Keep) => "cancel the batch, and create another.".into(),
+        };
+        Err(BatchError::NotPossible(format!(
+            "The batch is incomplete: its rows are not all copied. If the copy was interrupted, {remedy}"
+        )))
+    }
+}
+
+impl OwnerRequest for MarkCopy {
+    const METHOD: Method = Method(230);
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    const TIMEOUT: Duration = RunBatchCommand::TIMEOUT;
+    type Response = Result<BatchUpdate, BatchError>;
+    type Owner = Batches;
+
+    async fn execute(self, batches: &Batches) -> Self::Response {
+        let shared = Arc::clone(&batches.find(self.account, self.id).await?.shared);
+        // The next retry reads the rows of a sealed one, so no block may follow the seal.
+        let _no_upload = match shared.record().retry_of {
+            Some(_) if self.is_done => Some(shared.upload.lock().await),
+            _ => None,
+        };
+        notify::after_block(&shared).await;
+        let job = |reply| BatchJob::MarkCopy(Box::new(self.clone()), reply);
+        batches.run_job((self.account, self.id), self.after, job).await
+    }
+
+    fn is_redirect(response: &Self::Response) -> bool {
+        RunBatchCommand::is_redirect(response)
+    }
+}
+
+impl MarkCopy {
+    pub(super) fn apply(&self, record: &mut BatchRecord) -> Result<CommandEffect, BatchError> {
+        match (self.is_done, record.copying.as_ref() == Some(&self.audience)) {
+            (true, false) | (false, true) => return Ok(CommandEffect::Unchanged),
+            _ if !record.life.takes_rows() => return Err(BatchError::TakesNoRows),
+            (true, true) => {
+                (record.copying, record.life.sealed) = (None, record.retry_of.is_some());
+                record.life.count_change();
+            }
+            (false, false) if self.after != record.life.commands => return Err(BatchError::Outdated),
+            (false, false) => {
+                record.check_complete()?;
+                record.copying = Some(self.audience.clone());
+            }
+        }
+        Ok(CommandEffect::Changed)
+    }
+}

@@ -18,7 +18,7 @@ use crate::runtime::ids::IdGenerator;
 use contacts::ContactLocks;
 use instances::InstanceCache;
 use keys::KeyCache;
-use sessions::LoginLimiter;
+use logins::LoginLimiter;
 
 mod accounts;
 mod bootstrap;
@@ -30,6 +30,7 @@ mod contacts;
 mod instance_count;
 mod instances;
 mod keys;
+mod logins;
 pub mod records;
 pub mod requests;
 pub mod routes;
@@ -102,6 +103,9 @@ pub enum LoginError {
     /// is accepted.
     #[error("too many logins; try again in {0} s")]
     Wait(u64),
+    /// A wrong password from a limited client. Its response is that of `Wait`, as for unknown users.
+    #[error("wrong password; try again in {0} s")]
+    WrongWhileLimited(u64),
     #[error("the account is suspended")]
     Suspended,
     #[error(transparent)]

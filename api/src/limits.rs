@@ -1,7 +1,7 @@
 //! Limits for concurrent requests, bodies in memory and failed authentication, and delays of
 //! refusals.
 
-use std::net::{IpAddr, Ipv6Addr};
+use std::net::IpAddr;
 use std::num::NonZeroU32;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,6 +12,7 @@ use governor::state::keyed::HashMapStateStore;
 use governor::{Quota, RateLimiter};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use zajil_model::access::login::client_of;
 use zajil_model::admission::RefusalDelay;
 use zajil_model::time::{Clock, Mono};
 
@@ -181,22 +182,13 @@ impl AuthFailureLimiter {
         if self.0.len() > MAX_ADDRESSES {
             self.0.retain_recent();
         }
-        match self.0.check_key(&network(address)) {
+        match self.0.check_key(&client_of(address)) {
             Ok(()) => error,
             Err(until) => {
                 let wait = until.wait_time_from(DefaultClock::default().now());
                 ApiError::RateLimited(wait.as_secs() + 1)
             }
         }
-    }
-}
-
-/// Returns the address under which failures are counted. In IPv6, this is the /64 network, because
-/// a single client usually has a whole /64 network.
-fn network(address: IpAddr) -> IpAddr {
-    match address.to_canonical() {
-        IpAddr::V6(v6) => Ipv6Addr::from_bits(v6.to_bits() & !u128::from(u64::MAX)).into(),
-        v4 @ IpAddr::V4(_) => v4,
     }
 }
 

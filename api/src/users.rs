@@ -2,8 +2,7 @@
 
 use axum::extract::{Request, State};
 use http::StatusCode;
-use zajil_actors::directory::{self, User, check_user};
-use zajil_contract::route::AuditedRoute;
+use zajil_actors::directory::{self, ApiKey, User, check_user};
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_contract::users::{
@@ -12,6 +11,7 @@ use zajil_contract::users::{
 use zajil_contract::validate::typed::read_strictly;
 use zajil_contract::words::AuditAction;
 use zajil_model::access::Role;
+use zajil_model::access::password::is_easy_to_guess;
 use zajil_model::id::UserId;
 
 use crate::auth::{Authorized, Caller, Identity};
@@ -77,16 +77,10 @@ pub(crate) async fn create(
         .directory()
         .create_user(caller.account, email, name, password, role)
         .await?;
-    caller
-        .audit_as(
-            api,
-            CreateUser::ACTION,
-            &user.email,
-            Some(format!("role {}", role.label())),
-        )
-        .await;
+    caller.changed(&user.email, Some(format!("role {}", role.label())));
     Ok(envelope::data(show_user(user))
         .status(StatusCode::CREATED)
+        .warnings(password_warnings(password, email))
         .message("User created successfully"))
 }
 
@@ -123,37 +117,30 @@ async fn update_user(
         .directory()
         .change_user(caller.account, id, change)
         .await?;
-    let lines = [
-        body.operator
-            .map(|is| (UpdateUser::ACTION, Some(format!("operator {is}")))),
-        change
-            .name
-            .map(|name| (UpdateUser::ACTION, Some(format!("name {name}")))),
-        change
-            .role
-            .map(|role| (UpdateUser::ACTION, Some(format!("role {}", role.label())))),
-        change.disabled.map(|is| {
-            (
-                if is {
-                    AuditAction::UserDisabled
-                } else {
-                    AuditAction::UserEnabled
-                },
-                None,
-            )
-        }),
-        change
-            .password
-            .map(|_| (AuditAction::UserPasswordReset, None)),
+    caller.unchanged();
+    let updates = [
+        body.operator.map(|is| format!("operator {is}")),
+        change.name.map(|name| format!("name {name}")),
+        change.role.map(|role| format!("role {}", role.label())),
     ];
-    for (action, detail) in lines.into_iter().flatten() {
-        caller.audit_as(&api, action, &user.email, detail).await;
+    for detail in updates.into_iter().flatten() {
+        caller.changed_as(AuditAction::UserUpdated, &user.email, Some(detail));
     }
-    let warnings = if loses_rights {
-        valid_keys(&api, &user).await?
-    } else {
-        Vec::new()
-    };
+    match change.disabled {
+        Some(true) => caller.changed_as(AuditAction::UserDisabled, &user.email, None),
+        Some(false) => caller.changed_as(AuditAction::UserEnabled, &user.email, None),
+        None => {}
+    }
+    if change.password.is_some() {
+        caller.changed_as(AuditAction::UserPasswordReset, &user.email, None);
+    }
+    let mut warnings = Vec::new();
+    if let Some(password) = change.password {
+        warnings = password_warnings(password, &user.email);
+    }
+    if loses_rights {
+        warnings.extend(valid_keys(&api, &user).await?);
+    }
     envelope::data(show_user(user))
         .message("User updated successfully")
         .warnings(warnings)
@@ -171,8 +158,8 @@ async fn delete_user(
         .engine
         .directory()
         .remove_user(caller.account, id)
-        .await?;
-    caller.audit(&api, &user.email, None).await;
+        .await.map_err(|error| caller.doubting(error))?;
+    caller.changed(&user.email, None);
     envelope::message_only("User removed")
         .warnings(valid_keys(&api, &user).await?)
         .answer()
@@ -188,17 +175,25 @@ fn refuse_self(caller: &Caller, id: UserId) -> Result<(), ApiError> {
     }
 }
 
+/// Returns a warning for each key whose secret the user has seen.
 async fn valid_keys(api: &ApiState, user: &User) -> Result<Vec<String>, ApiError> {
     let keys = api.engine.directory().keys(user.account).await?.into_iter();
-    let own = keys.filter(|key| key.user == Some(user.id) && key.revoked_at.is_none());
-    Ok(own
-        .map(|key| {
-            format!(
-                "This user created the API key {} ({}). Rotate or revoke it.",
-                key.id, key.name
-            )
-        })
-        .collect())
+    let (account, user) = (user.account, Some(user.id));
+    let seen = keys.filter(|key| key.user == user || key.rotated_by.contains(&user));
+    let valid = seen.filter(|key| key.revoked_at.is_none());
+    let warning = |ApiKey { id, name, .. }| {
+        format!(
+            "This user created or rotated the API key {id} ({name}). Rotate or revoke it, without \
+             an overlap: zajil key rotate {id} --overlap 0s --account {account}"
+        )
+    };
+    Ok(valid.map(warning).collect())
+}
+
+/// Programs of earlier versions may set such passwords, so only the console refuses them.
+fn password_warnings(password: &str, email: &str) -> Vec<String> {
+    let warning = "The password is easy to guess. Replace it with several unrelated words.";
+    Vec::from_iter(is_easy_to_guess(password, email).then(|| warning.to_owned()))
 }
 
 pub(crate) fn show_user(user: User) -> AccountUser {

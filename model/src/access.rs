@@ -2,6 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
+pub mod login;
+pub mod password;
+
 /// Each role may do all that the one before it may.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -26,43 +29,24 @@ impl Role {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Permission {
-    /// Send and cancel messages, and manage batches.
-    SendMessage,
-    /// Read messages and totals.
-    ReadMessages,
-    /// List, pause and resume instances.
-    ManageInstances,
-    /// Manage contacts and suppressions.
-    ManageContacts,
-    ManageTemplates,
-    ManageWebhooks,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Permission {
+        /// Send and cancel messages, and manage batches.
+        SendMessage => "send_message",
+        /// Read messages and totals.
+        ReadMessages => "read_messages",
+        /// List, pause and resume instances.
+        ManageInstances => "manage_instances",
+        /// Manage contacts and suppressions.
+        ManageContacts => "manage_contacts",
+        ManageTemplates => "manage_templates",
+        ManageWebhooks => "manage_webhooks",
+    }
 }
 
 impl Permission {
-    pub const ALL: [Self; 6] = [
-        Self::SendMessage,
-        Self::ReadMessages,
-        Self::ManageInstances,
-        Self::ManageContacts,
-        Self::ManageTemplates,
-        Self::ManageWebhooks,
-    ];
-
-    /// Name in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::SendMessage => "send_message",
-            Self::ReadMessages => "read_messages",
-            Self::ManageInstances => "manage_instances",
-            Self::ManageContacts => "manage_contacts",
-            Self::ManageTemplates => "manage_templates",
-            Self::ManageWebhooks => "manage_webhooks",
-        }
-    }
-
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL
             .into_iter()

@@ -63,7 +63,7 @@ scenario("list is previewed, tested, and sent once", async (user, site) => {
 
   const [report] = await Promise.all([user.page.waitForEvent("download"), user.press("Report")]);
   const rows = readFileSync(await report.path(), "utf8");
-  assert.equal(rows[0], "\ufeff");
+  assert.equal(rows.slice(0, 2), '\ufeff"');
   assert.deepEqual(rows.match(/\+966\d+/g)?.sort(), people);
   assert.deepEqual(site.reached(), [...people, tester]);
 });

@@ -90,6 +90,7 @@ impl Directory {
             disabled: false,
             operator: false,
             generation: 0,
+            clients: Vec::new(),
             created_at: now,
         };
         let new_key = NewKey {

@@ -163,6 +163,7 @@ impl Directory {
         let secrets = secrets.map_err(|error| secrets_fault(&error))?;
         let mut instance = new.into_instance(id, account, self.now());
         instance.secrets = secrets;
+        instance.held = self.is_suspended(account).await?;
         let instance = Arc::new(instance);
         if let Some(feeds) = &self.inner.feeds {
             feeds.add_shard(account, id.shard()).await?;

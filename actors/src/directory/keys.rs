@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use zajil_model::id::{AccountId, KeyId};
+use zajil_model::id::{AccountId, KeyId, UserId};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
 
@@ -66,6 +66,7 @@ pub(super) fn make_key(
         last4,
         hash: secret::hash(&text),
         former: None,
+        rotated_by: [None; 2],
     };
     Ok((key, KeySecret(text)))
 }
@@ -171,6 +172,7 @@ impl Directory {
         account: AccountId,
         id: KeyId,
         overlap_s: u32,
+        user: Option<UserId>,
     ) -> Result<(Arc<ApiKey>, KeySecret), DirectoryError> {
         if overlap_s > MAX_OVERLAP_S {
             let message = format!("The overlap s field must not be greater than {MAX_OVERLAP_S}.");
@@ -183,15 +185,19 @@ impl Directory {
                 if key.revoked_at.is_some() {
                     return Err(DirectoryError::NotFound("key"));
                 }
-                let oldest = key.former.take().map(|former| former.hash);
-                key.former = Some(FormerHash {
-                    hash: key.hash,
-                    until,
-                });
+                let mut ended = Vec::from_iter(key.former.take().map(|former| former.hash));
+                let hash = key.hash;
+                if overlap_s == 0 {
+                    // With a time, a clock that is behind or set back would still accept it.
+                    ended.push(hash);
+                } else {
+                    key.former = Some(FormerHash { hash, until });
+                }
+                key.rotated_by = [user, key.rotated_by[0]];
                 key.hash = secret::hash(&text);
                 (key.prefix, key.last4) = secret::display_parts(&text);
                 let mut writes = vec![put_hash(key)];
-                writes.extend(oldest.map(|hash| HASHES.row(hash, ()).delete()));
+                writes.extend(ended.into_iter().map(|hash| HASHES.row(hash, ()).delete()));
                 Ok(writes)
             })
             .await?;

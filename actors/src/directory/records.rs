@@ -83,6 +83,9 @@ pub struct User {
     /// Only sessions that began with this number count. So raising it also ends a login under way.
     #[serde(default)]
     pub generation: u64,
+    /// Clients from which the user has signed in with this password, the latest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub clients: Vec<IpAddr>,
 }
 
 /// An API key, without its secret text.
@@ -121,6 +124,9 @@ pub struct ApiKey {
     /// Hash of the secret text from before the last rotation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former: Option<FormerHash>,
+    /// Users of the last two rotations, the latest first. No secret of an earlier one works.
+    #[serde(default)]
+    pub rotated_by: [Option<UserId>; 2],
 }
 
 impl ApiKey {

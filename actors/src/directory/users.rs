@@ -1,10 +1,8 @@
-//! Users of an account: creation, changes, and hashing of passwords.
+//! Users of an account: creation, changes and removal.
 
-use argon2::Argon2;
-use argon2::password_hash::phc::PasswordHash;
-use argon2::password_hash::{PasswordHasher, PasswordVerifier};
+use zajil_model::access::password::{MAX_PASSWORD, MIN_PASSWORD};
 use zajil_model::id::{AccountId, UserId};
-use zajil_storage::{RowWrite, StoreError, Table, WriteResult};
+use zajil_storage::{RowWrite, Table, WriteResult};
 
 use super::accounts::MAX_NAME;
 use super::records::User;
@@ -14,12 +12,6 @@ use crate::rows::{Change, TypedTable};
 pub(super) const USERS: TypedTable<AccountId, UserId, User> = TypedTable::new(Table::Users, "user");
 pub(super) const EMAILS: TypedTable<String, (), (AccountId, UserId)> =
     TypedTable::plain(Table::UniqueNames, "email").prefixed("email\0");
-
-/// Minimum length of a password, in characters.
-pub(super) const MIN_PASSWORD: usize = 8;
-
-/// Maximum length of a password, in characters, because hashing reads all of it.
-pub(super) const MAX_PASSWORD: usize = 1_024;
 
 /// Maximum length of an email address, in characters (RFC 5321).
 pub(super) const MAX_EMAIL: usize = 254;
@@ -113,6 +105,7 @@ impl Directory {
             disabled: false,
             operator: false,
             generation: 0,
+            clients: Vec::new(),
         };
         match self.store().write(user_rows(&user).into()).await? {
             WriteResult::Applied => Ok(user),
@@ -154,6 +147,7 @@ impl Directory {
             }
             if let Some(hash) = &hash {
                 user.password_hash.clone_from(hash);
+                user.clients.clear();
             }
             user.role = change.role.unwrap_or(user.role);
             user.disabled = change.disabled.unwrap_or(user.disabled);
@@ -183,46 +177,11 @@ impl Directory {
         Ok(user)
     }
 
-    /// Returns the argon2id hash of a password. Runs on a thread for blocking work.
-    pub(super) async fn hash_password(&self, password: &str) -> Result<String, DirectoryError> {
-        let password = password.to_owned();
-        self.hashing(move || {
-            let hash = Argon2::default()
-                .hash_password(password.as_bytes())
-                .map_err(|error| StoreError::io("hash a password", error))?;
-            Ok(hash.to_string())
-        })
-        .await
-    }
-
-    /// Whether a password matches a hash. Runs on a thread for blocking work.
-    pub(super) async fn verify_password(
-        &self,
-        password: &str,
-        hash: String,
-    ) -> Result<bool, DirectoryError> {
-        let password = password.to_owned();
-        self.hashing(move || {
-            let hash = PasswordHash::new(&hash)
-                .map_err(|error| StoreError::io("read a password hash", error))?;
-            Ok(Argon2::default()
-                .verify_password(password.as_bytes(), &hash)
-                .is_ok())
-        })
-        .await
-    }
-
-    async fn hashing<T: Send + 'static>(
-        &self,
-        work: impl FnOnce() -> Result<T, StoreError> + Send + 'static,
-    ) -> Result<T, DirectoryError> {
-        let _turn = self
-            .inner
-            .logins
-            .acquire_hash_slot()
-            .await
-            .ok_or(DirectoryError::Busy)?;
-        let done = self.inner.tracker.spawn_blocking(work).await;
-        Ok(done.map_err(|error| StoreError::io("hash a password", error))??)
+    pub async fn user_of_email(&self, email: &str) -> Result<Option<User>, DirectoryError> {
+        let row = EMAILS.row(normal_email(email), ());
+        match row.get(self.store()).await? {
+            Some((account, user)) => self.user(account, user).await,
+            None => Ok(None),
+        }
     }
 }

@@ -10,7 +10,7 @@ use zajil_transport::Secrets;
 use crate::channel_management::ChannelError;
 use crate::directory::{DirectoryError, NewInstance};
 use crate::instance::Instances;
-use crate::rows::read_all;
+use crate::rows::run_all;
 use crate::runtime::{Barrier, EngineError};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -53,11 +53,16 @@ impl Instances {
     ) -> Result<CreatedInstance, ChangeError> {
         let instances = self.clone();
         let create = async move {
-            let instance = instances
-                .context
-                .directory
-                .create_instance(account, new)
-                .await?;
+            let directory = &instances.context.directory;
+            let mut instance = directory.create_instance(account, new).await?;
+            // `hold_account` misses an instance that is created at the same moment.
+            if let Ok(held) = directory.is_suspended(account).await
+                && held != instance.held
+            {
+                let change = move |instance: &mut Instance| instance.held = held;
+                let changed = instances.change_instance(account, instance.id, change);
+                instance = changed.await.map_err(EngineError::midway)?.instance;
+            }
             Ok::<_, ChangeError>(CreatedInstance {
                 connected: instances.connect(&instance).await,
                 subscribed: instances.management.subscribe(&instance).await,
@@ -89,10 +94,11 @@ impl Instances {
     ) -> Result<Barrier, ChangeError> {
         let ids = self.context.directory.instance_ids(account).await?;
         let change = |id| self.change_instance(account, id, move |instance| instance.held = held);
-        let changed = read_all(ids.into_iter().map(change)).await?.into_iter();
-        Ok(Barrier {
-            missing: changed.flat_map(|change| change.barrier.missing).collect(),
-        })
+        let mut missing = Vec::new();
+        for changed in run_all(ids.into_iter().map(change).collect()).await {
+            missing.extend(changed?.barrier.missing);
+        }
+        Ok(Barrier { missing })
     }
 
     /// Changes the settings of an instance, and replaces the given secrets.
@@ -186,7 +192,7 @@ impl Instances {
                 .directory
                 .delete_instance(account, id)
                 .await?;
-            let barrier = instances.remove_instance(&instance).await?;
+            let barrier = instances.remove_instance(&instance).await.map_err(EngineError::midway)?;
             Ok::<_, ChangeError>(ChangedInstance { instance, barrier })
         };
         self.node.run_to_end(delete).await?

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use zajil_actors::audit::AuditLine;
 use zajil_actors::directory::{Login, LoginError, Role, SessionUser, User, UserChange};
-use zajil_contract::route::AuditedRoute;
 use zajil_contract::route::Nothing;
 use zajil_contract::time::ApiTime;
 use zajil_contract::users::{
@@ -24,7 +23,7 @@ use crate::state::ApiState;
 
 pub(super) async fn login(
     State(api): State<ApiState>,
-    _anybody: Anybody<users::Login>,
+    anybody: Anybody<users::Login>,
     request: Request,
 ) -> HandlerResult<Session> {
     let address = api.address(request.extensions(), request.headers());
@@ -45,19 +44,9 @@ pub(super) async fn login(
         user: Arc::new(login.user.clone()),
         expires_at: login.expires_at,
     };
-    let caller = Caller {
-        account: login.user.account,
-        identity: Identity::User(user, login.token.clone()),
-        address,
-    };
-    caller
-        .audit_as(
-            &api,
-            zajil_contract::users::Login::ACTION,
-            &login.user.email,
-            None,
-        )
-        .await;
+    let identity = Identity::User(user, login.token.clone());
+    let caller = Caller::new(login.user.account, identity, address);
+    anybody.signed_in(&api, caller).await?.changed(&login.user.email, None);
     envelope::data(show_session(login))
         .message("Signed in")
         .warnings(warnings)
@@ -75,7 +64,8 @@ pub(super) async fn change_password(
     };
     let request = WriteRequest::json(&api, request, MAX_BODY).await?;
     let (body, report) = request.parse::<PasswordChange>()?;
-    let (warnings, directory) = (report.into_warnings()?, api.engine.directory());
+    let (mut warnings, directory) = (report.into_warnings()?, api.engine.directory());
+    warnings.extend(super::password_warnings(&body.password.0, &user.email));
     if let Err(error) = directory
         .check_password(&user.email, &body.current_password.0, caller.address)
         .await
@@ -95,7 +85,7 @@ pub(super) async fn change_password(
     if user.disabled {
         return Err(ApiError::InvalidSession);
     }
-    caller.audit(&api, &user.email, None).await;
+    caller.changed(&user.email, None);
     envelope::data(show_session(directory.begin_session(user).await?))
         .message("Password changed")
         .warnings(warnings)
@@ -108,7 +98,9 @@ pub(super) async fn logout(
 ) -> HandlerResult<Nothing> {
     if let Identity::User(_, token) = &caller.identity {
         api.engine.directory().logout(token).await?;
-        caller.audit(&api, "session", None).await;
+        caller.changed("session", None);
+    } else {
+        caller.unchanged();
     }
     envelope::message_only("Signed out").answer()
 }
@@ -146,6 +138,7 @@ async fn refuse(api: &ApiState, error: LoginError, email: &str, address: IpAddr)
                 .record(address, ApiError::InvalidCredentials),
             "wrong password",
         ),
+        LoginError::WrongWhileLimited(wait) => (ApiError::RateLimited(wait), "wrong password"),
         LoginError::Suspended => (ApiError::Suspended, "the account is suspended"),
         LoginError::Wait(seconds) => return ApiError::RateLimited(seconds),
         LoginError::Store(error) => return error.into(),

@@ -344,6 +344,66 @@ async fn suspended_account_is_refused_and_sends_after_its_return() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn new_instance_of_a_suspended_account_waits_too() {
+    let server = TestServer::new().await;
+    let suspend = async |suspended: bool| {
+        let body = json!({ "account_id": "default", "suspended": suspended });
+        server.operate("POST", "/accounts/suspension", body).await;
+    };
+    suspend(true).await;
+    let new = json!({ "instance_name": "late", "transport": "simulator" });
+    let mut body = text("Hi");
+    body["instance"] = json!("late");
+    assert_eq!(server.dashboard("POST", "/instances", new).await.status, 201);
+    let sent = server.dashboard("POST", "/messages/send", body).await;
+    let message = format!("/messages/{}", sent.data()["message_id"]);
+
+    for attempts in [0, 1] {
+        sleep(Duration::from_secs(60)).await;
+        let shown = server.dashboard("GET", &message, Value::Null).await;
+        assert_eq!(shown.data()["attempts"], attempts);
+        suspend(false).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn removal_names_the_keys_that_the_user_rotated() {
+    let server = TestServer::new().await;
+    let (user, token) = server.user("admin").await;
+    let key = json!({ "name": "shared", "permissions": ["send_message"] });
+    let id = server.dashboard("POST", "/api-keys", key).await.data()["id"].take();
+    let rotate = format!("/api-keys/{id}/rotate");
+    server.call_as(&token, "POST", &rotate, json!({})).await;
+    let rotated = server.dashboard("POST", &rotate, json!({})).await.data();
+    assert!(rotated["overlap_ends_at"].as_str() > rotated["created_at"].as_str());
+
+    let removed = server.dashboard("DELETE", &user, Value::Null).await;
+
+    assert_eq!(removed.json()["warnings"].as_array().unwrap().len(), 1);
+    let advice = format!("zajil key rotate {id} --overlap 0s");
+    assert!(removed.text.contains(&advice), "{}", removed.text);
+}
+
+#[tokio::test(start_paused = true)]
+async fn easy_passwords_get_a_warning_and_long_ones_work() {
+    let server = TestServer::new().await;
+    let warns = |response: &TestResponse| response.text.contains("easy to guess");
+    let body = json!({ "email": "nadia@bakery", "password": "12345678" });
+    let created = server.dashboard("POST", "/users", body).await;
+    let user = format!("/users/{}", created.data()["id"]);
+    let reset = |password: &str| server.dashboard("PATCH", &user, json!({ "password": password }));
+    let longest = format!("{PASSWORD:x<1024}");
+
+    assert!(warns(&created));
+    assert!(warns(&reset("nadia@bakery").await));
+    assert!(!warns(&reset(&longest).await));
+    assert_eq!(reset(&format!("{longest}x")).await.status, 422);
+    let token = server.sign_in("nadia@bakery", &longest).await.unwrap();
+    let body = json!({ "current_password": longest, "password": "password" });
+    assert!(warns(&server.call_as(&token, "POST", "/auth/password", body).await));
+}
+
+#[tokio::test(start_paused = true)]
 async fn cap_binds_existing_and_new_keys() {
     let server = TestServer::new().await;
     server.get("/ping").await;

@@ -5,8 +5,6 @@ pub(crate) mod detail;
 pub(crate) mod recipients;
 
 use askama::Template;
-use axum::body::Body;
-use futures_util::{StreamExt, stream};
 use zajil_client::Client;
 use zajil_contract::batches::{
     BatchChange, BatchDetail, BatchPause, BatchSummary, BatchTest, CancelBatch, GetBatchRefusals,
@@ -45,11 +43,13 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn report(visit: &Visit) -> Outcome {
-    download(visit, GetBatchReport::call(&visit.id)).await
+    let call = GetBatchReport::call(&visit.id).format("excel");
+    visit.api().download(call).await
 }
 
 pub(crate) async fn refused_rows(visit: &Visit) -> Outcome {
-    download(visit, GetBatchRefusals::call(&visit.id)).await
+    let call = GetBatchRefusals::call(&visit.id).format("excel");
+    visit.api().download(call).await
 }
 
 /// A draft gets its start time only here, because it then sends without a further question.
@@ -86,7 +86,8 @@ pub(crate) async fn cancel(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn retry(visit: &Visit) -> Outcome {
-    let call = RetryBatch::call(&visit.id, NewRetry::fields());
+    let reasons = visit.form.has("cancelled").then_some(["cancelled"]);
+    let call = RetryBatch::call(&visit.id, NewRetry::fields().reasons(reasons));
     command(visit, call, "retry").await
 }
 
@@ -138,12 +139,4 @@ async fn command<R: Route<Data = BatchDetail>>(
     let next = format!("/console/campaigns/{}", reply.data.batch.id);
     let notice = Notice::new(visit, &reply, done, &next);
     notice.unconfirmed(&reply.data.missing).answer()
-}
-
-/// Excel reads a file as UTF-8 only after a byte order mark.
-async fn download(visit: &Visit, call: Call<impl Route>) -> Outcome {
-    let mut file = visit.api().download(call).await?;
-    file.headers_mut().remove("content-length");
-    let mark = stream::iter([Ok("\u{feff}".into())]);
-    Ok(file.map(|rows| Body::from_stream(mark.chain(rows.into_data_stream()))))
 }

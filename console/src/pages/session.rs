@@ -43,9 +43,10 @@ pub(crate) async fn profile(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn change_password(visit: &Visit) -> Outcome {
+    let email = &visit.user().ok_or_else(Failure::signed_out)?.email;
     let change = PasswordChange::fields()
         .current_password(visit.form.text("current_password"))
-        .password(visit.form.text("password"));
+        .password(super::users::new_password(visit, email)?);
     // A new password ends all sessions, so the browser needs the new one.
     let session = visit.api().get(ChangePassword::call(change)).await?;
     visit.redirect_with_session("/console/settings?done=change", Some(&session.token))

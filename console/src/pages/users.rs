@@ -2,7 +2,7 @@
 
 use askama::Template;
 use zajil_contract::users::{
-    AccountUser, CreateUser, DeleteUser, ListUsers, NewUser, UpdateUser, UserChange,
+    AccountUser, CreateUser, DeleteUser, ListUsers, NewUser, UpdateUser, UserChange, is_easy_to_guess,
 };
 
 use crate::failure::{Failure, Outcome};
@@ -31,11 +31,7 @@ pub(crate) async fn list(visit: &Visit) -> Outcome {
 }
 
 pub(crate) async fn form(visit: &Visit) -> Outcome {
-    let users = visit.api().get(ListUsers::call()).await?;
-    let member = users
-        .into_iter()
-        .find(|user| user.id.to_string() == visit.id)
-        .ok_or_else(Failure::not_found)?;
+    let member = member(visit).await?;
     visit.render(&UserPage { visit, member })
 }
 
@@ -44,18 +40,18 @@ pub(crate) async fn create(visit: &Visit) -> Outcome {
         .name(visit.form.optional("name"))
         .email(visit.form.optional("email"))
         .role(visit.form.optional("role"))
-        .password(visit.form.text("password"));
+        .password(new_password(visit, visit.form.text("email"))?);
     visit.submit(CreateUser::call(user), "create", LIST).await
 }
 
 pub(crate) async fn change(visit: &Visit) -> Outcome {
     let form = &visit.form;
-    // Unlike other fields, a password keeps the spaces at its ends.
+    let password = new_password(visit, &member(visit).await?.email)?;
     let change = UserChange::fields()
         .name(form.optional("name"))
         .role(form.optional("role"))
         .disabled(form.has("disabled"))
-        .password(form.has("password").then(|| form.text("password")));
+        .password(password);
     let call = UpdateUser::call(&visit.id, change);
     visit.submit(call, "change", LIST).await
 }
@@ -63,4 +59,22 @@ pub(crate) async fn change(visit: &Visit) -> Outcome {
 pub(crate) async fn delete(visit: &Visit) -> Outcome {
     let call = DeleteUser::call(&visit.id);
     visit.submit(call, "delete", LIST).await
+}
+
+/// The password of a form, if it has one. Unlike other fields, it keeps the spaces at its ends.
+pub(super) fn new_password<'v>(visit: &'v Visit, email: &str) -> Result<Option<&'v str>, Failure> {
+    match visit.form.text("password") {
+        "" => Ok(None),
+        password if is_easy_to_guess(password, email) => Err(Failure::field(
+            "password",
+            visit.translate("This password is easy to guess. Use several unrelated words."),
+        )),
+        password => Ok(Some(password)),
+    }
+}
+
+async fn member(visit: &Visit) -> Result<AccountUser, Failure> {
+    let mut users = visit.api().get(ListUsers::call()).await?.into_iter();
+    let member = users.find(|user| user.id.to_string() == visit.id);
+    member.ok_or_else(Failure::not_found)
 }

@@ -66,7 +66,7 @@ pub enum KeyAction {
         /// Id of the API key.
         #[arg(value_parser = id)]
         id: u64,
-        /// How long the old secret remains valid.
+        /// How long the old secret remains valid. Use 0s if somebody must lose access.
         #[arg(long, default_value = "1d", value_parser = duration, value_name = "TIME")]
         overlap: Duration,
     },
@@ -114,6 +114,12 @@ pub async fn run(settings: &Settings, args: OperatorArgs<KeyAction>) -> Result<(
         KeyAction::Rotate { id, overlap } => {
             let body = Rotation::fields().overlap_s(overlap.as_secs());
             let key = client.call(RotateApiKey::call(id, body)).await?;
+            if let Some(end) = key.data.overlap_ends_at {
+                output::warning(&format!(
+                    "the old secret works until {}. To end it now, rotate again with --overlap 0s",
+                    shown_time(end)
+                ));
+            }
             output::print_record(&key, SECRET, json)?;
         }
     }

@@ -93,7 +93,7 @@ async fn both_secrets_of_a_rotated_key_work_during_the_overlap() {
         .await
         .unwrap();
 
-    let (rotated, second) = directory.rotate_key(account.id, key.id, 60).await.unwrap();
+    let (rotated, second) = directory.rotate_key(account.id, key.id, 60, None).await.unwrap();
 
     assert_eq!(rotated.id, key.id);
     for text in [&first, &second] {
@@ -228,4 +228,20 @@ async fn one_of_two_concurrent_first_starts_creates_the_account() {
     let accounts = node.directory.accounts().await.unwrap();
     assert_eq!(accounts.len(), 1);
     assert_eq!(accounts[0].id, one.account.id);
+}
+
+#[tokio::test]
+async fn rotation_without_overlap_ends_older_secrets_on_any_clock() {
+    let node = Node::new();
+    let (account, directory) = (node.account("acme").await.id, &node.directory);
+    let (key, first) = directory.create_key(account, new_key("shop")).await.unwrap();
+    let rotate = |overlap| directory.rotate_key(account, key.id, overlap, None);
+
+    let (second, third) = (rotate(60).await.unwrap().1, rotate(0).await.unwrap().1);
+
+    let behind = node.clock.now() - seconds(3_600);
+    for (secret, works) in [(first, false), (second, false), (third, true)] {
+        let found = directory.authenticate(secret.reveal(), HOME, behind).await;
+        assert_eq!(found.is_ok(), works);
+    }
 }

@@ -1,8 +1,31 @@
 //! Tests of dashboard users: logins, sessions, and delays after wrong passwords.
 
-use zajil_actors::directory::{DirectoryError, LoginError, Role};
+use std::net::{IpAddr, Ipv6Addr};
+
+use zajil_actors::directory::{DirectoryError, LoginError, Role, User, UserChange};
 
 use crate::records::support::{ELSEWHERE, HOME, Node, seconds};
+
+const PASSWORD: &str = "correct horse";
+
+async fn new_user(node: &Node, email: &str) -> User {
+    let (account, directory) = (node.account(email).await.id, &node.directory);
+    let user = directory.create_user(account, email, "Ann", PASSWORD, Role::Admin);
+    user.await.unwrap()
+}
+
+async fn refusal(node: &Node, email: &str, password: &str, from: IpAddr) -> Option<LoginError> {
+    node.directory.login(email, password, from).await.err()
+}
+
+async fn reset(node: &Node, user: &User) {
+    let change = UserChange {
+        password: Some(PASSWORD),
+        ..UserChange::default()
+    };
+    let changed = node.directory.change_user(user.account, user.id, change);
+    changed.await.unwrap();
+}
 
 #[tokio::test]
 async fn user_signs_in_and_out() {
@@ -161,4 +184,49 @@ async fn email_address_belongs_to_one_user() {
         ),
         "{short:?}"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn limited_client_still_admits_its_own_users() {
+    let office = |host| IpAddr::from(Ipv6Addr::new(0x2001, 0xdb8, 0, 0, host, 0, 0, 1));
+    let node = Node::new();
+    new_user(&node, "own@x").await;
+    let far = new_user(&node, "far@x").await;
+    assert_eq!(refusal(&node, "own@x", PASSWORD, office(0)).await, None);
+    assert_eq!(refusal(&node, "far@x", PASSWORD, HOME).await, None);
+    let node = node.restarted();
+    // A right password does not count.
+    assert_eq!(refusal(&node, "own@x", PASSWORD, office(0)).await, None);
+
+    for host in 0..20 {
+        let refused = refusal(&node, &format!("{host}@x"), "wrong", office(host)).await;
+        assert_eq!(refused, Some(LoginError::Wrong));
+    }
+
+    for (email, password, expected) in [
+        ("own@x", "wrong", Some(LoginError::WrongWhileLimited(31))),
+        ("own@x", PASSWORD, None),
+        ("nobody@x", "wrong", Some(LoginError::Wait(31))),
+        ("far@x", PASSWORD, Some(LoginError::Wait(31))),
+    ] {
+        assert_eq!(refusal(&node, email, password, office(99)).await, expected);
+    }
+    assert_eq!(refusal(&node, "far@x", PASSWORD, ELSEWHERE).await, None);
+    reset(&node, &far).await;
+    assert_eq!(refusal(&node, "far@x", PASSWORD, office(0)).await, None);
+}
+
+#[tokio::test]
+async fn reset_of_the_password_ends_the_wait() {
+    let node = Node::new();
+    let user = new_user(&node, "a@x").await;
+    for _ in 0..3 {
+        refusal(&node, "a@x", "wrong", HOME).await;
+    }
+    let waits = refusal(&node, "a@x", PASSWORD, HOME).await;
+    assert_eq!(waits, Some(LoginError::Wait(2)));
+
+    reset(&node, &user).await;
+
+    assert_eq!(refusal(&node, "a@x", PASSWORD, HOME).await, None);
 }

@@ -31,6 +31,9 @@ pub struct ShownKey {
     pub allowed_instances: Vec<u64>,
     /// Time at which the key expires. `null` means never.
     pub expires_at: Option<ApiTime>,
+    /// Time until which the secret from before the last rotation is valid, if it had an overlap.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub overlap_ends_at: Option<ApiTime>,
     /// Time at which the key was revoked.
     pub revoked_at: Option<ApiTime>,
     /// Time of the last request with the key.

@@ -1,6 +1,7 @@
 //! Request bodies for the operations API.
 
 use zajil_model::access::Role;
+use zajil_model::access::password::MAX_PASSWORD;
 use zajil_model::message::OnAmbiguous;
 use zajil_model::opt_out::{self, confirmation};
 use zajil_model::phone::Country;
@@ -84,7 +85,7 @@ request_body! {
 request_body! {
     pub struct NewAccountUser {
         email: Text<1, MAX_WORDS>,
-        password: Text<1, MAX_WORDS>,
+        password: Text<1, MAX_PASSWORD>,
         /// Default: the email address.
         name: Option<Text<1, MAX_WORDS>>,
         /// Default: `admin`.
@@ -109,30 +110,16 @@ request_body! {
 
 request_body! {
     pub struct Release {
-        /// Whether to send unsettled messages. Otherwise they get the status `unknown`.
+        /// Whether to keep what may have left since the backup. Otherwise it becomes `unknown`.
         resend: Option<bool>,
     }
 }
 
 request_body! {
     pub struct Source {
-        /// `folder`, `opt-outs` or `erasures`.
+        /// `folder`, `outcomes`, `opt-outs` or `erasures`.
         name: Text<1, MAX_SOURCE>,
         /// Whether all of it is carried over.
         complete: bool,
-    }
-}
-
-/// Opt-outs, opt-ins and erasures of an account, in their stored form.
-#[derive(Debug, serde::Serialize, serde::Deserialize)]
-pub struct CarryOverRequests {
-    pub account_id: zajil_model::id::AccountId,
-    pub requests: Vec<zajil_model::suppression::OptOutRequest>,
-}
-
-impl From<&CarryOverRequests> for crate::route::Fields<CarryOverRequests> {
-    fn from(body: &CarryOverRequests) -> Self {
-        let fields = Self::new().with("account_id", body.account_id);
-        fields.with("requests", &body.requests)
     }
 }

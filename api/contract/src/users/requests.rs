@@ -2,15 +2,15 @@
 
 use utoipa::ToSchema;
 use zajil_model::access::Role;
+use zajil_model::access::password::MAX_PASSWORD;
 
 use crate::json::JsonValue;
 use crate::validate::typed::{FromValue, request_body};
 use crate::validate::values::Text;
 use crate::validate::{FieldError, field};
 
-/// Maximum length of an email address or a password. Hashing a longer password would only cost
-/// time.
-const MAX_CREDENTIAL: usize = 255;
+/// Maximum length of an email address or a name, as for other names.
+const MAX_NAME: usize = 255;
 
 request_body! {
     /// Email address and password of a user.
@@ -19,10 +19,10 @@ request_body! {
     pub struct Credentials {
         /// Email address of the user.
         #[schema(value_type = String)]
-        email: Text<1, MAX_CREDENTIAL>,
+        email: Text<1, MAX_NAME>,
         /// Password of the user.
         #[schema(value_type = String)]
-        password: Text<1, MAX_CREDENTIAL>,
+        password: Text<1, MAX_PASSWORD>,
     }
 }
 
@@ -33,10 +33,10 @@ request_body! {
     pub struct PasswordChange {
         /// The password with which you have signed in.
         #[schema(value_type = String)]
-        current_password: Text<1, MAX_CREDENTIAL>,
-        /// The new password: at least 8 characters.
+        current_password: Text<1, MAX_PASSWORD>,
+        /// The new password: 8 to 1,024 characters. One that is easy to guess gets a warning.
         #[schema(value_type = String)]
-        password: Text<1, MAX_CREDENTIAL>,
+        password: Text<1, MAX_PASSWORD>,
     }
 }
 
@@ -47,13 +47,13 @@ request_body! {
     pub struct NewUser {
         /// Email address with which the user signs in.
         #[schema(value_type = String)]
-        email: Text<1, MAX_CREDENTIAL>,
-        /// At least 8 characters.
+        email: Text<1, MAX_NAME>,
+        /// 8 to 1,024 characters. One that is easy to guess gets a warning.
         #[schema(value_type = String)]
-        password: Text<1, MAX_CREDENTIAL>,
+        password: Text<1, MAX_PASSWORD>,
         /// Name of the user. Default: the email address.
         #[schema(value_type = Option<String>)]
-        name: Option<Text<1, MAX_CREDENTIAL>>,
+        name: Option<Text<1, MAX_NAME>>,
         /// What the user may do. Default: `viewer`.
         #[schema(value_type = Option<String>, format = "Role")]
         role: Option<Role>,
@@ -67,7 +67,7 @@ request_body! {
     pub struct UserChange {
         /// Name of the user.
         #[schema(value_type = Option<String>)]
-        name: Option<Text<1, MAX_CREDENTIAL>>,
+        name: Option<Text<1, MAX_NAME>>,
         /// Applies from the next request of the user.
         #[schema(value_type = Option<String>, format = "Role")]
         role: Option<Role>,
@@ -78,7 +78,7 @@ request_body! {
         operator: Option<bool>,
         /// Resets the password, and ends the sessions of the user.
         #[schema(value_type = Option<String>)]
-        password: Option<Text<1, MAX_CREDENTIAL>>,
+        password: Option<Text<1, MAX_PASSWORD>>,
     }
 }
 

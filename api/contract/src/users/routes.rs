@@ -9,7 +9,7 @@ use crate::route::{Nothing, routes};
 routes! {
     /// Signs a user in.
     ///
-    /// After a wrong password, the next attempt must wait longer.
+    /// After several wrong passwords for an email address or from a client, attempts must wait.
     Login {
         login: POST "/auth/login",
         access: Access::Login,
@@ -81,7 +81,7 @@ routes! {
 
     /// Removes a user, and ends their sessions.
     ///
-    /// API keys that they have created stay valid. `warnings` names them.
+    /// API keys that they have created or rotated stay valid. `warnings` names them.
     DeleteUser {
         delete_user: DELETE "/users/{id}",
         access: User(Admin),

@@ -191,3 +191,38 @@ async fn every_state_and_reason_has_words() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn every_form_refuses_an_easy_password() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let admin = Browser::signed_in(&scenario, scenario.account.id, "admin").await;
+    let user = json!({ "email": "nadia@bakery", "password": "long-enough" });
+    let user = format!("users/{}", api(&scenario, "POST", "/users", user).await["id"]);
+
+    for (page, form) in [
+        ("users", "email=a@b&password=12345678"),
+        (&user, "password=nadia@bakery"),
+        (&user, "password=++++++++"),
+        ("password", "current_password=long-enough&password=password"),
+    ] {
+        let refused = admin.post(&format!("/console/settings/{page}"), form).await;
+        assert!(refused.expect_status(422).text().contains("easy to guess"));
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn downloads_have_no_live_formulas() -> Result<()> {
+    let scenario = Scenario::start_default().await?;
+    let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
+    let form = "key=1&name=Autumn&instance=number-0&content=Hi\nphone\n+966501110000\n=1+1\n";
+    let review = user.post("/console/campaigns/new", form).await.text();
+    let link = review.split('"').find_map(|link| link.strip_suffix("refused.csv"));
+    let campaign = link.expect("a link to the refused rows");
+
+    for (file, cell) in [("report", "'+966501110000"), ("refused", "'=1+1")] {
+        let rows = user.get(&format!("{campaign}{file}.csv")).await.text();
+        assert!(rows.starts_with("\u{feff}\"") && rows.contains(cell), "{rows}");
+    }
+    Ok(())
+}

@@ -2,11 +2,12 @@
 
 use anyhow::Result;
 use clap::{Subcommand, ValueEnum};
+use serde::Serialize;
 use zajil_contract::operations::{
     AccountChange, AccountDetail, ChangeAccount, CreateAccount, ListAccounts, NewAccount,
     SuspendAccount, Suspension,
 };
-use zajil_contract::words::{self, OptOutScope};
+use zajil_contract::words::OptOutScope;
 
 use super::{OperatorArgs, connect};
 use crate::cli::Settings;
@@ -115,21 +116,13 @@ pub enum AccountAction {
 }
 
 /// What to do with a message whose send outcome is unknown.
-#[derive(Clone, Copy, Debug, ValueEnum)]
+#[derive(Clone, Copy, Debug, Serialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
 pub enum OnAmbiguous {
     /// Settle it as `unknown`. It is not sent again.
     Unknown,
     /// Send it again. The recipient may get it twice.
     Resend,
-}
-
-impl OnAmbiguous {
-    const fn word(self) -> words::OnAmbiguous {
-        match self {
-            Self::Unknown => words::OnAmbiguous::Unknown,
-            Self::Resend => words::OnAmbiguous::Resend,
-        }
-    }
 }
 
 fn split_words(text: &str) -> Vec<&str> {
@@ -166,7 +159,7 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
         } => {
             let body = NewAccount::fields()
                 .name(name)
-                .on_ambiguous(on_ambiguous.map(OnAmbiguous::word))
+                .on_ambiguous(on_ambiguous)
                 .country(country);
             client.call(CreateAccount::call(body)).await?
         }
@@ -181,24 +174,16 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             max_key_limit,
             campaigns,
         } => {
+            let stops_marketing = possible_opt_outs_stop.map(|what| what == "marketing");
             let change = AccountChange::fields()
-                .given(on_ambiguous, |change, choice| {
-                    change.on_ambiguous(choice.word())
-                })
-                .given(stop_words, |change, text| {
-                    change.stop_words(split_words(&text))
-                })
-                .given(max_key_limit, |change, limit| change.max_rate_limit(limit))
-                .given(ambiguous_words_stop, |change, scope| {
-                    change.ambiguous_words_stop(scope)
-                })
-                .given(possible_opt_outs_stop, |change, what| {
-                    change.possible_opt_outs_stop_marketing(what == "marketing")
-                })
-                .given(opt_out_confirmation, |change, text| {
-                    change.opt_out_confirmation(text)
-                })
-                .given(country, |change, country| change.country(country));
+                .on_ambiguous(on_ambiguous)
+            .stop_words(stop_words.as_deref().map(split_words))
+            .max_rate_limit(max_key_limit)
+            .ambiguous_words_stop(ambiguous_words_stop)
+            .possible_opt_outs_stop_marketing(stops_marketing)
+            .opt_out_confirmation(opt_out_confirmation)
+            .country(country)
+            .without_nulls();
             let has_others = !change.is_empty();
             let change = ChangeAccount::call(change.account_id(&account));
             if campaigns.are_given() {

@@ -48,7 +48,7 @@ pub enum ClusterAction {
     #[command(after_help = "Examples:\n  \
         zajil cluster status --data-dir /var/lib/zajil\n  \
         zajil cluster status --operations-url http://10.0.0.7:8081")]
-    Status(NodeArgs),
+    Status(NodeOptions),
     /// Drain a node, and wait until it has stopped.
     ///
     /// This does the same as SIGTERM: the node finishes the messages in flight and hands its shards
@@ -57,15 +57,7 @@ pub enum ClusterAction {
     #[command(after_help = "Examples:\n  \
         zajil cluster drain --data-dir /var/lib/zajil\n  \
         zajil cluster drain --operations-url http://10.0.0.7:8081 --token TOKEN")]
-    Drain(NodeArgs),
-}
-
-/// Node to connect to.
-#[derive(Args, Debug)]
-pub struct NodeArgs {
-    /// Node to connect to.
-    #[command(flatten)]
-    pub target: NodeOptions,
+    Drain(NodeOptions),
 }
 
 pub fn run(settings: &Settings, args: ClusterArgs) -> Result<ExitCode> {
@@ -74,7 +66,7 @@ pub fn run(settings: &Settings, args: ClusterArgs) -> Result<ExitCode> {
         ClusterAction::Init(args) => init::files::run(args),
         #[cfg(not(feature = "cluster"))]
         ClusterAction::Init(_) => Err(crate::left_out::LeftOut::Cluster.into()),
-        ClusterAction::Status(args) => run_client(status::run(settings, args.target)),
-        ClusterAction::Drain(args) => run_client(drain::run(settings, args.target)),
+        ClusterAction::Status(target) => run_client(status::run(settings, target)),
+        ClusterAction::Drain(target) => run_client(drain::run(settings, target)),
     }
 }

@@ -49,6 +49,12 @@ pub struct InstanceArgs {
     pub action: InstanceAction,
 }
 
+#[derive(Args, Debug)]
+pub struct Named {
+    /// Id or name of the instance.
+    instance: String,
+}
+
 /// Subcommands of `zajil instance`.
 #[derive(Debug, Subcommand)]
 pub enum InstanceAction {
@@ -57,15 +63,9 @@ pub enum InstanceAction {
     /// List the instances of the account.
     List,
     /// Show the session, the rate and the queue of an instance.
-    Show {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Show(Named),
     /// Check whether an instance can send and receive. Exits with 1 if something is missing.
-    Check {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Check(Named),
     /// Try Zajil's assumptions about Meta, with its test number and your own phone. Exits with 1
     /// unless all hold.
     Prove(prove::ProveArgs),
@@ -112,30 +112,15 @@ pub enum InstanceAction {
         singles_percent: Option<u8>,
     },
     /// Pause an instance. It sends nothing until it is resumed.
-    Pause {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Pause(Named),
     /// Resume a paused instance.
-    Resume {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Resume(Named),
     /// Open the session of an instance again, after a disconnect or a quarantine.
-    Connect {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Connect(Named),
     /// Close the session of an instance until `zajil instance connect`.
-    Disconnect {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Disconnect(Named),
     /// Cancel all waiting messages of an instance.
-    Purge {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Purge(Named),
     /// Delete an instance and cancel its waiting messages.
     Delete {
         /// Id or name of the instance.
@@ -156,10 +141,10 @@ impl InstanceAction {
         matches!(
             self,
             Self::List
-                | Self::Show { .. }
-                | Self::Pause { .. }
-                | Self::Resume { .. }
-                | Self::Purge { .. }
+                | Self::Show(_)
+                | Self::Pause(_)
+                | Self::Resume(_)
+                | Self::Purge(_)
                 | Self::Phone(PhoneAction::Groups { .. } | PhoneAction::CheckNumbers { .. })
         )
     }
@@ -190,8 +175,8 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             let instances = client.call(ListInstances::call()).await?;
             Ok(output::print_table(&instances, LIST_COLUMNS, json)?)
         }
-        InstanceAction::Show { instance } => show(client, GetInstance::call(instance), json).await,
-        InstanceAction::Check { instance } => check::run(client, &instance, json).await,
+        InstanceAction::Show(named) => show(client, GetInstance::call(named.instance), json).await,
+        InstanceAction::Check(named) => check::run(client, &named.instance, json).await,
         InstanceAction::Prove(proof) => Box::pin(prove::run(client, &proof, json)).await,
         InstanceAction::Register { instance, pin } => {
             let body = Registration::fields().pin(secrets::read_one("--pin", "PIN", &pin)?);
@@ -221,23 +206,13 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             let body = InstanceChange::fields().pacing(pacing);
             show(client, UpdateInstance::call(instance, body), json).await
         }
-        InstanceAction::Pause { instance } => {
-            show(client, PauseInstance::call(instance), json).await
-        }
-        InstanceAction::Resume { instance } => {
-            show(client, ResumeInstance::call(instance), json).await
-        }
-        InstanceAction::Connect { instance } => {
-            show(client, ConnectInstance::call(instance), json).await
-        }
-        InstanceAction::Disconnect { instance } => {
-            show(client, DisconnectInstance::call(instance), json).await
-        }
-        InstanceAction::Purge { instance } => {
-            show(client, PurgeInstance::call(instance), json).await
-        }
+        InstanceAction::Pause(named) => show(client, PauseInstance::call(named.instance), json).await,
+        InstanceAction::Resume(named) => show(client, ResumeInstance::call(named.instance), json).await,
+        InstanceAction::Connect(named) => show(client, ConnectInstance::call(named.instance), json).await,
+        InstanceAction::Disconnect(named) => show(client, DisconnectInstance::call(named.instance), json).await,
+        InstanceAction::Purge(named) => show(client, PurgeInstance::call(named.instance), json).await,
         InstanceAction::Delete { instance } => {
-            client.call(DeleteInstance::call(&instance)).await?;
+            output::warnings(&client.call(DeleteInstance::call(&instance)).await?);
             let done = format!("instance {instance} is deleted");
             Ok(output::print_done(&done, json)?)
         }

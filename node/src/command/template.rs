@@ -18,12 +18,8 @@ mod parts;
 mod special;
 pub(super) mod stop_buttons;
 
-const LIST_COLUMNS: &[Column<Template>] = &[
-    ("id", |template| shown(&template.id)),
-    ("name", |template| shown(&template.name)),
-    ("variables", |template| shown(&template.variables)),
-    ("created", |template| shown_time(template.created_at)),
-];
+/// All but the content.
+const LIST_COLUMNS: &[Column<Template>] = DETAIL_COLUMNS.split_at(DETAIL_COLUMNS.len() - 1).0;
 
 const DETAIL_COLUMNS: &[Column<Template>] = &[
     ("id", |template| shown(&template.id)),

@@ -18,6 +18,14 @@ impl<T> Fields<T> {
         Self(Map::new(), PhantomData)
     }
 
+    /// Takes all fields of a body that is a plain struct.
+    pub fn of_body(body: &T) -> Self
+    where
+        T: Serialize,
+    {
+        Self(serde_json::from_value(to_value(body)).unwrap_or_default(), PhantomData)
+    }
+
     pub(crate) fn with(mut self, name: &str, value: impl Serialize) -> Self {
         self.0.insert(name.to_owned(), to_value(value));
         self
@@ -29,6 +37,12 @@ impl<T> Fields<T> {
             Some(value) => set(self, value),
             None => self,
         }
+    }
+
+    /// Leaves out all fields so far that have no value, so that an update keeps them.
+    pub fn without_nulls(mut self) -> Self {
+        self.0.retain(|_, value| !value.is_null());
+        self
     }
 
     pub fn is_empty(&self) -> bool {

@@ -64,12 +64,11 @@ impl RuleOptions {
             Vec::from_iter(dates.filter(|date| *date != NONE))
         });
         let hours = SendingHoursFields::fields()
-            .given(windows, |hours, windows| hours.windows(windows))
-            .given(self.time_zone.as_ref(), |hours, zone| hours.time_zone(zone))
-            .given(self.fallback_time_zone.as_ref(), |hours, zone| {
-                hours.fallback_time_zone(zone)
-            })
-            .given(dates, |hours, dates| hours.except_dates(dates));
+            .windows(windows)
+            .time_zone(&self.time_zone)
+            .fallback_time_zone(&self.fallback_time_zone)
+            .except_dates(dates)
+            .without_nulls();
         (!hours.is_empty()).then_some(OrNone(Some(hours)))
     }
 

@@ -7,7 +7,7 @@ use zajil_contract::linked_phones::{
     CheckNumbers, CheckedNumber, GetGroup, Group, ListGroups, NumbersToCheck, Participant,
 };
 
-use super::{pair, show};
+use super::{Named, pair, show};
 use crate::client::{Client, NodeClient};
 use crate::output::{self, Column, shown};
 
@@ -43,10 +43,7 @@ pub enum PhoneAction {
         number: Option<String>,
     },
     /// Unlink the phone, and delete the keys of its session.
-    Logout {
-        /// Id or name of the instance.
-        instance: String,
-    },
+    Logout(Named),
     /// List the groups of a linked phone, or the members of one.
     Groups {
         /// Id or name of the instance.
@@ -67,7 +64,7 @@ pub enum PhoneAction {
 pub(super) async fn run(client: &NodeClient, action: PhoneAction, json: bool) -> Result<()> {
     match action {
         PhoneAction::Pair { instance, number } => pair::run(client, &instance, number, json).await,
-        PhoneAction::Logout { instance } => {
+        PhoneAction::Logout(Named { instance }) => {
             show(client, LogoutInstance::call(instance), json).await
         }
         PhoneAction::Groups { instance, group } => match group {

@@ -29,18 +29,13 @@ pub(super) struct SpecialArgs {
 
 impl SpecialArgs {
     pub(super) fn add_to(self, body: Fields<NewChannelTemplate>) -> Fields<NewChannelTemplate> {
-        body.given(self.library, |body, name| body.library_template_name(name))
-            .given(self.library_buttons, |body, all| {
-                body.library_template_button_inputs(all)
-            })
-            .given(self.library_body, |body, all| {
-                body.library_template_body_inputs(all)
-            })
-            .given(self.sub_category, |body, word| body.sub_category(word))
-            .given(self.display_format, |body, word| body.display_format(word))
-            .given(self.degrees_of_freedom, |body, spec| {
-                body.degrees_of_freedom_spec(spec)
-            })
+        body.library_template_name(self.library)
+            .library_template_button_inputs(self.library_buttons)
+            .library_template_body_inputs(self.library_body)
+            .sub_category(self.sub_category)
+            .display_format(self.display_format)
+            .degrees_of_freedom_spec(self.degrees_of_freedom)
+            .without_nulls()
     }
 }
 

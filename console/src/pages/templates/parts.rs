@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
+use zajil_contract::channel_templates::text_examples;
 use zajil_contract::media::Media;
 
 use crate::form::Form;
@@ -38,7 +39,8 @@ impl Parts {
                 }
                 _ => return None,
             }
-            parts.examples.extend(examples_of(part));
+            // The example of a link is a whole, encoded URL, and is asked for again.
+            parts.examples.extend(text_examples(&part["example"]));
         }
         Some(parts)
     }
@@ -125,24 +127,6 @@ impl Parts {
     fn labelled(&self) -> impl Iterator<Item = &(String, String)> {
         self.buttons.iter().filter(|(label, _)| !label.is_empty())
     }
-}
-
-/// The examples of a header or body. That of a link is a whole, encoded URL, and is asked for again.
-fn examples_of(part: &Value) -> impl Iterator<Item = (String, String)> {
-    let all = &part["example"];
-    let named = items(&all["body_text_named_params"])
-        .map(|pair| (text(&pair["param_name"]), &pair["example"]));
-    let numbered = (1_usize..)
-        .map(|position| position.to_string())
-        .zip(items(&all["body_text"][0]));
-    let header = [
-        &all["header_text"][0],
-        &all["header_text_named_params"][0]["example"],
-    ];
-    named
-        .chain(numbered)
-        .chain(header.map(|example| ("header".to_owned(), example)))
-        .filter_map(|(name, value)| Some((name, value.as_str()?.to_owned())))
 }
 
 fn button((label, target): &(String, String)) -> Value {

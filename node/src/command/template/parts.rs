@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
+use zajil_contract::channel_templates::text_examples;
 use zajil_model::opt_out::button::is_same_label;
 
 /// The order in which a message shows its parts.
@@ -50,24 +51,10 @@ impl Parts {
 
     /// Removes the examples of the texts and returns them by the names of their parameters, so that
     /// they also serve new texts. Those in `given` replace them, and those of buttons.
-    pub(super) fn take_examples(&mut self, given: &[(String, String)]) -> BTreeMap<String, Value> {
+    pub(super) fn take_examples(&mut self, given: &[(String, String)]) -> BTreeMap<String, String> {
         let mut examples = BTreeMap::new();
         for part in self.0.iter_mut().filter(|part| part["text"].is_string()) {
-            let old = take_example(part);
-            let numbered = (1..).zip(items(&old["body_text"][0]));
-            let named = items(&old["body_text_named_params"]).iter();
-            let header = [
-                &old["header_text"][0],
-                &old["header_text_named_params"][0]["example"],
-            ];
-            let all = numbered
-                .map(|(number, value): (u32, _)| (number.to_string(), value))
-                .chain(named.map(|pair| (text(pair, "param_name").to_owned(), &pair["example"])))
-                .chain(header.map(|value| ("header".to_owned(), value)));
-            examples.extend(
-                all.filter(|(_, value)| value.is_string())
-                    .map(|(name, value)| (name, value.clone())),
-            );
+            examples.extend(text_examples(&take_example(part)));
         }
         for (name, value) in given {
             let pointer = name.replace("button.", "/buttons/");
@@ -78,7 +65,7 @@ impl Parts {
             {
                 take_example(button);
             }
-            examples.insert(name.clone(), json!(value));
+            examples.insert(name.clone(), value.clone());
         }
         examples
     }

@@ -1,10 +1,11 @@
 //! Exit codes of commands, and their errors as JSON.
 
+use std::collections::BTreeMap;
 use std::error::Error;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use zajil_contract::words::ErrorCode;
 
 use crate::client::{NoNode, RequestError};
@@ -140,19 +141,16 @@ fn code(error: &anyhow::Error) -> ErrorCode {
 /// Returns the errors of each setting. The format is that of validation errors in the HTTP API,
 /// with settings in place of request fields.
 pub fn settings_errors(errors: &[ConfigError]) -> Value {
-    let mut fields = Map::new();
+    let mut fields = BTreeMap::<String, Vec<String>>::new();
     for error in errors {
         let name = match error {
             ConfigError::Value { key, .. } | ConfigError::Unknown { key, .. } => key.clone(),
             ConfigError::Pair { text, .. } => text.clone(),
             ConfigError::File { path, .. } => path.display().to_string(),
         };
-        let sentences = fields.entry(name).or_insert_with(|| json!([]));
-        if let Value::Array(sentences) = sentences {
-            sentences.push(error.to_string().into());
-        }
+        fields.entry(name).or_default().push(error.to_string());
     }
-    Value::Object(fields)
+    json!(fields)
 }
 
 #[cfg(test)]

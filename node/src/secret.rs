@@ -1,7 +1,6 @@
 //! Random secrets: the operator token and generated passwords.
 
-use rand::Rng;
-use rand::distr::Alphanumeric;
+use rand::distr::{Alphanumeric, SampleString};
 
 /// Length of a token in letters and digits: 190 bits of entropy.
 const TOKEN_LENGTH: usize = 32;
@@ -11,17 +10,9 @@ const TOKEN_LENGTH: usize = 32;
 const PASSWORD_LENGTH: usize = 20;
 
 pub fn token() -> String {
-    random(TOKEN_LENGTH)
+    Alphanumeric.sample_string(&mut rand::rng(), TOKEN_LENGTH)
 }
 
 pub fn password() -> String {
-    random(PASSWORD_LENGTH)
-}
-
-fn random(length: usize) -> String {
-    rand::rng()
-        .sample_iter(Alphanumeric)
-        .take(length)
-        .map(char::from)
-        .collect()
+    Alphanumeric.sample_string(&mut rand::rng(), PASSWORD_LENGTH)
 }

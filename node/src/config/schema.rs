@@ -156,7 +156,7 @@ pub fn closest_key(key: &str) -> Option<&'static str> {
         if last(setting.key) == last(key) {
             0
         } else {
-            edit_distance(setting.key, key)
+            strsim::levenshtein(setting.key, key)
         }
     };
     SETTINGS
@@ -168,22 +168,6 @@ pub fn closest_key(key: &str) -> Option<&'static str> {
 
 /// Maximum edit distance of a suggestion. A less similar key would confuse more than it helps.
 const MAX_TYPOS: usize = 3;
-
-/// Levenshtein distance of two texts.
-fn edit_distance(from: &str, to: &str) -> usize {
-    let to: Vec<char> = to.chars().collect();
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (i, a) in from.chars().enumerate() {
-        let mut corner = i;
-        row[0] = i + 1;
-        for (j, b) in to.iter().enumerate() {
-            let changed = corner + usize::from(a != *b);
-            corner = row[j + 1];
-            row[j + 1] = changed.min(row[j] + 1).min(corner + 1);
-        }
-    }
-    row[to.len()]
-}
 
 #[cfg(test)]
 mod tests {

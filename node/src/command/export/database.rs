@@ -11,8 +11,8 @@ use zajil_storage::{CqlConfig, CqlStore};
 
 use super::{ExportArgs, check_nodes_stopped, write};
 use crate::assembly;
-use crate::command::run_client;
 use crate::config::{ClusterStoreConfig, Config};
+use crate::runtime::build_runtime;
 
 pub(super) fn export(
     config: &Config,
@@ -22,10 +22,11 @@ pub(super) fn export(
 ) -> Result<TransferCounts> {
     let store = open(config, shared, clock)?;
     let rows = StoredOwnership::new(store.clone(), Arc::clone(clock));
-    let leases = block_on(check_nodes_stopped(&rows))?;
-    let source = block_on(async { Ok(store.source().await?) })?;
+    let runtime = build_runtime()?;
+    let leases = runtime.block_on(check_nodes_stopped(&rows))?;
+    let source = runtime.block_on(store.source())?;
     let counts = write(&source, args, clock.now())?;
-    let after = block_on(async { Ok(rows.leases().await?) })?;
+    let after = runtime.block_on(rows.leases())?;
     if after != leases {
         let file = args.out.display();
         bail!(
@@ -48,13 +49,4 @@ pub(in crate::command) fn open(
     Ok(Arc::new(
         CqlStore::open(database).context("cannot open the store")?,
     ))
-}
-
-fn block_on<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
-    let mut done = None;
-    run_client(async {
-        done = Some(work.await?);
-        Ok(())
-    })?;
-    done.context("interrupted")
 }

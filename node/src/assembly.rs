@@ -102,7 +102,7 @@ where
 pub struct BoundListeners {
     api: TcpListener,
     operations: TcpListener,
-    addresses: ListenAddresses,
+    pub addresses: ListenAddresses,
 }
 
 /// Actual addresses of the listeners, with the ports that the system chose for port 0.
@@ -133,10 +133,6 @@ impl BoundListeners {
         })
     }
 
-    pub const fn addresses(&self) -> ListenAddresses {
-        self.addresses
-    }
-
     pub fn serve(
         self,
         config: &Config,
@@ -158,31 +154,19 @@ impl BoundListeners {
             drain_requested.clone(),
         )
         .with_log_filter(process.log_filter.clone());
-        let (limits, stopped) = (
-            || config.connections.clone(),
-            || stop.clone().cancelled_owned(),
-        );
-        let (api, operations) = (
-            zajil_api::integration_router(state),
-            zajil_api::operations_router(operations),
-        );
+        let limits = || config.connections.clone();
+        let stopped = || stop.clone().cancelled_owned();
+        let api = zajil_api::integration_router(state);
+        let operations = zajil_api::operations_router(operations);
         let public = if config.has_console {
             let console = Console::new(api, config.api.public_url.as_deref());
             tasks.spawn(zajil_api::serve(self.api, console, limits(), stopped()))
         } else {
             tasks.spawn(zajil_api::serve(self.api, api, limits(), stopped()))
         };
-        let servers = vec![
-            public,
-            tasks.spawn(zajil_api::serve(
-                self.operations,
-                operations,
-                limits(),
-                stopped(),
-            )),
-        ];
+        let operations = zajil_api::serve(self.operations, operations, limits(), stopped());
         RunningListeners {
-            servers,
+            servers: [public, tasks.spawn(operations)],
             stop,
             drain_requested,
         }
@@ -196,7 +180,7 @@ async fn bind(address: SocketAddr, key: &str) -> Result<TcpListener> {
 
 #[derive(Debug)]
 pub struct RunningListeners {
-    servers: Vec<JoinHandle<ServerReport>>,
+    servers: [JoinHandle<ServerReport>; 2],
     stop: CancellationToken,
     drain_requested: CancellationToken,
 }

@@ -236,7 +236,12 @@ impl NodeClient {
                 Some(reason) => RequestError::Tls { at, reason },
                 None => RequestError::Unreachable { at, source },
             }),
-            Ok(Err(error)) => Err(unfinished(error, at, has_written)),
+            Ok(Err(error)) => {
+                let error = anyhow::Error::new(error);
+                let file: Option<&FileError> = error.chain().find_map(|cause| cause.downcast_ref());
+                let lost = RequestError::lost(at, has_written);
+                Err(file.cloned().map_or(lost, RequestError::File))
+            }
             Err(_) => Err(RequestError::lost(at, has_written)),
         }
     }
@@ -275,18 +280,4 @@ pub fn entries<T>(list: Reply<Vec<T>>) -> impl Iterator<Item = Entry<T>> {
     let json: Vec<Value> = serde_json::from_value(list.json()).unwrap_or_default();
     let pairs = list.data.into_iter().zip(json);
     pairs.map(|(data, json)| Entry { data, json })
-}
-
-/// Returns the error for a request that ended without a response from the address `at`.
-fn unfinished(
-    error: hyper_util::client::legacy::Error,
-    at: String,
-    has_written: bool,
-) -> RequestError {
-    let error = anyhow::Error::new(error);
-    let mut causes = error.chain();
-    match causes.find_map(|cause| cause.downcast_ref::<FileError>()) {
-        Some(file) => RequestError::File(file.clone()),
-        None => RequestError::lost(at, has_written),
-    }
 }

@@ -24,14 +24,6 @@ pub const DEFAULT_FILE: &str = "zajil.toml";
 /// Configuration file of the packages.
 pub const PACKAGE_FILE: &str = "/etc/zajil/zajil.toml";
 
-/// Whether an empty store gets a first account.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FirstRun {
-    /// Only if the API listens on loopback.
-    Auto,
-    Never,
-}
-
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogFormat {
     /// Text on a terminal, JSON elsewhere.
@@ -62,7 +54,8 @@ pub struct ClientConfig {
 #[derive(Clone, Debug)]
 pub struct Config {
     pub data_dir: PathBuf,
-    pub first_run: FirstRun,
+    /// Whether an empty store gets a first account, if the API listens on loopback.
+    pub has_first_run: bool,
     pub has_console: bool,
     /// Time that a stopping node waits for messages in flight.
     pub drain_timeout: Duration,
@@ -119,10 +112,7 @@ impl Config {
         let text = |key| layers.text(key);
         Ok(Self {
             data_dir: PathBuf::from(text("node.data_dir")),
-            first_run: match text("node.first_run") {
-                "never" => FirstRun::Never,
-                _ => FirstRun::Auto,
-            },
+            has_first_run: text("node.first_run") == "auto",
             drain_timeout: time(layers, "node.drain_timeout"),
             api_listen: address(layers, "api.listen"),
             api: api(layers),

@@ -71,11 +71,8 @@ impl GossipService {
             .await
             .is_some()
         {
-            let incarnation = cluster.status().incarnation;
-            if incarnation.is_none() || incarnation == started {
-                continue;
-            }
-            if let Some(incarnation) = incarnation
+            if let Some(incarnation) = cluster.status().incarnation
+                && started != Some(incarnation)
                 && self
                     .begin(identity, incarnation, &config, &clock, &stopping)
                     .await

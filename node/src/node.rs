@@ -26,7 +26,7 @@ use crate::assembly::{self, BoundListeners, ListenAddresses, RunningListeners};
 use crate::clock::SystemClock;
 #[cfg(feature = "cluster")]
 use crate::cluster_node::{ClusterNode, ClusterSetup};
-use crate::config::{Config, FirstRun};
+use crate::config::Config;
 use crate::data_dir::{self, NodeEndpoints};
 use crate::first_run::{FirstRunReport, log_missing_account};
 use crate::{egress, left_out, maintenance, secret, secret_keys, webhooks};
@@ -156,7 +156,7 @@ impl Node {
         let cluster_access = cluster_setup
             .as_ref()
             .map_or_else(ClusterAccess::alone, ClusterSetup::cluster_access);
-        let addresses = bound.addresses();
+        let addresses = bound.addresses;
         let egress = egress::client(&config, addresses)?;
         let client = egress.clone();
         let sending = process.sending.clone().unwrap_or_else(Handle::current);
@@ -398,7 +398,7 @@ async fn first_run(
 ) -> Result<Option<FirstRunReport>> {
     let shared = config.shared.is_some();
     let directory = engine.directory();
-    if config.first_run == FirstRun::Never || shared || !api.ip().is_loopback() {
+    if !config.has_first_run || shared || !api.ip().is_loopback() {
         log_missing_account(directory).await;
         return Ok(None);
     }

@@ -1,4 +1,4 @@
-//! Output of commands: tables, records and JSON.
+//! Output of commands: tables, records and JSON. Printing fails if standard output is closed.
 
 use std::io::{self, Write};
 
@@ -17,25 +17,16 @@ pub type Column<T> = (&'static str, fn(&T) -> String);
 pub type Field = (&'static str, String);
 
 /// Prints a list as an aligned table or as JSON.
-///
-/// # Errors
-/// Standard output is closed.
 pub fn print_table<T>(list: &Reply<Vec<T>>, columns: &[Column<T>], json: bool) -> io::Result<()> {
     print_reply(list, json, |rows| table(rows, columns))
 }
 
 /// Prints one object as JSON, or with a line for each column that has a value.
-///
-/// # Errors
-/// Standard output is closed.
 pub fn print_record<T>(reply: &Reply<T>, columns: &[Column<T>], json: bool) -> io::Result<()> {
     print_reply(reply, json, |thing| record(thing, columns))
 }
 
 /// Prints a response as the node has sent it, or its description for people.
-///
-/// # Errors
-/// Standard output is closed.
 pub fn print_reply<T>(
     reply: &Reply<T>,
     json: bool,
@@ -48,17 +39,11 @@ pub fn print_reply<T>(
 }
 
 /// Prints a result that the command has put together, as JSON or as a text for people.
-///
-/// # Errors
-/// Standard output is closed.
 pub fn print_either(value: &Value, text: &str, json: bool) -> io::Result<()> {
     if json { print_json(value) } else { print(text) }
 }
 
 /// Prints that something is done, for requests without data in the response.
-///
-/// # Errors
-/// Standard output is closed.
 pub fn print_done(sentence: &str, json: bool) -> io::Result<()> {
     print_either(
         &json!({ "message": sentence }),
@@ -68,9 +53,6 @@ pub fn print_done(sentence: &str, json: bool) -> io::Result<()> {
 }
 
 /// Prints a value as JSON with line breaks.
-///
-/// # Errors
-/// Standard output is closed.
 pub fn print_json(value: &Value) -> io::Result<()> {
     print(&safe_json(&format!("{value:#}\n")))
 }
@@ -109,9 +91,6 @@ pub fn aligned(fields: &[Field]) -> String {
 }
 
 /// Prints a text. Unlike `print!`, does not panic if the reader has closed the pipe.
-///
-/// # Errors
-/// Standard output is closed.
 pub fn print(text: &str) -> io::Result<()> {
     io::stdout().lock().write_all(text.as_bytes())
 }

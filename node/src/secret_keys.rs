@@ -1,7 +1,6 @@
 //! Reads and creates the file with the keys that encrypt the secrets of instances.
 
 use std::fs;
-use std::io;
 use std::path::Path;
 
 use anyhow::{Context, Result};
@@ -46,26 +45,11 @@ pub fn load(config: &Config) -> Result<SecretKeys> {
 /// # Errors
 /// The file cannot be written, or the system gives no random numbers.
 pub fn create(path: &Path) -> Result<()> {
-    write(path, &new_text()?).with_context(|| format!("cannot write {}", path.display()))
-}
-
-/// Returns the text of a key file with a new key.
-///
-/// # Errors
-/// The system gives no random numbers.
-pub fn new_text() -> Result<String> {
     let mut key = [0; KEY_BYTES];
     let filled = OsRng.try_fill_bytes(&mut key);
     filled.context("the system gives no random numbers")?;
-    Ok(SecretKeys::file_text(key))
-}
-
-/// Writes a key file that only its owner can read.
-///
-/// # Errors
-/// The file cannot be written.
-pub fn write(path: &Path, text: &str) -> io::Result<()> {
-    data_dir::write_private(path, text)
+    let written = data_dir::write_private(path, &SecretKeys::file_text(key));
+    written.with_context(|| format!("cannot write {}", path.display()))
 }
 
 fn read(path: &Path) -> Result<SecretKeys> {

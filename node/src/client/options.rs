@@ -114,18 +114,12 @@ pub(super) fn addresses(
     // another node.
     let is_named = named.iter().any(Option::is_some);
     let local = NodeEndpoints::read(&config.data_dir).filter(|_| !is_named);
-    let url = |explicit: Option<&str>, local: Option<SocketAddr>| {
-        let local_url = local.map(|at| format!("http://{}", data_dir::reachable(at)));
-        explicit
-            .map(|url| {
-                url.trim_end_matches('/')
-                    .trim_end_matches(INTEGRATION)
-                    .to_owned()
-            })
-            .or(local_url)
-    };
-    let api = url(named[0], local.map(|node| node.api));
-    let operations = url(named[1], local.map(|node| node.operations));
+    if let Some(node) = local {
+        let url = |at| format!("http://{}", data_dir::reachable(at));
+        return Ok((url(node.api), url(node.operations), None));
+    }
+    let base = |url: &str| String::from(url.trim_end_matches('/').trim_end_matches(INTEGRATION));
+    let [api, operations] = named.map(|url| url.map(base));
     // Many commands need only one of the two addresses, so one is enough.
     let (api, operations, missing) = match (api, operations) {
         (None, None)

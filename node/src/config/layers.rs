@@ -110,9 +110,7 @@ impl Layers {
         if is_none || setting.kind.admits(&text) {
             self.values.insert(setting.key, SettingValue { text, from });
         } else {
-            let requirement = setting.kind.requirement();
-            self.errors
-                .push(invalid_value(setting, &text, requirement, from));
+            self.invalid(setting, &text, setting.kind.requirement(), from);
         }
     }
 
@@ -129,18 +127,10 @@ impl Layers {
 
     /// Applies a TOML file.
     pub fn file(&mut self, path: &Path) {
-        let file_error = |reason: String| ConfigError::File {
-            path: path.to_owned(),
-            reason,
-        };
         match std::fs::read_to_string(path) {
-            Err(error) => self
-                .errors
-                .push(file_error(format!("cannot be read: {error}"))),
+            Err(error) => self.unreadable(path, format!("cannot be read: {error}")),
             Ok(text) => match text.parse::<toml::Table>() {
-                Err(error) => self
-                    .errors
-                    .push(file_error(error.to_string().trim_end().to_owned())),
+                Err(error) => self.unreadable(path, error.to_string().trim_end().to_owned()),
                 Ok(table) => self.table("", table, &ValueSource::File(path.to_owned())),
             },
         }
@@ -173,13 +163,7 @@ impl Layers {
                 None => self.set(&key_of(rest), value, from),
                 Some(key) => match std::fs::read_to_string(&value) {
                     Ok(text) => self.set(&key, text.trim().to_owned(), from),
-                    Err(error) => {
-                        let path = PathBuf::from(value);
-                        self.errors.push(ConfigError::File {
-                            path,
-                            reason: error.to_string(),
-                        });
-                    }
+                    Err(error) => self.unreadable(value.as_ref(), error.to_string()),
                 },
             }
         }
@@ -189,8 +173,21 @@ impl Layers {
     pub fn reject(&mut self, key: &'static str, requirement: String) {
         let setting = schema::find(key).expect("the key is in the schema");
         let SettingValue { text, from } = self.values[key].clone();
-        self.errors
-            .push(invalid_value(setting, &text, requirement, from));
+        self.invalid(setting, &text, requirement, from);
+    }
+
+    fn invalid(&mut self, setting: &Setting, text: &str, requirement: String, from: ValueSource) {
+        self.errors.push(ConfigError::Value {
+            key: setting.key.to_owned(),
+            value: masked(setting, text),
+            requirement,
+            from,
+        });
+    }
+
+    fn unreadable(&mut self, path: &Path, reason: String) {
+        let path = path.to_owned();
+        self.errors.push(ConfigError::File { path, reason });
     }
 
     /// Returns the value of a setting, which must be in the schema.
@@ -252,20 +249,6 @@ fn masked(setting: &Setting, text: &str) -> String {
         MASK.to_owned()
     } else {
         text.to_owned()
-    }
-}
-
-fn invalid_value(
-    setting: &Setting,
-    text: &str,
-    requirement: String,
-    from: ValueSource,
-) -> ConfigError {
-    ConfigError::Value {
-        key: setting.key.to_owned(),
-        value: masked(setting, text),
-        requirement,
-        from,
     }
 }
 

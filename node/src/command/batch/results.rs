@@ -7,10 +7,9 @@ use crate::output::{self, Column, shown, shown_time};
 /// Lines of a table. `--json` has all.
 const SHOWN: usize = 12;
 
-const ZONES: &[Column<Zone>] = &[
-    ("time zone", |zone| shown(&zone.rows.time_zone)),
-    ("rows to send", |zone| shown(&zone.rows.rows)),
-    ("open", |zone| zone.opens()),
+const ZONES: &[Column<TimeZoneRows>] = &[
+    ("time zone", |zone| shown(&zone.time_zone)),
+    ("rows to send", |zone| shown(&zone.rows)),
 ];
 
 const COST: &[Column<CostItem>] = &[
@@ -21,24 +20,13 @@ const COST: &[Column<CostItem>] = &[
     ("estimate", |item| shown(&item.estimate)),
 ];
 
-struct Zone {
-    rows: TimeZoneRows,
-    is_running: bool,
-}
-
-impl Zone {
-    fn opens(&self) -> String {
-        match self.rows.opens_at {
-            Some(time) => shown_time(time),
-            None if self.is_running => "now".to_owned(),
-            None => "at the start".to_owned(),
-        }
-    }
-}
-
 pub(super) fn zones(zones: &[TimeZoneRows], is_running: bool) -> Option<String> {
-    let zones = zones.iter().cloned().map(|rows| Zone { rows, is_running });
-    table(&Vec::from_iter(zones), ZONES)
+    let open: fn(&TimeZoneRows) -> String = if is_running {
+        |zone| zone.opens_at.map_or("now".to_owned(), shown_time)
+    } else {
+        |zone| zone.opens_at.map_or("at the start".to_owned(), shown_time)
+    };
+    table(zones, &[ZONES, &[("open", open)]].concat())
 }
 
 pub(super) fn replies(batch: &BatchDetail) -> Option<String> {

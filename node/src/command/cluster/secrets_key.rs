@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
+use crate::data_dir;
 use crate::secret_keys::{self, FILE_NAME};
 
 /// Creates the key of a cluster.
@@ -40,7 +41,7 @@ pub(super) fn share(dir: &Path) -> Result<Vec<PathBuf>> {
         let copy = folder.join(FILE_NAME);
         // Only the folders of nodes contain a certificate.
         if folder.join("cert.pem").exists() && !copy.exists() {
-            secret_keys::write(&copy, &text)
+            data_dir::write_private(&copy, &text)
                 .with_context(|| format!("cannot write {}", copy.display()))?;
             folders.push(folder);
         }

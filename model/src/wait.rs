@@ -11,50 +11,25 @@ use crate::time::Timestamp;
 /// reason. Every read or write that a send needs has failed or succeeded long before.
 pub const STALLED_AFTER: Duration = Duration::from_secs(60);
 
-/// Reason why an unsettled message has not been sent yet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum WaitReason {
-    Pace,
-    /// An earlier message to the same recipient.
-    Order,
-    /// The instance has no session, or its channel reports no outcomes.
-    Offline,
-    /// The daily cap of the instance.
-    Cap,
-    /// The message is not due yet.
-    Schedule,
-    /// The instance or batch is paused, or sending is on hold after a restore.
-    Paused,
-    /// The channel does not accept such messages now.
-    Restricted,
-    /// The local time of a row is outside the sending hours of its batch.
-    SendingHours,
-}
-
-impl WaitReason {
-    pub const ALL: [Self; 8] = [
-        Self::Pace,
-        Self::Order,
-        Self::Offline,
-        Self::Cap,
-        Self::Schedule,
-        Self::Paused,
-        Self::Restricted,
-        Self::SendingHours,
-    ];
-
-    /// Value in API responses.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Pace => "pace",
-            Self::Order => "order",
-            Self::Offline => "offline",
-            Self::Cap => "cap",
-            Self::Schedule => "schedule",
-            Self::Paused => "paused",
-            Self::Restricted => "restricted",
-            Self::SendingHours => "sending_hours",
-        }
+crate::listed_enum! {
+    /// Reason why an unsettled message has not been sent yet.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum WaitReason {
+        Pace => "pace",
+        /// An earlier message to the same recipient.
+        Order => "order",
+        /// The instance has no session, or its channel reports no outcomes.
+        Offline => "offline",
+        /// The daily cap of the instance.
+        Cap => "cap",
+        /// The message is not due yet.
+        Schedule => "schedule",
+        /// The instance or batch is paused, or sending is on hold after a restore.
+        Paused => "paused",
+        /// The channel does not accept such messages now.
+        Restricted => "restricted",
+        /// The local time of a row is outside the sending hours of its batch.
+        SendingHours => "sending_hours",
     }
 }
 
@@ -87,6 +62,8 @@ pub enum WaitDetail {
     CapUnread,
     /// Marketing waits until callbacks arrive again. Known from format 4 on.
     CallbacksStopped,
+    /// The rest of the disk is kept for outcomes and opt-outs. Never occurs in a cluster.
+    DiskFull,
 }
 
 impl WaitStatus {
@@ -126,7 +103,7 @@ impl WaitStatus {
         match (self.reason, &self.detail) {
             (_, Some(WaitDetail::Hold(hold))) => hold.is_own_limit(),
             (_, Some(WaitDetail::AnswerLost)) => true,
-            (_, Some(WaitDetail::Stalled | WaitDetail::CapUnread))
+            (_, Some(WaitDetail::Stalled | WaitDetail::DiskFull | WaitDetail::CapUnread))
             | (WaitReason::Offline | WaitReason::Paused, _) => false,
             _ => true,
         }

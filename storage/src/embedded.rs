@@ -38,6 +38,7 @@ mod restore;
 mod shared;
 mod store;
 
+pub use last_backup::last_backup_time;
 pub use open::{OpenError, exists};
 pub use restore::{RestoreError, restore};
 
@@ -186,8 +187,10 @@ impl EmbeddedStore {
             })?
         };
         let watcher = {
-            let space_monitor = Arc::clone(&opened.shared.space_monitor);
-            spawn("store-space", move || space_monitor.watch())?
+            let shared = Arc::clone(&opened.shared);
+            spawn("store-space", move || {
+                shared.space_monitor.watch(|| shared.projection.demand());
+            })?
         };
         let (before, written) = (opened.ceiling, opened.ceiling);
         Ok(Self {

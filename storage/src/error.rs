@@ -8,8 +8,7 @@ use zajil_model::id::{Epoch, Shard};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum StoreError {
-    /// The disk is nearly full. New messages and parts of files are refused until space is freed.
-    /// Outcomes are still written while any space is left.
+    /// The disk is nearly full. [`Room`](crate::Room) says what is refused until space is freed.
     #[error("the disk is full")]
     Full,
     /// Too many appends wait. Nothing of this call was or will be written.

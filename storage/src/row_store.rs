@@ -5,7 +5,11 @@ use std::fmt;
 use async_trait::async_trait;
 use futures_util::future::try_join_all;
 
-use crate::{Row, RowKey, RowWrite, StoreError, Table, WriteResult};
+use crate::{Room, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
+
+/// Rows of a partition whose deletion fits into the reserve of a full disk. The links of a person
+/// and the parts of a file are fewer.
+const SMALL_PARTITION: usize = 100;
 
 /// Stores rows: accounts, API keys, contacts and all other data except messages.
 #[warn(missing_docs)]
@@ -14,9 +18,13 @@ pub trait RowStore: Send + Sync + fmt::Debug {
     /// Writes all rows if every condition holds, otherwise none. If a write without conditions fails,
     /// some of its partitions may be written: rows that belong together go into an append.
     ///
-    /// Fails with [`StoreError::Full`] if the disk is nearly full and the rows contain parts of
-    /// files. The remaining space is reserved for outcomes of messages and for small rows.
+    /// Fails with [`StoreError::Full`] as [`Room::admit`] says.
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError>;
+
+    /// Tells how full the disk is. The disks of a database are not seen.
+    fn room(&self) -> Room {
+        Room::Ample
+    }
 
     /// Reads one row.
     async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError>;
@@ -54,6 +62,9 @@ pub trait RowStore: Send + Sync + fmt::Debug {
                 .await?;
             if rows.is_empty() {
                 return Ok(());
+            }
+            if rows.len() > SMALL_PARTITION {
+                self.room().refuse_from(Room::Reserve)?;
             }
             let deletes = rows.into_iter().map(|row| RowWrite::delete(row.key));
             self.write(deletes.collect()).await?;

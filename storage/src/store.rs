@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use zajil_model::time::Timestamp;
 
-use crate::{ChangeFeed, MessageLog, MessageQueries, RowStore, StoreError};
+use crate::{DatedPartition, Table, ChangeFeed, MessageLog, MessageQueries, RowStore, StoreError};
 
 /// A whole store. Code that needs only one of its parts asks for the trait of that part.
 #[warn(missing_docs)]
@@ -19,6 +19,15 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     ///   To know their age, the store remembers the log positions at the times of earlier calls.
     async fn apply_retention(&self, now: Timestamp, retention: Duration)
     -> Result<u32, StoreError>;
+
+    /// Returns the partitions of a table that have the rows of one day, in no order.
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError>;
+
+    /// Makes sure that [`Self::dated_partitions`] includes those of versions before 0.4. Call it when
+    /// no such node is left. A database then reads all its partition keys, once.
+    async fn find_earlier_partitions(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
 
     /// Removes deleted rows from the files of the store, and lets retention delete the log up to
     /// here. A database does this by its own compaction.

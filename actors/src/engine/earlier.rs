@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use zajil_cluster::OwnershipStoreError;
 use zajil_cluster::link::{HandshakeError, LinkError, Method};
 use zajil_model::lease::NodeId;
-use zajil_storage::{StoreError, Table};
+use zajil_storage::{Room, StoreError, Table};
 
 use super::Engine;
 use crate::directory::{Account, DirectoryError};
@@ -137,7 +137,7 @@ impl Engine {
     }
 
     async fn convert_account(&self, account: &Account) -> Result<bool, StoreError> {
-        if !self.ownership().owns(account.id.shard()) {
+        if !self.ownership().owns(account.id.shard()) || self.rows().room() > Room::Ample {
             return inbound::is_indexed(self.rows(), account.id).await;
         }
         self.people().convert_earlier(account).await?;

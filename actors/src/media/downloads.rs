@@ -13,7 +13,7 @@ use rustc_hash::FxHashSet;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::{MissedTickBehavior, interval};
 use zajil_model::id::{MessageId, Shard};
-use zajil_storage::StoreError;
+use zajil_storage::{Room, StoreError};
 
 use super::MediaLibrary;
 use attempt::DOWNLOADS;
@@ -178,6 +178,9 @@ impl MediaLibrary {
     async fn begin_download(&self, message: MessageId) {
         let downloads = &self.0.downloads;
         let slot = Arc::clone(&downloads.slots).acquire_owned().await;
+        if self.store().room() > Room::Ample {
+            return self.resume_downloads(message.issuing_shard());
+        }
         if !downloads.running.lock().insert(message) {
             return;
         }

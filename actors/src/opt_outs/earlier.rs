@@ -8,7 +8,7 @@ use zajil_cluster::link::Method;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutRequest;
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{Room, RowStore, StoreError, Table};
 
 use super::{OptOuts, Suppression, requests};
 use crate::rows::{SCAN_ROWS, TypedTable};
@@ -57,6 +57,7 @@ impl OptOuts {
         while let Some(rows) = scan.next(store, 10 * SCAN_ROWS).await? {
             let entries = rows.iter().map(|row| Ok(row.value()?.request()));
             let entries = entries.collect::<Result<Vec<_>, StoreError>>()?;
+            store.room().refuse_from(Room::Last)?;
             store.write(requests::rows_of(account, &entries)).await?;
         }
         mark.set(store, &()).await

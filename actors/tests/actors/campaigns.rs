@@ -16,11 +16,14 @@ use crate::support::batches::{new_batch, rows};
 use crate::support::{Frame, World, per_second};
 
 mod auto_pause;
+mod clock;
 mod daily_limit;
 mod faults;
+mod full_disk;
 mod identity;
 mod listing;
 mod marketing_cap;
+mod restore;
 mod results;
 mod retries;
 mod rules;

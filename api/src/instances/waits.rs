@@ -22,7 +22,7 @@ pub(crate) fn show_wait(
         hold: wait
             .hold()
             .map(|hold| HoldShown::from(hold).explained(error)),
-        stalled: wait.detail == Some(WaitDetail::Stalled),
+        stalled: matches!(wait.detail, Some(WaitDetail::Stalled | WaitDetail::DiskFull)),
     }
 }
 
@@ -54,6 +54,7 @@ pub(crate) fn sentence(wait: &WaitStatus) -> &'static str {
         (Some(WaitDetail::CapUnread), _) => {
             "Messages wait, because the counts of the marketing cap or daily limit cannot be read."
         }
+        (Some(WaitDetail::DiskFull), _) => "Sending waits, because the disk of the node is full.",
         (Some(WaitDetail::CallbacksStopped), _) => MARKETING_WAITS,
         (None, WaitReason::Pace) => "Messages go out in turn, at the rate of the instance.",
         (None, WaitReason::Order) => "An earlier message to the same person comes first.",
@@ -81,6 +82,9 @@ pub(crate) fn remedy(
         (Some(WaitDetail::CapUnread), _) => Some(
             "It continues by itself. If not, `zajil status` shows the node or store that fails.",
         ),
+        (Some(WaitDetail::DiskFull), _) => {
+            Some("Free disk space: `zajil status` says how much. Sending then continues by itself.")
+        }
         (Some(WaitDetail::CallbacksStopped), _) => Some(REPAIR_CALLBACKS),
         (None, WaitReason::Offline) => Some("`zajil instance show NAME` names the reason."),
         (None, WaitReason::Paused) => {

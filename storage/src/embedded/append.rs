@@ -4,10 +4,8 @@ use zajil_model::id::{Epoch, Shard};
 
 use super::EmbeddedStore;
 use super::call::ReplyTo;
-use super::disk_space::SpaceLevel;
-use super::log::LogState;
 use crate::codec::{self, Encoded};
-use crate::{Append, AppendCallback, Entry, StoreError, metrics};
+use crate::{Append, AppendCallback, Entry, Room, RowStore as _, StoreError, metrics};
 
 impl EmbeddedStore {
     /// Starts an append. `reply_to` is [`ReplyTo::Append`], or [`ReplyTo::AppendSoon`] if the
@@ -31,20 +29,15 @@ impl EmbeddedStore {
     fn admit(&self, append: Append) -> Result<Vec<Encoded>, StoreError> {
         self.shared.check()?;
         self.check_epoch(append.shard, append.epoch)?;
-        let accepts = append
-            .entries
-            .iter()
-            .any(|entry| matches!(entry, Entry::Accept(_)));
-        if accepts && self.is_full() {
-            return Err(StoreError::Full);
+        let room = self.room();
+        for entry in &append.entries {
+            match entry {
+                Entry::Accept(_) if room > Room::Ample => return Err(StoreError::Full),
+                Entry::Rows(rows) => room.admit(rows)?,
+                _ => {}
+            }
         }
         codec::encode(append.entries)
-    }
-
-    /// Whether new messages and files are refused, because the rest of the disk is reserved for
-    /// outcomes and small rows.
-    pub(super) fn is_full(&self) -> bool {
-        self.shared.space_monitor.level() > SpaceLevel::Normal || self.log.state() == LogState::Full
     }
 
     pub(super) fn check_epoch(&self, shard: Shard, ours: Epoch) -> Result<(), StoreError> {

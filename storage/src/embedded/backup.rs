@@ -9,9 +9,10 @@
 
 use std::fs::File;
 use std::io::{self, BufReader, BufWriter, Read, Write};
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::Path;
 
+use super::disk_space::SpaceMonitor;
 use super::fjall_kv::FjallKv;
 use super::projector;
 use super::shared::{StoreInner, failed};
@@ -53,21 +54,30 @@ pub(super) fn segment_name(number: u64) -> String {
     format!("{number:012}.seg")
 }
 
-struct Frames {
+struct Frames<'a> {
     out: BufWriter<File>,
     count: u64,
+    /// Set if the file is on the disk of the store.
+    monitor: Option<&'a SpaceMonitor>,
 }
 
-impl Frames {
-    fn begin(file: File) -> Result<Self, StoreError> {
+impl<'a> Frames<'a> {
+    fn begin(shared: &'a StoreInner, file: File) -> Result<Self, StoreError> {
+        let [own, store] = [file.metadata(), shared.log()?.dir().metadata()]
+            .map(|metadata| metadata.ok().map(|metadata| metadata.dev()));
+        let monitor = (own == store).then_some(&*shared.space_monitor);
         let mut out = BufWriter::new(file);
         out.write_all(MAGIC).map_err(failed("write the backup"))?;
         out.write_all(&VERSION.to_le_bytes())
             .map_err(failed("write the backup"))?;
-        Ok(Self { out, count: 0 })
+        Ok(Self { out, count: 0, monitor })
     }
 
     fn put(&mut self, kind: u8, bytes: &[u8]) -> Result<(), StoreError> {
+        if self.monitor.is_some_and(|monitor| !monitor.can_spare(bytes.len() as u64)) {
+            let reason = "it would fill the disk of the data folder; choose another disk";
+            return Err(StoreError::io("write the backup", reason));
+        }
         let crc = crc32c::crc32c_append(crc32c::crc32c(&[kind]), bytes);
         let mut write = || {
             self.out.write_all(&[kind])?;
@@ -105,7 +115,7 @@ fn refused(error: StageError) -> StoreError {
 }
 
 fn copy(shared: &StoreInner, file: File) -> Result<File, StoreError> {
-    let mut frames = Frames::begin(file)?;
+    let mut frames = Frames::begin(shared, file)?;
     let kv = shared.projection.kv();
     let begun = shared.clock.now();
     let (snapshot, spaces) = shared.flusher.without_pauses(|| kv.snapshot());
@@ -140,7 +150,7 @@ fn head_of(space: KvSpace) -> Vec<u8> {
 }
 
 /// Copies the log up to its current end. Later records are left out.
-fn copy_log(shared: &StoreInner, frames: &mut Frames) -> Result<(), StoreError> {
+fn copy_log(shared: &StoreInner, frames: &mut Frames<'_>) -> Result<(), StoreError> {
     let log = shared.log()?;
     let (size, end) = (log.segment_bytes(), log.end().0);
     frames.put(SEGMENT_SIZE, &size.to_le_bytes())?;

@@ -8,18 +8,17 @@ use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU8, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::{Condvar, Mutex, RwLock};
 
 use super::log::{Disk, LogIo};
 use crate::metrics;
 
-/// Default for the free space below which new messages are refused, in bytes. Other work then
-/// continues until half of this space is left: two log segments, and flushes. Then flushes wait,
-/// too. The last half is for work that fjall has already begun: a journal of 128 MiB, or a
-/// compaction that writes some tables of 64 MiB before it deletes the old ones.
+/// Default for the free space below which new work is refused, in bytes. Other work then continues
+/// until half of this space is left: two log segments, and flushes. Then flushes wait, too. The last
+/// half is for flushes and compactions that have begun.
 pub const MIN_FREE: u64 = 512 << 20;
 
 /// On file systems below 10 GiB, the default is a twentieth of the size instead, so that most of a
@@ -31,7 +30,7 @@ const MIN_FREE_SHARE: u64 = 20;
 const BACK_SHARE: u64 = 4;
 
 /// Interval between checks. A writer of 1 GB/s uses half of [`MIN_FREE`] in this time.
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Space of a file system, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,7 +67,7 @@ impl DiskSpace for FileSystem {
 /// is free, so that the store does not switch back and forth.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum SpaceLevel {
-    /// `min_free` or more is free: everything is allowed.
+    /// `min_free` or more is free: everything is allowed. A large [`Demand`] raises the thresholds.
     Normal,
     /// Less than `min_free` is free: new messages are refused. Outcomes, rows and flushes continue.
     Low,
@@ -77,14 +76,12 @@ pub(super) enum SpaceLevel {
     Critical,
 }
 
-impl SpaceLevel {
-    const fn from_number(number: u8) -> Self {
-        match number {
-            0 => Self::Normal,
-            1 => Self::Low,
-            _ => Self::Critical,
-        }
-    }
+/// Disk space that stored data will still take, in bytes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Demand {
+    pub(super) next_flush: u64,
+    /// For the tables that fjall writes on its own.
+    pub(super) memtables: u64,
 }
 
 /// Thresholds of the levels, in bytes.
@@ -98,6 +95,15 @@ impl Watermarks {
     fn new(min_free: Option<u64>, size: u64) -> Self {
         let low = min_free.unwrap_or_else(|| MIN_FREE.min(size / MIN_FREE_SHARE));
         Self { low, out: low / 2 }
+    }
+
+    /// New work leaves room for the next flush twice, so that it is refused before flushes wait.
+    fn raised_by(self, demand: Demand) -> Self {
+        let owed = demand.next_flush + demand.memtables;
+        Self {
+            low: self.low.max(self.out + owed + demand.next_flush),
+            out: self.out.max(self.out / 2 + owed),
+        }
     }
 
     fn level(self, before: SpaceLevel, free: u64) -> SpaceLevel {
@@ -114,20 +120,29 @@ impl Watermarks {
     }
 }
 
+/// Result of the last check.
+#[derive(Clone, Copy, Debug)]
+struct Reading {
+    free: u64,
+    level: SpaceLevel,
+    demand: Demand,
+}
+
 /// Checks the free space and remembers the level.
 ///
-/// Another process can still use up `min_free` between two checks, while fjall compacts its files.
-/// In that case, the store fails and the process ends. When there is space again, the store opens
-/// without loss of acknowledged data.
+/// Another process can still use up the space of a running flush. In that case, the store fails and
+/// the process ends. The store opens again without loss of acknowledged data.
 #[derive(Debug)]
 pub(super) struct SpaceMonitor {
     space: Arc<dyn DiskSpace>,
     dir: PathBuf,
     watermarks: Watermarks,
-    free: AtomicU64,
-    level: AtomicU8,
+    reading: RwLock<Reading>,
+    /// Space that the running flush counts on.
+    claimed: AtomicU64,
     /// Locked during a check, which takes as long as the disk needs.
     checking: Mutex<()>,
+    flushing: Mutex<()>,
     stopped: Mutex<bool>,
     changed: Condvar,
 }
@@ -138,68 +153,53 @@ impl SpaceMonitor {
         dir: PathBuf,
         min_free: Option<u64>,
     ) -> io::Result<Self> {
-        let size = space.measure(&dir)?.size;
-        let space_monitor = Self {
+        let FreeSpace { free, size } = space.measure(&dir)?;
+        let (level, demand) = (SpaceLevel::Normal, Demand::default());
+        Ok(Self {
             space,
             dir,
             watermarks: Watermarks::new(min_free, size),
-            free: AtomicU64::new(u64::MAX),
-            level: AtomicU8::new(SpaceLevel::Normal as u8),
+            reading: RwLock::new(Reading { free, level, demand }),
+            claimed: AtomicU64::new(0),
             checking: Mutex::default(),
+            flushing: Mutex::default(),
             stopped: Mutex::new(false),
             changed: Condvar::new(),
-        };
-        space_monitor.check();
-        Ok(space_monitor)
+        })
     }
 
     /// Level at the last check.
     pub(super) fn level(&self) -> SpaceLevel {
-        SpaceLevel::from_number(self.level.load(Ordering::Acquire))
+        self.reading.read().level
     }
 
     /// Checks the free space now.
-    pub(super) fn check(&self) -> SpaceLevel {
+    pub(super) fn check(&self, demand: Demand) -> SpaceLevel {
         let _one_at_a_time = self.checking.lock();
-        let before = self.level();
-        let free = match self.space.measure(&self.dir) {
-            Ok(space) => space.free,
-            Err(error) => {
-                tracing::debug!(%error, "cannot read the free disk space");
-                return before;
-            }
-        };
-        self.free.store(free, Ordering::Relaxed);
+        let (before, free) = (self.level(), self.measure());
         metrics::free_space(free);
-        let now = self.watermarks.level(before, free);
-        self.level.store(now as u8, Ordering::Release);
-        let needed = self.watermarks.low;
-        match now {
-            _ if now == before => {}
-            SpaceLevel::Normal => tracing::info!(
-                free,
-                "disk space is available again: new messages are accepted"
-            ),
+        let watermarks = self.watermarks.raised_by(demand);
+        let (level, needed) = (watermarks.level(before, free), watermarks.low);
+        *self.reading.write() = Reading { free, level, demand };
+        match level {
+            _ if level == before => {}
+            SpaceLevel::Normal => tracing::info!(free, "disk space is available again"),
             SpaceLevel::Low => {
-                tracing::warn!(free, needed, "disk space is low: new messages are refused")
+                tracing::warn!(free, needed, "disk space is low: new work is refused");
             }
             SpaceLevel::Critical => {
-                tracing::warn!(
-                    free,
-                    needed,
-                    "disk space is almost used up: new messages are refused, and flushes wait"
-                )
+                tracing::warn!(free, needed, "disk space is almost used up: flushes wait");
             }
         }
-        now
+        level
     }
 
     /// Checks the free space periodically until [`stop`](Self::stop) is called.
-    pub(super) fn watch(&self) {
+    pub(super) fn watch(&self, demand: impl Fn() -> Demand) {
         let mut stopped = self.stopped.lock();
         while !*stopped {
             self.changed.wait_for(&mut stopped, POLL_INTERVAL);
-            self.check();
+            self.check(demand());
         }
     }
 
@@ -208,28 +208,71 @@ impl SpaceMonitor {
         self.changed.notify_all();
     }
 
-    /// Explains to users why new messages are refused.
-    pub(super) fn reason(&self) -> String {
-        let (free, low) = (self.free.load(Ordering::Relaxed), self.watermarks.low);
-        let mib = |bytes: u64| bytes >> 20;
+    /// Waits for a running flush. Then calls `flush` if it fits, and keeps its space from others.
+    pub(super) fn with_room<T>(
+        &self,
+        demand: impl FnOnce() -> Demand,
+        flush: impl FnOnce() -> T,
+    ) -> Option<T> {
+        let (_one_at_a_time, demand) = (self.flushing.lock(), demand());
+        (self.check(demand) < SpaceLevel::Critical).then(|| {
+            self.claimed.store(demand.next_flush, Ordering::Relaxed);
+            let flushed = flush();
+            self.claimed.store(0, Ordering::Relaxed);
+            flushed
+        })
+    }
+
+    /// Tells users how much space ends the refusals. The log lacks `segments` bytes.
+    pub(super) fn reason(&self, segments: u64) -> String {
+        let low = self.raised().low;
         format!(
             "the disk is nearly full: {} MiB are free, but new messages need {} MiB",
-            mib(free),
-            mib(low.div_ceil(1 << 20) << 20)
+            self.reading.read().free >> 20,
+            (low + low / BACK_SHARE + segments).div_ceil(1 << 20)
         )
     }
 
-    /// Whether the store may use this many more bytes.
+    /// Whether flushes continue if the store uses this many more bytes.
     pub(super) fn has_room_for(&self, bytes: u64) -> bool {
-        let level = self.check();
-        let left = self.free.load(Ordering::Relaxed).saturating_sub(bytes);
-        level < SpaceLevel::Critical && left >= self.watermarks.out
+        self.level() < SpaceLevel::Critical && self.unclaimed() >= self.raised().out + bytes
+    }
+
+    /// Whether new messages are still accepted if this many more bytes are used.
+    pub(super) fn can_spare(&self, bytes: u64) -> bool {
+        self.unclaimed() >= self.raised().low + bytes
+    }
+
+    /// A compaction may go further than all other work, because its end frees space.
+    pub(super) fn room_for_compaction(&self) -> u64 {
+        let kept = self.watermarks.out / 2 + self.reading.read().demand.memtables;
+        self.unclaimed().saturating_sub(kept)
+    }
+
+    fn raised(&self) -> Watermarks {
+        self.watermarks.raised_by(self.reading.read().demand)
+    }
+
+    fn unclaimed(&self) -> u64 {
+        let claimed = self.claimed.load(Ordering::Relaxed);
+        self.measure().saturating_sub(claimed)
+    }
+
+    fn measure(&self) -> u64 {
+        let free = self.space.measure(&self.dir).map(|space| space.free);
+        free.unwrap_or_else(|error| {
+            tracing::debug!(%error, "cannot read the free disk space");
+            self.reading.read().free
+        })
     }
 }
 
-/// Disk access for the log. Refuses to allocate new segments when the free space is nearly used up.
+/// Disk access for the log. Allocates a segment only if all of it fits.
 #[derive(Debug)]
-pub(super) struct MonitoredDisk(pub(super) Arc<SpaceMonitor>);
+pub(super) struct MonitoredDisk {
+    pub(super) monitor: Arc<SpaceMonitor>,
+    pub(super) segment_bytes: u64,
+}
 
 impl LogIo for MonitoredDisk {
     fn write(&self, file: &File, bytes: &[u8], at: u64) -> io::Result<()> {
@@ -241,7 +284,7 @@ impl LogIo for MonitoredDisk {
     }
 
     fn fill(&self, file: &File, zeros: &[u8], at: u64) -> io::Result<()> {
-        if !self.0.has_room_for(zeros.len() as u64) {
+        if !self.monitor.has_room_for(self.segment_bytes - at) {
             let reason = "the remaining space is reserved for work in progress";
             return Err(io::Error::new(io::ErrorKind::StorageFull, reason));
         }

@@ -4,12 +4,15 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use fjall::{AbstractTree, Readable, Snapshot};
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, KvSeparationOptions, PersistMode};
 use parking_lot::{Mutex, RwLock};
 
+use super::disk_space::SpaceMonitor;
 use super::fjall_recovery;
 use super::log::Failpoints;
 use super::redo_file::{self, RedoFile, RedoMark};
@@ -18,7 +21,12 @@ use crate::StoreError;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 use crate::projection::key;
 
+mod interrupted;
 mod scrub;
+mod space;
+
+use interrupted::UNFINISHED;
+use space::CompactionBrake;
 
 const MAIN: &str = "main";
 
@@ -46,6 +54,8 @@ const JOURNAL_BYTES: u64 = 128 << 20;
 const SEPARATED_BYTES: u32 = 4 * 1024;
 
 pub(super) struct FjallKv {
+    /// Dropped first, because `db` waits for its compaction.
+    brake: CompactionBrake,
     db: Database,
     main: Keyspace,
     periods: RwLock<BTreeMap<u32, Keyspace>>,
@@ -55,6 +65,8 @@ pub(super) struct FjallKv {
     /// Maximum number of writes in a step of a flush.
     step_writes: usize,
     failpoints: Failpoints,
+    /// Size of an interrupted flush that is not written yet.
+    unfinished_bytes: AtomicU64,
 }
 
 impl std::fmt::Debug for FjallKv {
@@ -79,16 +91,21 @@ fn name_of(period: u32) -> String {
 }
 
 impl FjallKv {
-    /// Opens all keyspaces, creates the permanent one if it is missing, and finishes an interrupted
-    /// flush. A step of a flush has up to `step_writes` writes.
+    /// Opens all keyspaces, creates the permanent one if it is missing, and loads an interrupted
+    /// flush. A step of a flush has up to `step_writes` writes. With a `monitor`, compactions wait
+    /// for disk space.
     pub(super) fn open(
         dir: &Path,
         step_writes: usize,
         failpoints: Failpoints,
+        monitor: Option<Arc<SpaceMonitor>>,
     ) -> Result<Self, StoreError> {
         let open = || failed("open the projection");
+        let brake = CompactionBrake::new(monitor);
         let database = || {
+            let factory = brake.factory();
             Database::builder(dir)
+                .with_compaction_filter_factories(Arc::new(move |_: &str| factory.clone()))
                 .cache_size(CACHE_BYTES)
                 .max_journaling_size(JOURNAL_BYTES)
                 .manual_journal_persist(true)
@@ -96,6 +113,8 @@ impl FjallKv {
                 .open()
         };
         let db = fjall_recovery::open(dir, database).map_err(open())?;
+        // After an error, it must be dropped before `db`.
+        let brake = { brake };
         let main = db.keyspace(MAIN, main_options).map_err(open())?;
         let mut periods = BTreeMap::new();
         for name in db.list_keyspace_names() {
@@ -114,23 +133,11 @@ impl FjallKv {
             redo_file: Mutex::new(redo_file),
             step_writes,
             failpoints,
+            unfinished_bytes: AtomicU64::new(0),
+            brake,
         };
-        kv.finish_flush()?;
+        kv.load_interrupted()?;
         Ok(kv)
-    }
-
-    fn redo_mark(&self) -> Result<Option<RedoMark>, StoreError> {
-        let position = self.get(KvSpace::Main, key::PROJECTED)?;
-        position.as_deref().map_or(Ok(None), RedoMark::decode)
-    }
-
-    fn finish_flush(&self) -> Result<(), StoreError> {
-        if let Some(mark) = self.redo_mark()? {
-            let writes = self.redo_file.lock().read(mark)?;
-            tracing::info!(writes = writes.len(), "finishing an interrupted flush");
-            self.commit(writes)?;
-        }
-        self.redo_file.lock().clear()
     }
 
     fn find_keyspace(&self, space: KvSpace) -> Option<Keyspace> {
@@ -188,6 +195,10 @@ impl FjallKv {
             return Ok(());
         }
         while keyspace.sealed_memtable_count() >= MAX_SEALED_MEMTABLES {
+            // The worker may wait for disk space. Opt-outs must not queue up behind this flush.
+            if self.brake.is_applied() {
+                return Ok(());
+            }
             // Returns an error if the worker has failed.
             self.db.persist(PersistMode::Buffer)?;
             std::thread::sleep(SEALED_POLL_INTERVAL);
@@ -219,7 +230,9 @@ impl FjallKv {
     ) -> Result<(), StoreError> {
         for pair in snapshot.iter(keyspace) {
             let (key, value) = pair.into_inner().map_err(failed("read the projection"))?;
-            visit(&key, &value)?;
+            if *key != *UNFINISHED {
+                visit(&key, &value)?;
+            }
         }
         Ok(())
     }
@@ -262,12 +275,18 @@ impl Kv for FjallKv {
     }
 
     fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
-        let _no_snapshot = self.redo_file.lock();
+        let redo_file = self.redo_file.lock();
+        self.finish_interrupted(&redo_file)?;
         self.write(writes)
     }
 
     fn commit_in_steps(&self, writes: Vec<KvWrite>, pause: &dyn Fn()) -> Result<(), StoreError> {
         let redo_file = self.redo_file.lock();
+        self.finish_interrupted(&redo_file)?;
+        // A start on a full disk could not create the keyspaces of an interrupted flush.
+        for same in writes.chunk_by(|a, b| a.space == b.space) {
+            self.ensure_keyspace(same[0].space)?;
+        }
         let steps = redo_file::steps(writes, self.step_writes);
         if steps.len() > 1 {
             let mut mark = RedoMark::default();

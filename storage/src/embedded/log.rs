@@ -187,17 +187,9 @@ impl FileLog {
             .iter()
             .map(|record| record.payload.len() + RECORD_OVERHEAD)
             .sum();
-        let accepts = records
-            .iter()
-            .any(|record| record.class == AppendClass::Accept);
-        let mut group = self.group(
-            bytes,
-            if accepts {
-                AppendClass::Accept
-            } else {
-                AppendClass::Other
-            },
-        )?;
+        let mut classes = records.iter().map(|record| record.class);
+        let accept = classes.find(|class| *class == AppendClass::Accept);
+        let mut group = self.group(bytes, accept.unwrap_or(AppendClass::Other))?;
         let positions = records
             .iter()
             .map(|record| group.push(record.kind, record.payload))
@@ -276,6 +268,18 @@ impl FileLog {
             Ok(()) if self.pool.full() => LogState::Full,
             Ok(()) => LogState::Ready,
         }
+    }
+
+    /// Returns how much can still be written, or `None` while the log can grow.
+    pub fn bytes_left(&self) -> Option<u64> {
+        let size = self.config.segment_bytes;
+        Some((self.pool.last_segments()? + 1) * size - self.end().0 % size)
+    }
+
+    /// Disk space for the segments that the log is waiting for.
+    pub fn bytes_wanted(&self) -> u64 {
+        let wanted = segment_pool::READY_SEGMENTS as u64;
+        wanted.saturating_sub(self.pool.last_segments().unwrap_or(wanted)) * self.segment_bytes()
     }
 
     /// Position before the oldest record.

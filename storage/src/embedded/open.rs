@@ -8,7 +8,7 @@ use std::sync::atomic::Ordering;
 use zajil_model::id::{Epoch, Tick};
 
 use super::EmbeddedConfig;
-use super::disk_space::{MonitoredDisk, SpaceLevel, SpaceMonitor};
+use super::disk_space::{MonitoredDisk, SpaceMonitor};
 use super::fjall_kv::FjallKv;
 use super::log::{AppendClass, FileLog, LogConfig, LogError, Lsn, NewRecord};
 use super::shared::{LogChunkSource, StoreInner};
@@ -82,17 +82,19 @@ fn lock(dir: &Path) -> Result<File, OpenError> {
 
 pub(super) fn open(config: &EmbeddedConfig) -> Result<OpenedStore, OpenError> {
     let lock = lock(&config.dir)?;
-    let kv = FjallKv::open(
-        &config.dir.join(PROJECTION),
-        config.flush_step_writes,
-        config.failpoints.clone(),
-    )?;
-    let projection = Projection::open(kv, LogChunkSource::default(), config.budgets)?;
     let (space, dir) = (Arc::clone(&config.space), config.dir.clone());
     let space_monitor = SpaceMonitor::new(space, dir, config.min_free)
         .map_err(io("read the free space of", &config.dir))?;
     let space_monitor = Arc::new(space_monitor);
+    let kv = FjallKv::open(
+        &config.dir.join(PROJECTION),
+        config.flush_step_writes,
+        config.failpoints.clone(),
+        Some(Arc::clone(&space_monitor)),
+    )?;
+    let projection = Projection::open(kv, LogChunkSource::default(), config.budgets)?;
     let log = Arc::new(replay(config, &space_monitor, &projection)?);
+    space_monitor.check(projection.demand());
     projection.source().open(Arc::clone(&log));
     projection.advance(log.end().0);
 
@@ -127,7 +129,10 @@ fn replay(
         segment_bytes: config.segment_bytes,
         direct: config.direct,
         min_lsn: Lsn(config.min_lsn),
-        io: Arc::new(MonitoredDisk(Arc::clone(space_monitor))),
+        io: Arc::new(MonitoredDisk {
+            monitor: Arc::clone(space_monitor),
+            segment_bytes: config.segment_bytes,
+        }),
         failpoints: config.failpoints.clone(),
         on_fatal: Arc::new(move |error| on_fatal(&error.to_string())),
         on_group: Arc::new(move |group| group_metrics.written(group.bytes, group.took)),
@@ -151,9 +156,9 @@ fn replay(
         });
         if flags.last {
             projection.apply(std::mem::take(&mut append))?;
-            let due = projection.unflushed_bytes() > config.budgets.flush_bytes;
-            if due && space_monitor.check() < SpaceLevel::Critical {
-                projection.flush()?;
+            if projection.unflushed_bytes() > config.budgets.flush_bytes {
+                let flushed = space_monitor.with_room(|| projection.demand(), || projection.flush());
+                flushed.transpose()?;
             }
         }
         Ok(())

@@ -142,7 +142,12 @@ pub(super) fn flush_periodically(shared: &StoreInner) {
     let mut pause = FLUSH_INTERVAL;
     while shared.flusher.wait(pause) {
         let begun = shared.clock.mono();
-        if let Err(error) = backfill(shared) {
+        let is_log_full = shared.log().is_ok_and(|log| log.state() == LogState::Full);
+        if is_log_full || shared.space_monitor.level() > SpaceLevel::Normal {
+            if let Err(error) = shared.projection.kv().release_space() {
+                tracing::warn!(%error, "cannot release unused files of the projection");
+            }
+        } else if let Err(error) = backfill(shared) {
             tracing::warn!(%error, "cannot add older messages to the search index; retrying");
         }
         if shared.projection.is_behind() {
@@ -198,14 +203,16 @@ fn flush_with(
     let log = shared.log()?;
     // Do not flush while the disk is full. Meanwhile, changes accumulate in memory, but not more
     // than fit into the segments that the log has ready.
-    if shared.space_monitor.check() == SpaceLevel::Critical || log.state() == LogState::Full {
-        return Ok(false);
-    }
     let begun = shared.clock.mono();
-    let flushed = shared
-        .step(Failpoints::FLUSH)
-        .and_then(|()| flush(&shared.projection))
-        .and_then(|_| shared.step(Failpoints::FLUSHED));
+    let flush = || {
+        shared.step(Failpoints::FLUSH)?;
+        flush(&shared.projection)?;
+        shared.step(Failpoints::FLUSHED)
+    };
+    let demand = || shared.projection.demand();
+    let Some(flushed) = shared.space_monitor.with_room(demand, flush) else {
+        return Ok(false);
+    };
     flushed.inspect_err(|error| shared.fail("flush the projection", error))?;
     let took = shared.clock.mono().since(begun);
     metrics::flushed(took, log.bytes(), shared.projection.lag());

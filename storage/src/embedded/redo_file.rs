@@ -6,7 +6,7 @@
 //! small batches. The last batch contains the new position.
 //!
 //! If the process ends before the mark is durable, the next start replays the log from the old
-//! position. If it ends while there is a mark, the next start writes the whole flush to fjall.
+//! position. If it ends while there is a mark, the next start loads the whole flush.
 
 use std::fs::File;
 use std::io;
@@ -52,7 +52,7 @@ pub(super) fn steps(writes: Vec<KvWrite>, max_writes: usize) -> Vec<Vec<KvWrite>
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct RedoMark {
     /// Length of the flush in the redo file, in bytes.
-    len: u64,
+    pub(super) len: u64,
     crc: u32,
 }
 
@@ -78,7 +78,7 @@ impl RedoMark {
 }
 
 /// File with the writes of one flush. The next flush overwrites them in place, so that the metadata
-/// of the file system does not change. Until the next start, the file is as large as the largest
+/// of the file system does not change. Until it is cleared, the file is as large as the largest
 /// flush.
 #[derive(Debug)]
 pub(super) struct RedoFile(File);

@@ -9,7 +9,7 @@ use parking_lot::{Condvar, Mutex};
 use zajil_model::message::Chunk;
 use zajil_model::time::Clock;
 
-use super::disk_space::SpaceMonitor;
+use super::disk_space::{Demand, SpaceMonitor};
 use super::fjall_kv::FjallKv;
 use super::log::{Failpoints, FileLog, Lsn};
 use super::{EmbeddedConfig, OnStoreFailed};
@@ -42,6 +42,12 @@ impl ChunkSource for LogChunkSource {
             (_, Record::Accept(chunk)) => Ok(chunk),
             _ => Err(StoreError::corrupt("log", format!("no chunk at {lsn}"))),
         }
+    }
+}
+
+impl Projection<FjallKv, LogChunkSource> {
+    pub(super) fn demand(&self) -> Demand {
+        self.kv().demand(self.unflushed_bytes() as u64)
     }
 }
 
@@ -138,55 +144,45 @@ impl StoreInner {
 /// Wakes and stops the flush thread, and lets it pause between the steps of a flush.
 #[derive(Debug, Default)]
 pub(super) struct Flusher {
-    state: Mutex<(FlushRequest, ThreadState)>,
+    state: Mutex<FlusherState>,
     changed: Condvar,
     /// Number of callers that wait for the end of a running flush.
     waiting: AtomicUsize,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum FlushRequest {
-    #[default]
-    Later,
-    Now,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum ThreadState {
-    #[default]
-    On,
-    Stopped,
+#[derive(Debug, Default)]
+struct FlusherState {
+    is_due: bool,
+    is_stopped: bool,
 }
 
 impl Flusher {
     pub(super) fn wake(&self) {
-        self.state.lock().0 = FlushRequest::Now;
+        self.state.lock().is_due = true;
         self.changed.notify_one();
     }
 
     pub(super) fn stop(&self) {
-        self.state.lock().1 = ThreadState::Stopped;
+        self.state.lock().is_stopped = true;
         self.changed.notify_one();
     }
 
     /// Waits until a flush is due. Returns false if the thread has to end.
     pub(super) fn wait(&self, at_most: Duration) -> bool {
         let mut state = self.state.lock();
-        if *state == (FlushRequest::Later, ThreadState::On) {
+        if !state.is_due && !state.is_stopped {
             // A spurious wakeup causes an early flush, which is harmless.
             self.changed.wait_for(&mut state, at_most);
         }
-        state.0 = FlushRequest::Later;
-        state.1 == ThreadState::On
+        state.is_due = false;
+        !state.is_stopped
     }
 
     /// Pauses between two steps of a flush. Returns at once if a caller waits for the flush, if the
     /// next flush is due, or if the thread has to end.
     pub(super) fn pause(&self, at_most: Duration) {
         let mut state = self.state.lock();
-        let is_calm = *state == (FlushRequest::Later, ThreadState::On)
-            && self.waiting.load(Ordering::Acquire) == 0;
-        if is_calm {
+        if !state.is_due && !state.is_stopped && self.waiting.load(Ordering::Acquire) == 0 {
             self.changed.wait_for(&mut state, at_most);
         }
     }

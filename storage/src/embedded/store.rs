@@ -7,6 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use tokio::sync::oneshot;
 use zajil_model::address::Address;
+use zajil_model::erasure::SCRUB_INTERVAL;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
@@ -21,16 +22,19 @@ use crate::codec::{self, Encoded, Record, encode_single};
 use crate::kv::Direction;
 use crate::projection::Projection;
 use crate::projection::key::QueueKey;
-use crate::{
+use crate::{DatedPartition, 
     Append, AppendCallback, ChangeFeed, ChangePage, Condition, ExpiryRange, FeedItem, FeedQuery,
     Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog,
-    QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals,
+    QueuedChunk, Room, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals,
     TotalsFilter, WriteResult, metrics,
 };
 
 /// How long a read on the caller's thread may wait for the lock on the projection. Most appends
 /// hold the lock for microseconds.
 const MAX_LOCK_WAIT: Duration = Duration::from_micros(100);
+
+/// Sending leaves half of the last segment: 32 MiB, for at least 8,000 small writes.
+const LAST_SHARE: u64 = 2;
 
 impl EmbeddedStore {
     /// Passes a call to the committer. If the committer refuses it, replies to the caller with an
@@ -111,14 +115,19 @@ fn count_failure(error: &StoreError) {
 impl RowStore for EmbeddedStore {
     async fn write(&self, rows: Vec<RowWrite>) -> Result<WriteResult, StoreError> {
         self.shared.check()?;
-        if rows.iter().any(RowWrite::has_file_part) && self.is_full() {
-            let error = StoreError::Full;
-            metrics::failed("write", &error);
-            return Err(error);
-        }
+        self.room().admit(&rows)?;
         self.begin_write(rows)
             .await
             .map_err(|_| StoreError::Closed)?
+    }
+
+    fn room(&self) -> Room {
+        match self.log.bytes_left() {
+            Some(left) if left < self.log.segment_bytes() / LAST_SHARE => Room::Last,
+            Some(_) => Room::Reserve,
+            None if self.shared.space_monitor.level() > SpaceLevel::Normal => Room::Low,
+            None => Room::Ample,
+        }
     }
 
     async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {
@@ -209,6 +218,11 @@ impl MessageLog for EmbeddedStore {
         ceiling: Tick,
     ) -> Result<Tick, StoreError> {
         self.check_epoch(shard, epoch)?;
+        // No scrub ends a segment while the node is stopped. New messages would keep the old ones in it.
+        let last = self.ceilings.lock().written;
+        if last.0 > 0 && ceiling.time().since(last.time()) > SCRUB_INTERVAL {
+            self.shared.log()?.end_segment();
+        }
         let written = {
             let mut ceilings = self.ceilings.lock();
             ceilings.written = ceilings.written.max(ceiling);
@@ -360,6 +374,10 @@ impl ChangeFeed for EmbeddedStore {
 
 #[async_trait]
 impl Store for EmbeddedStore {
+    async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+        self.run_blocking(move |projection| projection.dated_partitions(table)).await
+    }
+
     async fn apply_retention(
         &self,
         now: Timestamp,
@@ -429,11 +447,8 @@ impl Store for EmbeddedStore {
         }
         match self.log.state() {
             LogState::Failed => Health::Failed("the log failed".to_owned()),
-            _ if self.shared.space_monitor.level() > SpaceLevel::Normal => {
-                Health::ReadOnly(self.shared.space_monitor.reason())
-            }
-            LogState::Full => Health::ReadOnly("the disk is full".to_owned()),
-            LogState::Ready => Health::Ready,
+            _ if self.room() == Room::Ample => Health::Ready,
+            _ => Health::ReadOnly(self.shared.space_monitor.reason(self.log.bytes_wanted())),
         }
     }
 

@@ -6,10 +6,12 @@ use std::path::PathBuf;
 use std::process::Command;
 
 use anyhow::Result;
+use http::Method;
 use rand::distr::{Alphanumeric, SampleString};
 use rand::rngs::StdRng;
 use serde_json::json;
 use zajil_tests::customer::Customer;
+use zajil_tests::http::RequestOptions;
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::operator::Pace;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
@@ -86,6 +88,18 @@ fn long_messages(rng: &mut StdRng) -> serde_json::Value {
             json!({ "recipient": phone_number(n), "content": content })
         })
         .collect()
+}
+
+async fn assert_only_new_work_is_refused(scenario: &Scenario) -> Result<()> {
+    let (customer, person) = (&scenario.customer, "+4915112345678");
+    for path in ["/contacts/import", "/suppressions/import"] {
+        let list = RequestOptions::bytes("text/csv", format!("recipient\n{person}\n"));
+        customer.call(Method::POST, path, list).await?.expect_status(503);
+    }
+    let contact = json!({ "phone_number": person });
+    customer.post("/contacts", &contact).await.expect_status(503);
+    customer.post("/suppressions", &contact).await.expect_status(201);
+    Ok(())
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -170,8 +184,9 @@ async fn node_on_a_full_disk_stops_gracefully_and_restarts() -> Result<()> {
     let ended = scenario.node.stop(seconds(20)).await?;
 
     assert_eq!(ended.code(), Some(0), "{}", scenario.node.log());
-    disk.free_space()?;
     scenario.node.start_again().await?;
+    assert_only_new_work_is_refused(&scenario).await?;
+    disk.free_space()?;
     load.stop_after(20, seconds(60)).await;
     // No kill is recorded. So the checker accepts no repeated message.
     scenario.check_guarantees().await.assert_clean();

@@ -8,7 +8,7 @@ use zajil_model::message::{MessageRef, Purpose};
 use zajil_model::send_window::BlockedBy;
 use zajil_model::time::{Mono, Timestamp};
 use zajil_model::wait::{WaitDetail, WaitReason, WaitStatus};
-use zajil_storage::MessageRecord;
+use zajil_storage::{MessageRecord, Room};
 
 use crate::batch::{PartContent, PartOutlook};
 use crate::instance::actor::InstanceState;
@@ -146,6 +146,9 @@ impl InstanceState {
         if instance.paused || instance.held || self.me.context.node.is_sending_held() {
             return Some(WaitStatus::new(WaitReason::Paused, None));
         }
+        if self.is_disk_full() {
+            return Some(WaitStatus::new(WaitReason::Pace, None).with(WaitDetail::DiskFull));
+        }
         if !self.is_online(now) || !may_send {
             return Some(WaitStatus::new(WaitReason::Offline, None));
         }
@@ -162,6 +165,10 @@ impl InstanceState {
         }
         let hangs = self.me.mono().since(self.outbox.unanswered_since()?) >= HANGS_AFTER;
         hangs.then(|| WaitStatus::new(WaitReason::Offline, None).with(WaitDetail::Unanswered))
+    }
+
+    pub(super) fn is_disk_full(&self) -> bool {
+        self.me.context.node.store.room() == Room::Last
     }
 
     fn stall(&self) -> Option<WaitStatus> {

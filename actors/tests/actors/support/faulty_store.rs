@@ -29,6 +29,7 @@ impl std::fmt::Debug for Waiting {
 #[derive(Debug, Default)]
 pub(crate) struct FaultyStore {
     inner: MemoryStore,
+    pub(crate) room: Mutex<zajil_storage::Room>,
     /// Delay of reads of queues and of the schedule, after the data was read. So the result is
     /// outdated.
     read_result_ms: AtomicU64,

@@ -303,7 +303,8 @@ pub struct Wait {
     pub until: Option<ApiTime>,
     /// The restriction, if `reason` is `restricted`.
     pub hold: Option<HoldShown>,
-    /// Whether messages are due and Zajil knows no reason why it has sent none for a minute.
+    /// Whether the node itself sends nothing: its disk is full, or messages have been due for a
+    /// minute and it knows no reason.
     pub stalled: bool,
 }
 

@@ -48,9 +48,7 @@ pub(super) fn of_instance(instance: &InstanceDetail) -> Vec<String> {
     problems.extend(holds.map(|hold| of_hold(hold, &instance.transport)));
     let is_open = instance.connection_status == ConnectionStatus::Open;
     match &instance.waiting {
-        Some(wait) if wait.stalled => {
-            problems.push("stalled: nothing sent for a minute, for no known reason".to_owned());
-        }
+        Some(wait) if wait.stalled => problems.push(format!("stalled: {}", wait.message)),
         Some(wait) if wait.reason == WaitReason::Offline && is_open => {
             problems.push("WhatsApp does not respond".to_owned());
         }

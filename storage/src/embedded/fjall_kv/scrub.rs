@@ -57,8 +57,7 @@ impl FjallKv {
     /// Writes all memtables to tables, so that no older journal is needed.
     fn write_tables(&self) -> Result<(), StoreError> {
         self.commit(vec![filler(None)])?;
-        let periods: Vec<_> = self.periods.read().values().cloned().collect();
-        let written = periods.iter().chain([&self.main]).try_for_each(|keyspace| {
+        let written = self.keyspaces().iter().try_for_each(|keyspace| {
             keyspace.rotate_memtable()?;
             while keyspace.sealed_memtable_count() > 0 && self.db.keyspace_exists(keyspace.name()) {
                 // Returns an error if the worker has failed.

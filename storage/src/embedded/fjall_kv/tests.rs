@@ -3,17 +3,19 @@
 use std::cell::RefCell;
 use std::fs::{self, File};
 use std::os::unix::fs::FileExt;
+use std::sync::atomic::Ordering;
 use std::thread;
 
 use super::redo_file::STEP_WRITES;
 use super::*;
+use crate::embedded::disk_space::{DiskSpace, FreeSpace};
 use crate::projection::load::ProjectionPosition;
 
 /// Rows of a flush that takes three steps.
 const ROWS: u32 = 600;
 
 fn open(dir: &Path) -> FjallKv {
-    FjallKv::open(dir, STEP_WRITES, Failpoints::default()).unwrap()
+    FjallKv::open(dir, STEP_WRITES, Failpoints::default(), None).unwrap()
 }
 
 fn put(key: Vec<u8>, value: Vec<u8>) -> KvWrite {
@@ -142,7 +144,7 @@ fn damage_before_the_last_batch_is_reported_and_discards_nothing() {
     let journal = path.join("0.jnl");
     let offset = tear(&journal);
 
-    let damaged = FjallKv::open(&path, STEP_WRITES, Failpoints::default());
+    let damaged = FjallKv::open(&path, STEP_WRITES, Failpoints::default(), None);
     overwrite(&journal, offset, PLAIN[0]);
 
     let error = damaged.unwrap_err().to_string();
@@ -206,4 +208,63 @@ fn snapshot_contains_no_part_of_a_batch() {
             assert!(rows == rows_of(&snapshot), "it has changed");
         }
     });
+}
+
+#[test]
+fn start_writes_nothing_for_an_interrupted_flush() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("projection");
+    let no_step = Failpoints::new(|step| match step {
+        Failpoints::FLUSH_STEP => Err(std::io::ErrorKind::StorageFull.into()),
+        _ => Ok(()),
+    });
+    let kv = FjallKv::open(&path, STEP_WRITES, no_step, None).unwrap();
+    kv.commit_in_steps(flush(2), &|| {}).unwrap_err();
+    drop(kv);
+
+    let kv = open(&path);
+
+    assert!(fs::metadata(path.join("0.jnl")).unwrap().len() < 1_000);
+    kv.release_space().unwrap();
+    kv.main.rotate_memtable_and_wait().unwrap();
+    drop(kv);
+    let kv = open(&path);
+    assert_eq!((number(&kv), kv.redo_mark().unwrap().is_some()), (2, true));
+    kv.commit_in_steps(flush(3), &|| {}).unwrap();
+    drop(kv);
+    let kv = open(&path);
+    assert_eq!((number(&kv), kv.redo_mark()), (3, Ok(None)));
+}
+
+/// A disk that is full for this many more measurements.
+#[derive(Debug, Default)]
+struct FullFor(AtomicU64);
+
+impl DiskSpace for FullFor {
+    fn measure(&self, _: &Path) -> std::io::Result<FreeSpace> {
+        let (left, size) = (self.0.load(Ordering::SeqCst), 1 << 40);
+        self.0.store(left.saturating_sub(1), Ordering::SeqCst);
+        Ok(FreeSpace { free: if left > 0 { 0 } else { size }, size })
+    }
+}
+
+#[test]
+fn compaction_waits_for_space_and_its_old_tables_go() {
+    let (dir, disk) = (tempfile::tempdir().unwrap(), Arc::<FullFor>::default());
+    let path = dir.path().join("projection");
+    let monitor = Arc::new(SpaceMonitor::new(disk.clone(), path.clone(), None).unwrap());
+    let kv = FjallKv::open(&path, STEP_WRITES, Failpoints::default(), Some(monitor)).unwrap();
+    for value in [1, 2] {
+        kv.commit(vec![put(b"key".to_vec(), vec![value])]).unwrap();
+        kv.main.rotate_memtable_and_wait().unwrap();
+    }
+    disk.0.store(3, Ordering::SeqCst);
+
+    kv.main.major_compact().unwrap();
+
+    assert_eq!(disk.0.load(Ordering::SeqCst), 0, "it has waited");
+    let tables = || fs::read_dir(kv.main.path().join("tables")).unwrap().count();
+    assert_eq!(tables(), 3);
+    kv.release_space().unwrap();
+    assert_eq!((tables(), kv.get(KvSpace::Main, b"key")), (1, Ok(Some(vec![2]))));
 }

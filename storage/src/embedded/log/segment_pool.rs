@@ -8,7 +8,7 @@ use std::fs::{self, OpenOptions};
 use std::hash::{BuildHasher, RandomState};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Condvar, Mutex};
@@ -69,6 +69,8 @@ pub(super) struct SegmentPool {
     state: Mutex<PoolState>,
     changed: Condvar,
     appended: AtomicU64,
+    /// Whether the last attempt found the disk full. Changes only while `state` is locked.
+    no_space: AtomicBool,
 }
 
 #[derive(Debug)]
@@ -78,17 +80,9 @@ struct PoolState {
     retired: VecDeque<PathBuf>,
     /// Number of the next segment to prepare.
     next: u64,
-    /// Whether the last attempt found the disk full.
-    no_space: bool,
     /// Whether the writer waits for a segment. If so, filling does not pause.
     awaited: bool,
     stopped: bool,
-}
-
-impl PoolState {
-    fn full(&self) -> bool {
-        self.no_space && self.ready.len() <= RESERVED_SEGMENTS
-    }
 }
 
 impl SegmentPool {
@@ -103,7 +97,6 @@ impl SegmentPool {
             ready,
             retired: retired.into(),
             next,
-            no_space: false,
             awaited: false,
             stopped: false,
         };
@@ -114,6 +107,7 @@ impl SegmentPool {
             state,
             changed,
             appended: AtomicU64::new(0),
+            no_space: AtomicBool::new(false),
         }
     }
 
@@ -139,7 +133,7 @@ impl SegmentPool {
                 self.changed.notify_all();
                 return Ok(segment);
             }
-            if state.no_space {
+            if self.full() {
                 return Err(LogError::Full);
             }
             if state.stopped {
@@ -152,7 +146,12 @@ impl SegmentPool {
 
     /// Whether new messages are refused because the disk is full.
     pub(super) fn full(&self) -> bool {
-        self.state.lock().full()
+        self.no_space.load(Ordering::Acquire)
+    }
+
+    /// Returns the number of ready segments if the disk has room for no more.
+    pub(super) fn last_segments(&self) -> Option<u64> {
+        self.full().then(|| self.state.lock().ready.len() as u64)
     }
 
     /// Queues the files of retired segments for deletion.
@@ -209,7 +208,7 @@ impl SegmentPool {
             Ok(Some(segment)) => {
                 state.ready.push_back(segment);
                 state.next = number + 1;
-                if std::mem::take(&mut state.no_space) {
+                if self.no_space.swap(false, Ordering::AcqRel) {
                     tracing::info!("disk space for the log is available again");
                 }
             }
@@ -219,7 +218,7 @@ impl SegmentPool {
                     drop(state);
                     return fs::remove_file(&file).map_err(LogError::io("remove", &file));
                 }
-                if !std::mem::replace(&mut state.no_space, true) {
+                if !self.no_space.swap(true, Ordering::AcqRel) {
                     tracing::warn!(%error, "no space for the next segment of the log");
                 }
                 self.changed.notify_all();

@@ -16,6 +16,12 @@ use super::{
 /// large records make it grow.
 const BUFFER_BYTES: usize = 2 * GROUP_BYTES;
 
+/// A full log keeps this part of its last segment, 1 MiB, because a start has to write.
+const STARTS_SHARE: usize = 64;
+
+/// Each start may use this part of what is left, so that twenty starts in a row find room.
+const START_SHARE: usize = 8;
+
 /// Current segment and position in it.
 #[derive(Debug)]
 pub(super) struct GroupWriter {
@@ -26,6 +32,8 @@ pub(super) struct GroupWriter {
     pub(super) next_record: u64,
     buffer: AlignedBuffer,
     seed: u32,
+    /// Bytes that stay free for later starts if no segment follows this one.
+    kept: usize,
 }
 
 impl GroupWriter {
@@ -33,6 +41,7 @@ impl GroupWriter {
         let seed = record::seed(segment.header.salt);
         let buffer = AlignedBuffer::new(BUFFER_BYTES);
         Self {
+            kept: kept_for_starts(segment.header.segment_bytes, offset),
             segment,
             offset,
             next_group,
@@ -57,6 +66,11 @@ impl GroupWriter {
 /// group is always a position in the same segment.
 fn capacity(segment_bytes: u64, offset: u64) -> usize {
     segment_bytes.saturating_sub(FIRST).saturating_sub(offset) as usize
+}
+
+fn kept_for_starts(segment_bytes: u64, offset: u64) -> usize {
+    let left = capacity(segment_bytes, offset);
+    (segment_bytes as usize / STARTS_SHARE).min(left - left / START_SHARE)
 }
 
 /// Maximum size of all records of a group, in bytes.
@@ -99,6 +113,11 @@ impl<'a> Group<'a> {
             writer.seed = record::seed(segment.header.salt);
             writer.segment = segment;
             writer.offset = FIRST;
+            writer.kept = kept_for_starts(log.config.segment_bytes, FIRST);
+        } else if writer.room(log.write_mode) < GROUP_HEADER + bytes + writer.kept
+            && log.pool.last_segments() == Some(0)
+        {
+            return Err(LogError::Full);
         }
         writer.buffer.clear(BUFFER_BYTES);
         writer.buffer.reserve(GROUP_HEADER + bytes);

@@ -15,7 +15,7 @@ use zajil_model::message::Queue;
 use zajil_storage::embedded::disk_space::{DiskSpace, FreeSpace};
 use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::{
-    Budgets, EmbeddedConfig, EmbeddedStore, Entry, Health, RowKey, RowWrite, StoreError, Table,
+    Budgets, EmbeddedConfig, EmbeddedStore, Entry, Health, Room, RowKey, RowWrite, StoreError, Table,
     WriteResult,
 };
 
@@ -37,7 +37,10 @@ struct FakeSpace {
 
 impl DiskSpace for FakeSpace {
     fn measure(&self, _: &Path) -> io::Result<FreeSpace> {
-        self.checks.fetch_add(1, Ordering::SeqCst);
+        // Other threads measure, too, but not all of them set the level.
+        if std::thread::current().name() == Some("store-space") {
+            self.checks.fetch_add(1, Ordering::SeqCst);
+        }
         Ok(FreeSpace {
             free: self.free.load(Ordering::SeqCst),
             size: 1 << 40,
@@ -76,6 +79,10 @@ fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
 
 /// Opens a store on this disk and counts its flushes.
 fn open(dir: &Path, space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>) -> EmbeddedStore {
+    open_with(dir, space, flushes, MIN_FREE)
+}
+
+fn open_with(dir: &Path, space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>, min_free: u64) -> EmbeddedStore {
     let counted = Arc::clone(flushes);
     let failpoints = Failpoints::new(move |step| {
         if step == Failpoints::FLUSH {
@@ -87,7 +94,7 @@ fn open(dir: &Path, space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>) -> Embedde
     let config = EmbeddedConfig {
         segment_bytes: MIB,
         budgets: SMALL,
-        min_free: Some(MIN_FREE),
+        min_free: Some(min_free),
         space: Arc::clone(space) as Arc<dyn DiskSpace>,
         failpoints,
         ..EmbeddedConfig::new(dir, Arc::new(Still), fatal)
@@ -127,7 +134,7 @@ fn low_disk_space_refuses_messages_until_enough_is_free() {
             panic!("{:?}", world.store.health());
         };
         assert!(reason.contains("99 MiB are free"), "{reason}");
-        assert!(reason.contains("need 100 MiB"), "{reason}");
+        assert!(reason.contains("need 125 MiB"), "{reason}");
         let (at, event) = (world.now, MessageEvent::Attempt(1));
         naive.outcome(zajil_model::lifecycle::Outcome {
             id: first,
@@ -237,6 +244,68 @@ fn store_opens_closes_and_applies_retention_without_free_space() {
         let refused = try_accept(&mut world, &mut naive, 1).await;
         assert_eq!(refused, Err(StoreError::Full));
         assert_matches_model(&world, &naive).await;
+    });
+}
+
+fn row_of(number: u32, bytes: usize) -> RowWrite {
+    let key = RowKey::new(Table::Contacts, "account", number.to_be_bytes());
+    RowWrite::put(key, vec![7; bytes])
+}
+
+#[test]
+fn flush_waits_until_all_of_it_fits() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::new(), Arc::<AtomicU64>::default());
+        let mut world = World::new(Kind::Embedded(SMALL));
+        world.release();
+        world.store = Arc::new(open_with(world.dir.path(), &space, &flushes, MIB));
+        space.set_free(2 * MIB);
+        let before = flushes.load(Ordering::SeqCst);
+
+        world.store.write(vec![row_of(0, 800_000)]).await.unwrap();
+
+        eventually("it refuses", || world.store.room() > Room::Ample);
+        world.apply_retention(Duration::ZERO).await;
+        assert_eq!(flushes.load(Ordering::SeqCst), before);
+        space.set_free(100 * MIB);
+        world.apply_retention(Duration::ZERO).await;
+        assert!(flushes.load(Ordering::SeqCst) > before);
+    });
+}
+
+#[test]
+fn store_starts_again_after_its_log_is_used_up() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::new(), Arc::default());
+        let mut world = world_on(&space, &flushes);
+        space.set_free(0);
+        let mut written = 0;
+        for bytes in [100_000, 10_000, 1] {
+            while world.store.write(vec![row_of(written, bytes)]).await.is_ok() {
+                written += 1;
+            }
+        }
+        assert_eq!(world.store.room(), Room::Last);
+
+        world.release();
+        world.store = Arc::new(open(world.dir.path(), &space, &flushes));
+
+        let rows = world.store.rows(Table::Contacts, b"account", None, 1_000, false);
+        assert_eq!(rows.await.unwrap().len(), written as usize);
+    });
+}
+
+#[test]
+fn backup_does_not_fill_the_disk_of_the_store() {
+    runtime().block_on(async {
+        let (space, flushes) = (FakeSpace::new(), Arc::default());
+        let (world, target) = (world_on(&space, &flushes), tempfile::tempdir().unwrap());
+        space.free.store(MIN_FREE, Ordering::SeqCst);
+
+        let error = world.store.backup(&target.path().join("backup")).await.unwrap_err();
+
+        assert!(error.to_string().contains("choose another disk"), "{error}");
+        assert_eq!(fs::read_dir(target.path()).unwrap().count(), 0);
     });
 }
 

@@ -286,7 +286,7 @@ impl Callbacks {
             }
         }
         if dispatched.unknown > 0 {
-            self.node.metrics.unrouted_events(dispatched.unknown);
+            self.node.metrics.unrouted.increment(dispatched.unknown as u64);
         }
         if !dispatched.statements.is_empty() {
             Box::pin(self.add_latest_statements(&mut dispatched)).await?;
@@ -336,7 +336,7 @@ impl Callbacks {
     /// Counts a post that some or all of the addressed instances cannot verify, and warns about the
     /// app secret.
     fn on_refused(&self, kind: TransportKind, app: &str) {
-        self.node.metrics.refused_callback();
+        self.node.metrics.refused_callbacks.increment(1);
         if self.apps.1.is_due(kind, app, self.node.clock.mono()) {
             tracing::warn!(
                 channel = %kind,

@@ -71,8 +71,7 @@ impl ChannelManagement {
     /// # Errors
     /// The channel has no checks, or the secrets of the instance cannot be decrypted.
     pub async fn check_instance(&self, instance: &Instance) -> Result<Vec<Check>, ChannelError> {
-        let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let management = self.management_of(&*channel, instance)?;
+        let (management, secrets) = self.management(instance)?;
         let last_callback = self.directory.last_callback(instance.id).await?;
         let checks = management.diagnose(&instance.settings, &secrets, last_callback);
         Ok(checks.await)
@@ -84,8 +83,7 @@ impl ChannelManagement {
         instance: &Instance,
         pin: &str,
     ) -> Result<(), ChannelError> {
-        let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let management = self.management_of(&*channel, instance)?;
+        let (management, secrets) = self.management(instance)?;
         Ok(management
             .register(&instance.settings, &secrets, pin)
             .await?)
@@ -96,8 +94,7 @@ impl ChannelManagement {
     /// # Errors
     /// The channel has no callbacks, refused the request or cannot be reached.
     pub async fn subscribe(&self, instance: &Instance) -> Result<(), ChannelError> {
-        let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let management = self.management_of(&*channel, instance)?;
+        let (management, secrets) = self.management(instance)?;
         Ok(management.subscribe(&instance.settings, &secrets).await?)
     }
 
@@ -106,8 +103,7 @@ impl ChannelManagement {
     /// # Errors
     /// The channel has no read marks, refused the request or cannot be reached.
     pub async fn mark_read(&self, instance: &Instance, id: &str) -> Result<(), ChannelError> {
-        let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let management = self.management_of(&*channel, instance)?;
+        let (management, secrets) = self.management(instance)?;
         Ok(management
             .mark_read(&instance.settings, &secrets, id)
             .await?)
@@ -119,8 +115,7 @@ impl ChannelManagement {
         instance: &Instance,
         name: Option<&str>,
     ) -> Result<Vec<ChannelTemplate>, ChannelError> {
-        let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let management = self.management_of(&*channel, instance)?;
+        let (management, secrets) = self.management(instance)?;
         Ok(management
             .templates(&instance.settings, &secrets, name)
             .await?)
@@ -133,8 +128,8 @@ impl ChannelManagement {
         command: &mut TemplateCommand,
         files: Vec<ExampleFile>,
     ) -> Result<(), ChannelError> {
-        let (channel, secrets) = self.channel_with_secrets(instance)?;
-        let (management, settings) = (self.management_of(&*channel, instance)?, &instance.settings);
+        let (management, secrets) = self.management(instance)?;
+        let settings = &instance.settings;
         if let Some(draft) = command.draft_mut() {
             for ExampleFile {
                 header,
@@ -160,8 +155,7 @@ impl ChannelManagement {
 
     /// Fails if the channel has no such operations, or the secrets cannot be decrypted.
     pub(crate) fn ensure_supported(&self, instance: &Instance) -> Result<(), ChannelError> {
-        let (channel, _) = self.channel_with_secrets(instance)?;
-        self.management_of(&*channel, instance).map(drop)
+        self.management(instance).map(drop)
     }
 
     /// Converts the message id in a client's request to the id that the channel uses. An id that
@@ -188,19 +182,17 @@ impl ChannelManagement {
     fn channel_with_secrets(
         &self,
         instance: &Instance,
-    ) -> Result<(Arc<dyn TransportFactory>, Secrets), ChannelError> {
-        let channel = self.channels.get(instance.transport).cloned();
+    ) -> Result<(&Arc<dyn TransportFactory>, Secrets), ChannelError> {
+        let channel = self.channels.get(instance.transport);
         let channel = channel.ok_or_else(|| self.unsupported(instance))?;
         Ok((channel, self.channels.secrets_of(instance)?))
     }
 
-    fn management_of<'c>(
-        &self,
-        channel: &'c dyn TransportFactory,
-        instance: &Instance,
-    ) -> Result<&'c dyn Management, ChannelError> {
+    fn management(&self, instance: &Instance) -> Result<(&dyn Management, Secrets), ChannelError> {
+        let (channel, secrets) = self.channel_with_secrets(instance)?;
         let management = channel.management();
-        management.ok_or_else(|| self.unsupported(instance))
+        let management = management.ok_or_else(|| self.unsupported(instance))?;
+        Ok((management, secrets))
     }
 
     fn unsupported(&self, instance: &Instance) -> ChannelError {

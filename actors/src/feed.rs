@@ -57,35 +57,25 @@ impl Feed {
     }
 }
 
-/// Types of events. Readers select which ones they want.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FeedType {
-    /// A message has a new status.
-    Status,
-    Received,
-    OptedOut,
-    PossiblyOptedOut,
-    Instance,
-    Warning,
-    Template,
-    Batch,
-    /// A webhook endpoint was disabled. Only the other endpoints of the account get this event.
-    Endpoint,
+zajil_model::listed_enum! {
+    /// Types of events. Readers select which ones they want.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum FeedType {
+        /// A message has a new status.
+        Status,
+        Received,
+        OptedOut,
+        PossiblyOptedOut,
+        Instance,
+        Warning,
+        Template,
+        Batch,
+        /// A webhook endpoint was disabled. Only the other endpoints of the account get this event.
+        Endpoint,
+    }
 }
 
 impl FeedType {
-    pub const ALL: [Self; 9] = [
-        Self::Status,
-        Self::Received,
-        Self::OptedOut,
-        Self::PossiblyOptedOut,
-        Self::Instance,
-        Self::Warning,
-        Self::Template,
-        Self::Batch,
-        Self::Endpoint,
-    ];
-
     const fn of(event: &AccountEvent) -> Self {
         match event {
             AccountEvent::Received { .. } => Self::Received,

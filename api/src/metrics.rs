@@ -4,26 +4,26 @@ use std::sync::OnceLock;
 use std::time::Duration;
 
 use http::{Method, StatusCode};
-use metrics::{
-    Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram,
-    gauge, histogram,
-};
+use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use parking_lot::RwLock;
 use rustc_hash::FxHashMap;
 
 pub(crate) mod keys;
 
-const REQUESTS: &str = "zajil_http_requests_total";
-
-const DURATION: &str = "zajil_http_request_duration_seconds";
-
-const IN_FLIGHT: &str = "zajil_http_in_flight";
-
-const REJECTED: &str = "zajil_http_rejected_total";
-
-const CONNECTIONS: &str = "zajil_http_connections";
-
-const ROWS: &str = "zajil_http_upload_rows_total";
+zajil_model::metric_names! {
+    counter REQUESTS = "zajil_http_requests_total",
+        "Requests by route, method and status code.";
+    histogram DURATION = "zajil_http_request_duration_seconds",
+        "Time from the head of a request to its response.";
+    gauge IN_FLIGHT = "zajil_http_in_flight",
+        "Requests in progress.";
+    counter REJECTED = "zajil_http_rejected_total",
+        "Requests that were refused, by reason.";
+    gauge CONNECTIONS = "zajil_http_connections",
+        "Open connections.";
+    counter ROWS = "zajil_http_upload_rows_total",
+        "Rows that were uploaded to batches.";
+}
 
 /// Label `route` of requests that match no route.
 const NO_ROUTE: &str = "other";
@@ -58,16 +58,7 @@ pub(crate) struct RouteMetrics {
 
 impl HttpMetrics {
     pub(crate) fn new() -> Self {
-        describe_counter!(REQUESTS, "Requests by route, method and status code.");
-        describe_histogram!(
-            DURATION,
-            Unit::Seconds,
-            "Time from the head of a request to its response."
-        );
-        describe_gauge!(IN_FLIGHT, "Requests in progress.");
-        describe_counter!(REJECTED, "Requests that were refused, by reason.");
-        describe_gauge!(CONNECTIONS, "Open connections.");
-        describe_counter!(ROWS, "Rows that were uploaded to batches.");
+        describe_metrics();
         // Register both metrics now, so that they exist before the first request.
         drop(histogram!(DURATION, "route" => NO_ROUTE));
         counter!(REQUESTS, "route" => NO_ROUTE, "method" => "GET", "code" => "404").increment(0);

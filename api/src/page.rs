@@ -188,35 +188,21 @@ fn paged<T>(url: &RequestUrl, query: PageQuery, page: PageItems<T>) -> Paged<T> 
 
 /// The links that Laravel shows: previous page, some page numbers, next page.
 fn links(current: u64, last: u64, url: impl Fn(u64) -> String) -> Vec<PageLink> {
-    let to = |page: u64, label: String| PageLink {
-        url: Some(url(page)),
-        label,
-        active: false,
+    let link = |page: Option<u64>, label: &str| PageLink {
+        url: page.map(&url),
+        label: label.to_owned(),
+        active: page == Some(current),
     };
-    let edge = |page: Option<u64>, label: &str| match page {
-        Some(page) => to(page, label.to_owned()),
-        None => PageLink {
-            url: None,
-            label: label.to_owned(),
-            active: false,
-        },
-    };
-    let mut links = vec![edge((current > 1).then(|| current - 1), "&laquo; Previous")];
+    let mut links = vec![link((current > 1).then(|| current - 1), "&laquo; Previous")];
     let mut before = 0;
     for page in window(current, last) {
         if page > before + 1 {
-            links.push(PageLink {
-                url: None,
-                label: "...".to_owned(),
-                active: false,
-            });
+            links.push(link(None, "..."));
         }
-        let mut link = to(page, page.to_string());
-        link.active = page == current;
-        links.push(link);
+        links.push(link(Some(page), &page.to_string()));
         before = page;
     }
-    links.push(edge((current < last).then(|| current + 1), "Next &raquo;"));
+    links.push(link((current < last).then(|| current + 1), "Next &raquo;"));
     links
 }
 

@@ -121,33 +121,25 @@ impl fmt::Display for Method {
     }
 }
 
-/// Class of a request. Each class has its own connection, so that large replies do not delay short
-/// ones.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum TrafficClass {
-    /// Short requests: takeovers, handovers, barriers, single messages.
-    Control,
-    /// Long requests: bulks, batch rows, pages of lists.
-    Bulk,
+zajil_model::listed_enum! {
+    /// Class of a request. Each class has its own connection, so that large replies do not delay
+    /// short ones.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum TrafficClass {
+        /// Short requests: takeovers, handovers, barriers, single messages.
+        Control => "control",
+        /// Long requests: bulks, batch rows, pages of lists.
+        Bulk => "bulk",
+    }
 }
 
 impl TrafficClass {
-    pub const ALL: [Self; 2] = [Self::Control, Self::Bulk];
-
     /// Maximum length of a request or reply body.
     pub const fn max_bytes(self) -> usize {
         match self {
             Self::Control => MAX_CONTROL_BYTES,
             Self::Bulk => MAX_BULK_BYTES,
-        }
-    }
-
-    /// Name in metrics and logs.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Control => "control",
-            Self::Bulk => "bulk",
         }
     }
 }

@@ -30,30 +30,21 @@ const MAX_HEADER: usize = 60;
 const MAX_BODY: usize = 1_024;
 const MAX_URL: usize = 2_000;
 
-/// Category that the channel assigned to a template.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum TemplateCategory {
-    /// Offers and news.
-    Marketing,
-    /// Receipts, reminders, updates.
-    Utility,
-    /// One-time codes.
-    Authentication,
+crate::listed_enum! {
+    /// Category that the channel assigned to a template.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum TemplateCategory {
+        /// Offers and news.
+        Marketing => "marketing",
+        /// Receipts, reminders, updates.
+        Utility => "utility",
+        /// One-time codes.
+        Authentication => "authentication",
+    }
 }
 
 impl TemplateCategory {
-    pub const ALL: [Self; 3] = [Self::Marketing, Self::Utility, Self::Authentication];
-
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Marketing => "marketing",
-            Self::Utility => "utility",
-            Self::Authentication => "authentication",
-        }
-    }
-
     pub const fn purpose(self) -> Purpose {
         match self {
             Self::Marketing => Purpose::Marketing,
@@ -62,43 +53,24 @@ impl TemplateCategory {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum TemplateStatus {
-    Approved,
-    /// The channel is reviewing the template.
-    Pending,
-    Rejected,
-    /// Blocked for some hours because of negative feedback from recipients.
-    Paused,
-    /// Blocked permanently.
-    Disabled,
-    /// Unused, and deleted after 28 days. Stored from format 4 on.
-    Archived,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum TemplateStatus {
+        Approved => "approved",
+        /// The channel is reviewing the template.
+        Pending => "pending",
+        Rejected => "rejected",
+        /// Blocked for some hours because of negative feedback from recipients.
+        Paused => "paused",
+        /// Blocked permanently.
+        Disabled => "disabled",
+        /// Unused, and deleted after 28 days. Stored from format 4 on.
+        Archived => "archived",
+    }
 }
 
 impl TemplateStatus {
-    pub const ALL: [Self; 6] = [
-        Self::Approved,
-        Self::Pending,
-        Self::Rejected,
-        Self::Paused,
-        Self::Disabled,
-        Self::Archived,
-    ];
-
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Approved => "approved",
-            Self::Pending => "pending",
-            Self::Rejected => "rejected",
-            Self::Paused => "paused",
-            Self::Disabled => "disabled",
-            Self::Archived => "archived",
-        }
-    }
-
     /// Returns whether to accept messages with this template. Messages with a paused template wait.
     pub const fn takes_messages(self) -> bool {
         matches!(self, Self::Approved | Self::Paused)

@@ -15,19 +15,22 @@ const MAX_KEPT: usize = 10;
 /// Maximum number of characters in a text. Meta's longest have about 300.
 const MAX_TEXT: usize = 500;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum WarningKind {
-    BanScheduled,
-    PolicyViolation,
-    NumberQuality,
-    TemplateQuality,
-    AccountAlert,
-    TemplateCategory,
-    TemplateStopped,
-    UtilityRestriction,
-    Offboarded,
-    UnknownNotice,
+crate::listed_enum! {
+    /// The labels are also in stored keys.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum WarningKind {
+        BanScheduled => "ban_scheduled",
+        PolicyViolation => "policy_violation",
+        NumberQuality => "number_quality",
+        TemplateQuality => "template_quality",
+        AccountAlert => "account_alert",
+        TemplateCategory => "template_category",
+        TemplateStopped => "template_stopped",
+        UtilityRestriction => "utility_restriction",
+        Offboarded => "offboarded",
+        UnknownNotice => "unknown_notice",
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,35 +57,6 @@ pub struct Rejection {
 pub struct RecentWarnings(Vec<ChannelWarning>);
 
 impl WarningKind {
-    pub const ALL: [Self; 10] = [
-        Self::BanScheduled,
-        Self::PolicyViolation,
-        Self::NumberQuality,
-        Self::TemplateQuality,
-        Self::AccountAlert,
-        Self::TemplateCategory,
-        Self::TemplateStopped,
-        Self::UtilityRestriction,
-        Self::Offboarded,
-        Self::UnknownNotice,
-    ];
-
-    /// Value in the API, in metrics and in stored keys.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::BanScheduled => "ban_scheduled",
-            Self::PolicyViolation => "policy_violation",
-            Self::NumberQuality => "number_quality",
-            Self::TemplateQuality => "template_quality",
-            Self::AccountAlert => "account_alert",
-            Self::TemplateCategory => "template_category",
-            Self::TemplateStopped => "template_stopped",
-            Self::UtilityRestriction => "utility_restriction",
-            Self::Offboarded => "offboarded",
-            Self::UnknownNotice => "unknown_notice",
-        }
-    }
-
     /// Returns the nearest kind that nodes of version 0.3 can decode.
     #[must_use]
     pub const fn in_format_3(self) -> Self {

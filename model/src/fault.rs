@@ -28,36 +28,17 @@ const TEMPLATE_GAP: u64 = 30;
 /// Templates of single messages whose failures are counted. Few fail at the same time.
 const MAX_TEMPLATES: usize = 8;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum FaultCause {
-    /// Messages are due, and the channel cannot be reached or gives no outcomes.
-    Outage,
-    /// Messages are due, and the channel does not send their template.
-    TemplateHeld,
-    CallbacksStopped,
-    /// Messages were sent, and the instance has never had a callback.
-    NoCallbacks,
-    Failing,
-}
-
-impl FaultCause {
-    pub const ALL: [Self; 5] = [
-        Self::Outage,
-        Self::TemplateHeld,
-        Self::CallbacksStopped,
-        Self::NoCallbacks,
-        Self::Failing,
-    ];
-
-    /// Value in the API, in metrics and in logs.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Outage => "outage",
-            Self::TemplateHeld => "template_held",
-            Self::CallbacksStopped => "callbacks_stopped",
-            Self::NoCallbacks => "no_callbacks",
-            Self::Failing => "failing",
-        }
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum FaultCause {
+        /// Messages are due, and the channel cannot be reached or gives no outcomes.
+        Outage => "outage",
+        /// Messages are due, and the channel does not send their template.
+        TemplateHeld => "template_held",
+        CallbacksStopped => "callbacks_stopped",
+        /// Messages were sent, and the instance has never had a callback.
+        NoCallbacks => "no_callbacks",
+        Failing => "failing",
     }
 }
 

@@ -19,43 +19,22 @@ pub mod review;
 /// same scope sets the dropped hold again.
 pub const MAX_HOLDS: usize = 256;
 
-/// The messages that a refusal affects.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum HoldScope {
-    /// All messages of the business account, whichever number sends them.
-    Account,
-    Instance,
-    /// Messages to the same recipient. This scope never leads to a [`Hold`]: each refused message
-    /// waits separately.
-    Recipient,
-    /// Messages with the same template and language.
-    Template,
-    /// Messages to people who have not written first.
-    FirstContacts,
-    Marketing,
-}
-
-impl HoldScope {
-    pub const ALL: [Self; 6] = [
-        Self::Account,
-        Self::Instance,
-        Self::Recipient,
-        Self::Template,
-        Self::FirstContacts,
-        Self::Marketing,
-    ];
-
-    /// Value in the API and in logs.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Account => "account",
-            Self::Instance => "instance",
-            Self::Recipient => "recipient",
-            Self::Template => "template",
-            Self::FirstContacts => "first_contacts",
-            Self::Marketing => "marketing",
-        }
+crate::listed_enum! {
+    /// The messages that a refusal affects.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum HoldScope {
+        /// All messages of the business account, whichever number sends them.
+        Account => "account",
+        Instance => "instance",
+        /// Messages to the same recipient. This scope never leads to a [`Hold`]: each refused
+        /// message waits separately.
+        Recipient => "recipient",
+        /// Messages with the same template and language.
+        Template => "template",
+        /// Messages to people who have not written first.
+        FirstContacts => "first_contacts",
+        Marketing => "marketing",
     }
 }
 

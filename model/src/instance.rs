@@ -77,29 +77,31 @@ impl SessionState {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum CloseReason {
-    /// A person disconnected the instance.
-    Disconnected,
-    /// The connection dropped. The instance reconnects automatically.
-    Offline,
-    /// Another client took over the session.
-    Replaced,
-    /// The number has to be paired again.
-    LoggedOut,
-    /// WhatsApp banned the number.
-    Banned,
-    /// The actor failed repeatedly and stays stopped until an operator reconnects the instance.
-    Quarantined,
-    /// No phone is linked. This and the following reasons occur only with linked phones.
-    Unpaired,
-    /// See [`Ban`].
-    TemporarilyBanned,
-    /// WhatsApp refuses the client version. The instance connects again when that changes.
-    ClientOutdated,
-    /// WhatsApp refuses the login for another reason. The keys are kept.
-    LoginRefused,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum CloseReason {
+        /// A person disconnected the instance.
+        Disconnected => "disconnected",
+        /// The connection dropped. The instance reconnects automatically.
+        Offline => "offline",
+        /// Another client took over the session.
+        Replaced => "replaced",
+        /// The number has to be paired again.
+        LoggedOut => "logged_out",
+        /// WhatsApp banned the number.
+        Banned => "banned",
+        /// The actor failed repeatedly and stays stopped until an operator reconnects the instance.
+        Quarantined => "quarantined",
+        /// No phone is linked. This and the following reasons occur only with linked phones.
+        Unpaired => "unpaired",
+        /// See [`Ban`].
+        TemporarilyBanned => "temporarily_banned",
+        /// WhatsApp refuses the client version. The instance connects again when that changes.
+        ClientOutdated => "client_outdated",
+        /// WhatsApp refuses the login for another reason. The keys are kept.
+        LoginRefused => "login_refused",
+    }
 }
 
 /// What WhatsApp said when it banned the number of a linked phone.
@@ -117,35 +119,6 @@ pub struct Ban {
 }
 
 impl CloseReason {
-    pub const ALL: [Self; 10] = [
-        Self::Disconnected,
-        Self::Offline,
-        Self::Replaced,
-        Self::LoggedOut,
-        Self::Banned,
-        Self::Quarantined,
-        Self::Unpaired,
-        Self::TemporarilyBanned,
-        Self::ClientOutdated,
-        Self::LoginRefused,
-    ];
-
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Disconnected => "disconnected",
-            Self::Offline => "offline",
-            Self::Replaced => "replaced",
-            Self::LoggedOut => "logged_out",
-            Self::Banned => "banned",
-            Self::Quarantined => "quarantined",
-            Self::Unpaired => "unpaired",
-            Self::TemporarilyBanned => "temporarily_banned",
-            Self::ClientOutdated => "client_outdated",
-            Self::LoginRefused => "login_refused",
-        }
-    }
-
     /// Returns whether a person has to act. Until then, new messages are refused, unless
     /// `queue_while_disconnected` is set for the instance.
     pub const fn is_terminal(self) -> bool {

@@ -17,68 +17,41 @@ use crate::refusal::{Failure, Reason};
 use crate::results::{MessageResult, MessageResults};
 use crate::time::Timestamp;
 
-/// Status of a message, as clients see it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[repr(u8)]
-pub enum Status {
-    /// Waits for `send_at`, or for a retry that is far ahead.
-    Scheduled = 0,
-    /// Waits in its queue.
-    Pending = 1,
-    /// An attempt is recorded and has no outcome yet.
-    Processing = 2,
-    /// The WhatsApp server acknowledged the message.
-    Sent = 3,
-    /// The message reached the recipient's phone.
-    Delivered = 4,
-    /// The recipient opened the message.
-    Read = 5,
-    Failed = 6,
-    /// The time to live ended before the message was sent.
-    Expired = 7,
-    /// The sender cancelled the message before it was sent.
-    Cancelled = 8,
-    /// The recipient had opted out.
-    Suppressed = 9,
-    /// The outcome of an attempt cannot be known, and the message is not sent again.
-    Unknown = 10,
+crate::listed_enum! {
+    /// Status of a message, as clients see it.
+    #[derive(
+        Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+    )]
+    #[serde(rename_all = "snake_case")]
+    #[repr(u8)]
+    pub enum Status {
+        /// Waits for `send_at`, or for a retry that is far ahead.
+        Scheduled = 0 => "scheduled",
+        /// Waits in its queue.
+        #[default]
+        Pending = 1 => "pending",
+        /// An attempt is recorded and has no outcome yet.
+        Processing = 2 => "processing",
+        /// The WhatsApp server acknowledged the message.
+        Sent = 3 => "sent",
+        /// The message reached the recipient's phone.
+        Delivered = 4 => "delivered",
+        /// The recipient opened the message.
+        Read = 5 => "read",
+        Failed = 6 => "failed",
+        /// The time to live ended before the message was sent.
+        Expired = 7 => "expired",
+        /// The sender cancelled the message before it was sent.
+        Cancelled = 8 => "cancelled",
+        /// The recipient had opted out.
+        Suppressed = 9 => "suppressed",
+        /// The outcome of an attempt cannot be known, and the message is not sent again.
+        Unknown = 10 => "unknown",
+    }
 }
 
 impl Status {
     pub const COUNT: usize = 11;
-
-    /// Ordered by number: `from_number` uses the number as index.
-    pub const ALL: [Self; Self::COUNT] = [
-        Self::Scheduled,
-        Self::Pending,
-        Self::Processing,
-        Self::Sent,
-        Self::Delivered,
-        Self::Read,
-        Self::Failed,
-        Self::Expired,
-        Self::Cancelled,
-        Self::Suppressed,
-        Self::Unknown,
-    ];
-
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Scheduled => "scheduled",
-            Self::Pending => "pending",
-            Self::Processing => "processing",
-            Self::Sent => "sent",
-            Self::Delivered => "delivered",
-            Self::Read => "read",
-            Self::Failed => "failed",
-            Self::Expired => "expired",
-            Self::Cancelled => "cancelled",
-            Self::Suppressed => "suppressed",
-            Self::Unknown => "unknown",
-        }
-    }
 
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|status| status.label() == word)
@@ -155,7 +128,7 @@ impl MessageEvent {
 }
 
 /// Current state of one message. The default is that of a new message: `pending`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct MessageState {
     pub status: Status,
     /// Number of recorded attempts.
@@ -187,27 +160,6 @@ pub struct MessageState {
     pub ended_at: Option<Timestamp>,
     #[serde(default)]
     pub results: MessageResults,
-}
-
-impl Default for MessageState {
-    fn default() -> Self {
-        Self {
-            status: Status::Pending,
-            attempts: 0,
-            forgiven: 0,
-            doubtful: false,
-            by_channel: false,
-            held_back: false,
-            failure: None,
-            first_attempt_at: None,
-            next_at: None,
-            sent_at: None,
-            delivered_at: None,
-            read_at: None,
-            ended_at: None,
-            results: MessageResults::default(),
-        }
-    }
 }
 
 /// Returns the strength of a status: a status replaces those with a lower rank. Unsettled statuses

@@ -36,14 +36,16 @@ pub struct QrCode {
     pub expires_at: Timestamp,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum PairingFailure {
-    PasskeyRequired,
-    AccountNotSupported,
-    WrongNumber,
-    NumberInUse,
-    ClientOutdated,
-    Interrupted,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    pub enum PairingFailure {
+        PasskeyRequired => "passkey_required",
+        AccountNotSupported => "account_not_supported",
+        WrongNumber => "wrong_number",
+        NumberInUse => "number_in_use",
+        ClientOutdated => "client_outdated",
+        Interrupted => "interrupted",
+    }
 }
 
 /// The latest pairing of an instance, and the times of those before it.
@@ -124,27 +126,6 @@ impl Pairing {
 }
 
 impl PairingFailure {
-    pub const ALL: [Self; 6] = [
-        Self::PasskeyRequired,
-        Self::AccountNotSupported,
-        Self::WrongNumber,
-        Self::NumberInUse,
-        Self::ClientOutdated,
-        Self::Interrupted,
-    ];
-
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::PasskeyRequired => "passkey_required",
-            Self::AccountNotSupported => "account_not_supported",
-            Self::WrongNumber => "wrong_number",
-            Self::NumberInUse => "number_in_use",
-            Self::ClientOutdated => "client_outdated",
-            Self::Interrupted => "interrupted",
-        }
-    }
-
     const fn remedy(self) -> &'static str {
         match self {
             Self::PasskeyRequired => {

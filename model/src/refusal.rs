@@ -21,94 +21,54 @@ impl Failure {
     };
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-#[repr(u8)]
-pub enum Reason {
-    /// The channel asked for a lower rate.
-    Throttled = 0,
-    /// The channel had an internal problem. Another attempt may succeed.
-    Temporary = 1,
-    NoSuchRecipient = 2,
-    /// The channel does not accept this content.
-    InvalidContent = 3,
-    /// The number may not write to this recipient because of a policy or a restriction.
-    NotAllowed = 4,
-    /// The session of the instance (the WhatsApp number) cannot be used.
-    Session = 5,
-    /// All attempts failed.
-    AttemptsExhausted = 6,
-    /// The actor of the instance crashed twice while it processed the message. The message is not
-    /// retried, so that it cannot cause a third crash.
-    Poison = 7,
-    /// The recipient has not written recently, so only templates may be sent.
-    NoOpenWindow = 8,
-    /// The channel does not send this template at the moment.
-    TemplateUnavailable = 9,
-    /// The channel restricts the number or its business account.
-    Restricted = 10,
-    /// The channel refuses the credentials of the instance. This and the following reasons are
-    /// stored from format 3 on.
-    InvalidToken = 11,
-    /// The credentials do not allow sending from this number.
-    MissingPermission = 12,
-    /// The business account has no valid way to pay.
-    PaymentRequired = 13,
-    /// The channel accepted the message, and dropped it later.
-    Dropped = 14,
-    /// The person has had as much marketing as the account allows. Stored from format 4 on.
-    MarketingCap = 15,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    #[repr(u8)]
+    pub enum Reason {
+        /// The channel asked for a lower rate.
+        Throttled = 0 => "throttled",
+        /// The channel had an internal problem. Another attempt may succeed.
+        Temporary = 1 => "temporary",
+        NoSuchRecipient = 2 => "no_such_recipient",
+        /// The channel does not accept this content.
+        InvalidContent = 3 => "invalid_content",
+        /// The number may not write to this recipient because of a policy or a restriction.
+        NotAllowed = 4 => "not_allowed",
+        /// The session of the instance (the WhatsApp number) cannot be used.
+        Session = 5 => "session",
+        /// All attempts failed.
+        AttemptsExhausted = 6 => "attempts_exhausted",
+        /// The actor of the instance crashed twice while it processed the message. The message is
+        /// not retried, so that it cannot cause a third crash.
+        Poison = 7 => "poison",
+        /// The recipient has not written recently, so only templates may be sent.
+        NoOpenWindow = 8 => "no_open_window",
+        /// The channel does not send this template at the moment.
+        TemplateUnavailable = 9 => "template_unavailable",
+        /// The channel restricts the number or its business account.
+        Restricted = 10 => "restricted",
+        /// The channel refuses the credentials of the instance. This and the following reasons are
+        /// stored from format 3 on.
+        InvalidToken = 11 => "invalid_token",
+        /// The credentials do not allow sending from this number.
+        MissingPermission = 12 => "missing_permission",
+        /// The business account has no valid way to pay.
+        PaymentRequired = 13 => "payment_required",
+        /// The channel accepted the message, and dropped it later.
+        Dropped = 14 => "dropped",
+        /// The person has had as much marketing as the account allows. Stored from format 4 on.
+        MarketingCap = 15 => "marketing_cap",
+    }
 }
 
 impl Reason {
-    /// Ordered by number: `from_number` uses the number as index.
-    pub const ALL: [Self; 16] = [
-        Self::Throttled,
-        Self::Temporary,
-        Self::NoSuchRecipient,
-        Self::InvalidContent,
-        Self::NotAllowed,
-        Self::Session,
-        Self::AttemptsExhausted,
-        Self::Poison,
-        Self::NoOpenWindow,
-        Self::TemplateUnavailable,
-        Self::Restricted,
-        Self::InvalidToken,
-        Self::MissingPermission,
-        Self::PaymentRequired,
-        Self::Dropped,
-        Self::MarketingCap,
-    ];
-
     /// Reasons that stop an instance until somebody changes its credentials or its account.
     pub const NEED_REPAIR: [Self; 3] = [
         Self::InvalidToken,
         Self::MissingPermission,
         Self::PaymentRequired,
     ];
-
-    /// Value in the API and in metrics. It never changes.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Throttled => "throttled",
-            Self::Temporary => "temporary",
-            Self::NoSuchRecipient => "no_such_recipient",
-            Self::InvalidContent => "invalid_content",
-            Self::NotAllowed => "not_allowed",
-            Self::Session => "session",
-            Self::AttemptsExhausted => "attempts_exhausted",
-            Self::Poison => "poison",
-            Self::NoOpenWindow => "no_open_window",
-            Self::TemplateUnavailable => "template_unavailable",
-            Self::Restricted => "restricted",
-            Self::InvalidToken => "invalid_token",
-            Self::MissingPermission => "missing_permission",
-            Self::PaymentRequired => "payment_required",
-            Self::Dropped => "dropped",
-            Self::MarketingCap => "marketing_cap",
-        }
-    }
 
     pub fn from_number(number: u8) -> Option<Self> {
         Self::ALL.get(usize::from(number)).copied()

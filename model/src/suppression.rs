@@ -38,26 +38,20 @@ impl<T> Cleared<T> {
     }
 }
 
-/// The messages that a recipient opted out of.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-#[serde(rename_all = "snake_case")]
-pub enum OptOutScope {
-    Marketing,
-    #[default]
-    All,
+crate::listed_enum! {
+    /// The messages that a recipient opted out of.
+    #[derive(
+        Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+    )]
+    #[serde(rename_all = "snake_case")]
+    pub enum OptOutScope {
+        Marketing => "marketing",
+        #[default]
+        All => "all",
+    }
 }
 
 impl OptOutScope {
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Marketing => "marketing",
-            Self::All => "all",
-        }
-    }
-
     /// The default is not stored.
     pub fn is_default(&self) -> bool {
         *self == Self::default()

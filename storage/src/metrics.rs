@@ -2,33 +2,51 @@
 
 use std::time::Duration;
 
-use metrics::{
-    Counter, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge,
-    histogram,
-};
+use metrics::{Counter, Histogram, counter, gauge, histogram};
 use zajil_model::time::Timestamp;
 
 use crate::StoreError;
 
-const APPEND: &str = "zajil_store_append_duration_seconds";
-const GROUPS: &str = "zajil_store_groups_total";
-const GROUP_BYTES: &str = "zajil_store_group_bytes";
-const SYNC: &str = "zajil_store_sync_duration_seconds";
-const ERRORS: &str = "zajil_store_errors_total";
-const LOG_BYTES: &str = "zajil_store_log_bytes";
-const LAG: &str = "zajil_store_projection_lag_bytes";
-const FREE: &str = "zajil_store_free_bytes";
-const FLUSH: &str = "zajil_store_flush_duration_seconds";
-const BACKUP: &str = "zajil_store_last_backup_time_seconds";
-const CQL_SENT: &str = "zajil_cql_requests_total";
-const CQL_SECONDS: &str = "zajil_cql_request_duration_seconds";
-const CQL_UNKNOWN: &str = "zajil_cql_unknown_outcomes_total";
-const CQL_RETRIED: &str = "zajil_cql_repeated_total";
-const CQL_SHARDS: &str = "zajil_cql_open_shards";
-const CQL_REPLAYED: &str = "zajil_cql_replayed_appends_total";
-const CQL_STALLED: &str = "zajil_cql_stalled_shards";
-const CQL_INTERRUPTED: &str = "zajil_cql_interrupted_writes_stalled";
-const CQL_IN_FLIGHT: &str = "zajil_cql_requests_in_flight";
+zajil_model::metric_names! {
+    histogram APPEND = "zajil_store_append_duration_seconds",
+        "time from an append request until it is durable and applied";
+    counter GROUPS = "zajil_store_groups_total",
+        "groups of appends written to the log";
+    histogram GROUP_BYTES = "zajil_store_group_bytes",
+        "size of a group on disk, including padding";
+    histogram SYNC = "zajil_store_sync_duration_seconds",
+        "time to write and sync a group";
+    counter ERRORS = "zajil_store_errors_total",
+        "failed calls of the store, by operation and reason";
+    gauge LOG_BYTES = "zajil_store_log_bytes",
+        "size of the log, from its oldest record to its end";
+    gauge LAG = "zajil_store_projection_lag_bytes",
+        "size of the log that a restart would replay";
+    gauge FREE = "zajil_store_free_bytes",
+        "free space on the file system of the data directory";
+    histogram FLUSH = "zajil_store_flush_duration_seconds",
+        "time to flush the projection";
+    gauge BACKUP = "zajil_store_last_backup_time_seconds",
+        "Unix time of the last `zajil backup`, or 0 if there was none";
+    counter CQL_SENT = "zajil_cql_requests_total",
+        "database requests, by kind and outcome";
+    histogram CQL_SECONDS = "zajil_cql_request_duration_seconds",
+        "duration of database requests, by kind";
+    counter CQL_UNKNOWN = "zajil_cql_unknown_outcomes_total",
+        "conditional writes whose response was lost; their outcome was read back";
+    counter CQL_RETRIED = "zajil_cql_repeated_total",
+        "failed database requests that were retried";
+    gauge CQL_SHARDS = "zajil_cql_open_shards",
+        "shards of the database that this node serves";
+    counter CQL_REPLAYED = "zajil_cql_replayed_appends_total",
+        "appends replayed when a shard was opened";
+    gauge CQL_STALLED = "zajil_cql_stalled_shards",
+        "shards whose database requests have failed for more than 10 s";
+    gauge CQL_INTERRUPTED = "zajil_cql_interrupted_writes_stalled",
+        "1 while interrupted writes of a node cannot be completed";
+    gauge CQL_IN_FLIGHT = "zajil_cql_requests_in_flight",
+        "database requests without a response yet, by kind";
+}
 
 /// Operation labels of calls that can fail because the disk is full.
 const OPERATIONS: [&str; 3] = ["append", "write", "own"];
@@ -51,40 +69,7 @@ pub fn describe() {
     gauge!(LOG_BYTES).set(0.0);
     gauge!(LAG).set(0.0);
     gauge!(BACKUP).set(0.0);
-    describe_histogram!(
-        APPEND,
-        Unit::Seconds,
-        "time from an append request until it is durable and applied"
-    );
-    describe_counter!(GROUPS, "groups of appends written to the log");
-    describe_histogram!(
-        GROUP_BYTES,
-        Unit::Bytes,
-        "size of a group on disk, including padding"
-    );
-    describe_histogram!(SYNC, Unit::Seconds, "time to write and sync a group");
-    describe_counter!(ERRORS, "failed calls of the store, by operation and reason");
-    describe_gauge!(
-        LOG_BYTES,
-        Unit::Bytes,
-        "size of the log, from its oldest record to its end"
-    );
-    describe_gauge!(
-        LAG,
-        Unit::Bytes,
-        "size of the log that a restart would replay"
-    );
-    describe_gauge!(
-        FREE,
-        Unit::Bytes,
-        "free space on the file system of the data directory"
-    );
-    describe_histogram!(FLUSH, Unit::Seconds, "time to flush the projection");
-    describe_gauge!(
-        BACKUP,
-        Unit::Seconds,
-        "Unix time of the last `zajil backup`, or 0 if there was none"
-    );
+    describe_metrics();
 }
 
 pub(crate) fn cql_sent(kind: &'static str) {
@@ -136,31 +121,7 @@ pub(crate) fn describe_cql() {
     gauge!(CQL_SHARDS).set(0.0);
     gauge!(CQL_STALLED).set(0.0);
     gauge!(CQL_INTERRUPTED).set(0.0);
-    describe_gauge!(
-        CQL_STALLED,
-        "shards whose database requests have failed for more than 10 s"
-    );
-    describe_gauge!(
-        CQL_INTERRUPTED,
-        "1 while interrupted writes of a node cannot be completed"
-    );
-    describe_counter!(CQL_SENT, "database requests, by kind and outcome");
-    describe_histogram!(
-        CQL_SECONDS,
-        Unit::Seconds,
-        "duration of database requests, by kind"
-    );
-    describe_gauge!(
-        CQL_IN_FLIGHT,
-        "database requests without a response yet, by kind"
-    );
-    describe_counter!(
-        CQL_UNKNOWN,
-        "conditional writes whose response was lost; their outcome was read back"
-    );
-    describe_counter!(CQL_RETRIED, "failed database requests that were retried");
-    describe_gauge!(CQL_SHARDS, "shards of the database that this node serves");
-    describe_counter!(CQL_REPLAYED, "appends replayed when a shard was opened");
+    describe_metrics();
 }
 
 /// Duration of appends. Keeps the histogram, because looking it up costs more than recording a

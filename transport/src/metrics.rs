@@ -8,6 +8,19 @@ pub const FRAMES: &str = "zajil_transport_frames_total";
 
 pub const EVENTS: &str = "zajil_transport_events_total";
 
+/// Values of the label `event`, by the index in `count_events`.
+const KINDS: [&str; 9] = [
+    "acked",
+    "refused",
+    "ambiguous",
+    "received",
+    "read",
+    "session",
+    "played",
+    "inbound",
+    "quality",
+];
+
 /// Registers the help texts. Call this after installing the metrics recorder.
 pub fn describe() {
     describe_counter!(FRAMES, "Messages that transports accepted for sending.");
@@ -18,32 +31,15 @@ pub fn describe() {
 #[derive(Clone, Debug)]
 pub struct TransportMetrics {
     frames: Counter,
-    acked: Counter,
-    refused: Counter,
-    ambiguous: Counter,
-    received: Counter,
-    read: Counter,
-    played: Counter,
-    inbound: Counter,
-    quality: Counter,
-    session: Counter,
+    events: [Counter; KINDS.len()],
 }
 
 impl TransportMetrics {
     /// `transport` is the value of the label `transport`.
     pub fn new(transport: &'static str) -> Self {
-        let event = |event: &'static str| counter!(EVENTS, "event" => event);
         Self {
             frames: counter!(FRAMES, "transport" => transport),
-            acked: event("acked"),
-            refused: event("refused"),
-            ambiguous: event("ambiguous"),
-            received: event("received"),
-            read: event("read"),
-            played: event("played"),
-            inbound: event("inbound"),
-            quality: event("quality"),
-            session: event("session"),
+            events: KINDS.map(|kind| counter!(EVENTS, "event" => kind)),
         }
     }
 
@@ -53,7 +49,7 @@ impl TransportMetrics {
 
     pub fn count_events(&self, events: &[TransportEvent]) {
         // Update each counter only once per batch: updates are slow, because all cores share it.
-        let mut counts = [0_u64; 9];
+        let mut counts = [0_u64; KINDS.len()];
         for event in events {
             let index = match event {
                 TransportEvent::Acked { .. } | TransportEvent::HeldBack { .. } => 0,
@@ -76,18 +72,7 @@ impl TransportMetrics {
             };
             counts[index] += 1;
         }
-        let handles = [
-            &self.acked,
-            &self.refused,
-            &self.ambiguous,
-            &self.received,
-            &self.read,
-            &self.session,
-            &self.played,
-            &self.inbound,
-            &self.quality,
-        ];
-        for (handle, count) in handles.into_iter().zip(counts) {
+        for (handle, count) in self.events.iter().zip(counts) {
             if count > 0 {
                 handle.increment(count);
             }

@@ -196,7 +196,7 @@ impl Callbacks {
             .into_iter()
             .for_each(|id| self.media.download_soon(id));
         appended?;
-        self.node.metrics.inbound(records.len());
+        self.node.metrics.inbound.increment(records.len() as u64);
         attribution
             .outcomes
             .iter()

@@ -167,11 +167,11 @@ impl ActorKind for InstanceKind {
         let decision = running.crashes.lock().record_crash(now, random);
         match decision {
             RestartDecision::After(wait) => {
-                context.node.metrics.restarted();
+                context.node.metrics.restarts.increment(1);
                 AfterEnd::Restart(wait, start)
             }
             RestartDecision::Quarantine => {
-                context.node.metrics.quarantined();
+                context.node.metrics.quarantined.increment(1);
                 running.handle.update_status(|status| {
                     status.session = SessionState::Closed {
                         reason: CloseReason::Quarantined,

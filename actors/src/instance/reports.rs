@@ -51,7 +51,7 @@ impl Instances {
             .on_stored(now.since(begun), claim_delay, now)
             .is_some()
         {
-            self.node.metrics.sending_slowed();
+            self.node.metrics.slowed.increment(1);
             if !was_slowing {
                 tracing::warn!(
                     "statuses arrive faster than they are stored, so sending slows down"

@@ -238,7 +238,7 @@ impl MediaLibrary {
         let files = &self.0.channel_files;
         match result {
             Ok(file) => {
-                self.0.metrics.uploaded_to_channel();
+                self.0.metrics.uploads.increment(1);
                 let id = file.id.clone();
                 let row = CHANNEL_FILES.row(key.0, key.1).put(&file);
                 files.uploaded.insert_written(key, file);

@@ -2,10 +2,13 @@
 
 use std::sync::Arc;
 
-use metrics::{Counter, Unit, counter, describe_counter};
+use metrics::{Counter, counter};
 use zajil_model::message::Chunk;
 
-const ACCEPTED: &str = "zajil_messages_accepted_total";
+zajil_model::metric_names! {
+    counter ACCEPTED = "zajil_messages_accepted_total",
+        "accepted messages, by kind; rows of batches count when they are uploaded";
+}
 
 const KINDS: [&str; 14] = [
     "text",
@@ -35,11 +38,7 @@ impl Default for AcceptedMetrics {
 
 impl AcceptedMetrics {
     pub fn new() -> Self {
-        describe_counter!(
-            ACCEPTED,
-            Unit::Count,
-            "accepted messages, by kind; rows of batches count when they are uploaded"
-        );
+        describe_metrics();
         Self(Arc::new(
             KINDS.map(|kind| counter!(ACCEPTED, "kind" => kind)),
         ))

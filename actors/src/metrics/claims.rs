@@ -3,17 +3,22 @@
 
 use std::time::Duration;
 
-use metrics::{
-    Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram,
-    gauge, histogram,
-};
+use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
-const OPEN: &str = "zajil_claims_open";
-const TAKEN: &str = "zajil_claims_taken_total";
-const FULL: &str = "zajil_claims_full_total";
-const FOUND: &str = "zajil_claims_found_total";
-const WRITES: &str = "zajil_claim_writes_total";
-const WRITE: &str = "zajil_claim_write_duration_seconds";
+zajil_model::metric_names! {
+    gauge OPEN = "zajil_claims_open",
+        "claimed attempts without a durable outcome; a crash would settle them as unknown";
+    counter TAKEN = "zajil_claims_taken_total",
+        "attempts recorded before they are sent, because their channel cannot detect duplicates";
+    counter FULL = "zajil_claims_full_total",
+        "times that an instance reached its limit of claims without an outcome";
+    counter FOUND = "zajil_claims_found_total",
+        "claims without an outcome that a new owner found, by what it does with the message";
+    counter WRITES = "zajil_claim_writes_total",
+        "appends of claims, by outcome; messages of failed ones are not submitted";
+    histogram WRITE = "zajil_claim_write_duration_seconds",
+        "duration of appends of claims, until every later owner is certain to see them";
+}
 
 #[derive(Clone, Debug)]
 pub struct ClaimMeters {
@@ -27,36 +32,7 @@ pub struct ClaimMeters {
 
 impl ClaimMeters {
     pub(super) fn new() -> Self {
-        describe_gauge!(
-            OPEN,
-            Unit::Count,
-            "claimed attempts without a durable outcome; a crash would settle them as unknown"
-        );
-        describe_counter!(
-            TAKEN,
-            Unit::Count,
-            "attempts recorded before they are sent, because their channel cannot detect duplicates"
-        );
-        describe_counter!(
-            FULL,
-            Unit::Count,
-            "times that an instance reached its limit of claims without an outcome"
-        );
-        describe_counter!(
-            FOUND,
-            Unit::Count,
-            "claims without an outcome that a new owner found, by what it does with the message"
-        );
-        describe_counter!(
-            WRITES,
-            Unit::Count,
-            "appends of claims, by outcome; messages of failed ones are not submitted"
-        );
-        describe_histogram!(
-            WRITE,
-            Unit::Seconds,
-            "duration of appends of claims, until every later owner is certain to see them"
-        );
+        describe_metrics();
         Self {
             open: gauge!(OPEN),
             claimed: counter!(TAKEN),

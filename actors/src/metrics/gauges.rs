@@ -2,30 +2,49 @@
 
 use std::time::Duration;
 
-use metrics::{Gauge, Unit, describe_gauge, gauge};
+use metrics::{Gauge, gauge};
 use zajil_model::fault::FaultCause;
 use zajil_model::hold::HoldScope;
 use zajil_model::instance::{CloseReason, SessionState};
 use zajil_model::refusal::Reason;
 
-const RUNNING: &str = "zajil_instances_running";
-const INSTANCES: &str = "zajil_instances";
-const DAMAGED: &str = "zajil_instances_damaged";
-const RESTRICTED: &str = "zajil_instances_restricted";
-const BLOCKED: &str = "zajil_instances_blocked";
-const STALLED: &str = "zajil_instances_stalled";
-const FAULTY: &str = "zajil_instances_faulty";
-const LATE: &str = "zajil_queue_late_messages";
-const DEVICES: &str = "zajil_linked_phones";
-const WINDOW_BYTES: &str = "zajil_window_bytes";
-const WAKE_UPS: &str = "zajil_wake_ups_waiting";
-const QUEUE: &str = "zajil_queue_messages";
-const OLDEST: &str = "zajil_queue_oldest_age_seconds";
-const HELD: &str = "zajil_restore_hold";
-const POSSIBLE_OPT_OUTS: &str = "zajil_possible_opt_outs";
-const SHARDS: &str = "zajil_shards_owned";
+zajil_model::metric_names! {
+    gauge RUNNING = "zajil_instances_running",
+        "instances with a running actor";
+    gauge INSTANCES = "zajil_instances",
+        "instances by session state; `asleep` ones have no actor and start when they have work";
+    gauge DAMAGED = "zajil_instances_damaged",
+        "running instances with messages that cannot be read because stored data is damaged";
+    gauge RESTRICTED = "zajil_instances_restricted",
+        "running instances that the channel restricts, by scope of the restriction";
+    gauge BLOCKED = "zajil_instances_blocked",
+        "running instances that cannot send until their token, permission or payment is repaired";
+    gauge STALLED = "zajil_instances_stalled",
+        "instances that have due messages, know no reason to wait, and sent none for a minute";
+    gauge FAULTY = "zajil_instances_faulty",
+        "instances on which nothing leaves, nothing comes back or nearly all fails, by cause";
+    gauge LATE = "zajil_queue_late_messages",
+        "pending messages in queues that are over 30 s old, on instances that a fault or a \
+         restriction stops";
+    gauge DEVICES = "zajil_linked_phones",
+        "linked phones by the state of their session, or the reason why it is closed";
+    gauge WINDOW_BYTES = "zajil_window_bytes",
+        "size of the messages in the send windows of all instances";
+    gauge WAKE_UPS = "zajil_wake_ups_waiting",
+        "pending wake-ups of instance actors";
+    gauge QUEUE = "zajil_queue_messages",
+        "unsettled messages, by state; those in `draft` wait for the start of their batch";
+    gauge OLDEST = "zajil_queue_oldest_age_seconds",
+        "waiting time of the oldest message that is due";
+    gauge HELD = "zajil_restore_hold",
+        "1 while nothing is sent after a restore or import";
+    gauge POSSIBLE_OPT_OUTS = "zajil_possible_opt_outs",
+        "people whose possible opt-out waits for a decision; take the maximum of the nodes";
+    gauge SHARDS = "zajil_shards_owned",
+        "shards that this node owns";
+}
 
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Gauges {
     running: Gauge,
     sessions: [Gauge; 3],
@@ -45,12 +64,6 @@ pub struct Gauges {
     shards: Gauge,
     held: Gauge,
     possible_opt_outs: Gauge,
-}
-
-impl std::fmt::Debug for Gauges {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Gauges").finish_non_exhaustive()
-    }
 }
 
 /// Values that are known without a request to the store.
@@ -91,70 +104,7 @@ pub struct Backlog {
 
 impl Gauges {
     pub(super) fn new() -> Self {
-        describe_gauge!(RUNNING, Unit::Count, "instances with a running actor");
-        describe_gauge!(
-            INSTANCES,
-            Unit::Count,
-            "instances by session state; `asleep` ones have no actor and start when they have work"
-        );
-        describe_gauge!(
-            DAMAGED,
-            Unit::Count,
-            "running instances with messages that cannot be read because stored data is damaged"
-        );
-        describe_gauge!(
-            RESTRICTED,
-            Unit::Count,
-            "running instances that the channel restricts, by scope of the restriction"
-        );
-        describe_gauge!(
-            BLOCKED,
-            Unit::Count,
-            "running instances that cannot send until their token, permission or payment is repaired"
-        );
-        describe_gauge!(
-            STALLED,
-            Unit::Count,
-            "instances that have due messages, know no reason to wait, and sent none for a minute"
-        );
-        describe_gauge!(
-            WINDOW_BYTES,
-            Unit::Bytes,
-            "size of the messages in the send windows of all instances"
-        );
-        describe_gauge!(
-            FAULTY,
-            Unit::Count,
-            "instances on which nothing leaves, nothing comes back or nearly all fails, by cause"
-        );
-        describe_gauge!(
-            LATE,
-            Unit::Count,
-            "pending messages in queues that are over 30 s old, on instances that a fault or a restriction stops"
-        );
-        describe_gauge!(WAKE_UPS, Unit::Count, "pending wake-ups of instance actors");
-        describe_gauge!(
-            QUEUE,
-            Unit::Count,
-            "unsettled messages, by state; those in `draft` wait for the start of their batch"
-        );
-        describe_gauge!(
-            OLDEST,
-            Unit::Seconds,
-            "waiting time of the oldest message that is due"
-        );
-        describe_gauge!(HELD, "1 while nothing is sent after a restore or import");
-        describe_gauge!(
-            POSSIBLE_OPT_OUTS,
-            Unit::Count,
-            "people whose possible opt-out waits for a decision; take the maximum of the nodes"
-        );
-        describe_gauge!(SHARDS, Unit::Count, "shards that this node owns");
-        describe_gauge!(
-            DEVICES,
-            Unit::Count,
-            "linked phones by the state of their session, or the reason why it is closed"
-        );
+        describe_metrics();
         let closed =
             CloseReason::ALL.map(|reason| (reason.label(), SessionState::Closed { reason }));
         let others =

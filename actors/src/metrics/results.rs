@@ -1,24 +1,19 @@
 //! Counters of what messages have cost, and of how people responded to batches.
 
-use metrics::{Unit, counter, describe_counter};
+use metrics::counter;
 use zajil_model::results::{MessageResult, PriceCategory};
 
-const BILLABLE: &str = "zajil_billable_messages_total";
-const RESPONSES: &str = "zajil_batch_responses_total";
+zajil_model::metric_names! {
+    counter BILLABLE = "zajil_billable_messages_total",
+        "delivered messages that the channel charges for, by category and country";
+    counter RESPONSES = "zajil_batch_responses_total",
+        "rows of batches whose recipient replied, tapped a button or opted out";
+}
 
 const UNKNOWN_COUNTRY: &str = "unknown";
 
 pub(super) fn register() {
-    describe_counter!(
-        BILLABLE,
-        Unit::Count,
-        "delivered messages that the channel charges for, by category and country"
-    );
-    describe_counter!(
-        RESPONSES,
-        Unit::Count,
-        "rows of batches whose recipient replied, tapped a button or opted out"
-    );
+    describe_metrics();
     let category = PriceCategory::Marketing.label();
     counter!(BILLABLE, "category" => category, "country" => UNKNOWN_COUNTRY).increment(0);
     for kind in ["reply", "button_tap", "opt_out"] {

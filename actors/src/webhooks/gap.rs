@@ -30,7 +30,7 @@ impl EndpointState {
         }
         let hours = until.since(since).as_secs().div_ceil(3_600);
         tracing::warn!(endpoint = %self.work.record.id, hours, "a webhook endpoint is more than 7 days behind and may miss events");
-        self.work.context.metrics.gap();
+        self.work.context.metrics.gaps.increment(1);
         let is_queued = false;
         self.last_gap = Some(ReportedGap { gap, is_queued });
         self.saver.on_change();

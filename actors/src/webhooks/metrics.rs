@@ -1,30 +1,34 @@
 //! Metrics of the webhook endpoints of customers.
 
-use std::time::Duration;
-
-use metrics::{
-    Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram,
-    gauge, histogram,
-};
+use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 use zajil_model::time::Timestamp;
 use zajil_model::webhook::DeliveryOutcome;
 
-const BEHIND: &str = "zajil_webhook_behind_seconds";
-const GAPS: &str = "zajil_webhook_gaps_total";
-const DELIVERIES: &str = "zajil_webhook_deliveries_total";
-const DELAY: &str = "zajil_webhook_delay_seconds";
-const OUTAGES: &str = "zajil_webhook_endpoints_in_outage";
-const RETRIES: &str = "zajil_webhook_retries_waiting";
+zajil_model::metric_names! {
+    gauge BEHIND = "zajil_webhook_behind_seconds",
+        "time by which the slowest webhook endpoint is behind its events";
+    counter GAPS = "zajil_webhook_gaps_total",
+        "times that a webhook endpoint was so far behind that it may have missed events";
+    counter DELIVERIES = "zajil_webhook_deliveries_total",
+        "attempts to post an event to a webhook endpoint of a customer, by result";
+    histogram DELAY = "zajil_webhook_delay_seconds",
+        "time from an event to its first post to a webhook endpoint";
+    gauge OUTAGES = "zajil_webhook_endpoints_in_outage",
+        "webhook endpoints that currently accept no events";
+    gauge RETRIES = "zajil_webhook_retries_waiting",
+        "events that wait to be posted again";
+}
 
 const RESULTS: [&str; 4] = ["delivered", "failed", "given_up", "gone"];
 
 pub(crate) struct EndpointMetrics {
     deliveries: [Counter; RESULTS.len()],
-    delay: Histogram,
+    /// Time from an event to its first attempt.
+    pub(crate) delay: Histogram,
     outages: Gauge,
     retries: Gauge,
     behind: Gauge,
-    gaps: Counter,
+    pub(crate) gaps: Counter,
 }
 
 /// Figures of one endpoint.
@@ -38,32 +42,7 @@ pub(super) struct EndpointGauges {
 
 impl EndpointMetrics {
     pub(crate) fn new() -> Self {
-        describe_counter!(
-            DELIVERIES,
-            Unit::Count,
-            "attempts to post an event to a webhook endpoint of a customer, by result"
-        );
-        describe_histogram!(
-            DELAY,
-            Unit::Seconds,
-            "time from an event to its first post to a webhook endpoint"
-        );
-        describe_gauge!(
-            OUTAGES,
-            Unit::Count,
-            "webhook endpoints that currently accept no events"
-        );
-        describe_gauge!(RETRIES, Unit::Count, "events that wait to be posted again");
-        describe_gauge!(
-            BEHIND,
-            Unit::Seconds,
-            "time by which the slowest webhook endpoint is behind its events"
-        );
-        describe_counter!(
-            GAPS,
-            Unit::Count,
-            "times that a webhook endpoint was so far behind that it may have missed events"
-        );
+        describe_metrics();
         Self {
             behind: gauge!(BEHIND),
             gaps: counter!(GAPS),
@@ -82,15 +61,6 @@ impl EndpointMetrics {
             DeliveryOutcome::Gone => 3,
         };
         self.deliveries[result].increment(1);
-    }
-
-    /// Records the time from an event to its first attempt.
-    pub(crate) fn first_attempt(&self, delay: Duration) {
-        self.delay.record(delay);
-    }
-
-    pub(super) fn gap(&self) {
-        self.gaps.increment(1);
     }
 
     pub(super) fn observe(&self, endpoints: &[EndpointGauges], now: Timestamp) {

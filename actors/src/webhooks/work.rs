@@ -80,7 +80,7 @@ impl EndpointWork {
                 .events
                 .iter()
                 .map(|event| now.since(event.event.at()));
-            delays.for_each(|delay| context.metrics.first_attempt(delay));
+            delays.for_each(|delay| context.metrics.delay.record(delay));
         }
         let result = post(&*self.ports.client, clock, &self.receiver, content).await;
         // Include the wait for a slot, so that an endpoint starts no more posts than it gets slots.

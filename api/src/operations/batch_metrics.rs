@@ -16,67 +16,38 @@ const RESULTS: &str = "zajil_batch_results";
 
 pub(super) fn exposition(all: &[BatchFigures]) -> String {
     let mut page = Exposition::default();
-    let help = "Always 1, with the state of the batch.";
-    page.begin(STATE, Kind::Gauge, help);
-    for batch in all {
-        let (id, name) = (batch.id.to_string(), batch.name.as_str());
-        let state = ("state", batch.state.label());
-        page.sample(
-            STATE,
-            batch.account,
-            &[("id", id.as_str()), ("name", name), state],
-            1.0,
-        );
-    }
-    let help = "Messages of the batch, by status.";
-    page.begin(MESSAGES, Kind::Gauge, help);
-    for batch in all {
-        let (id, name) = (batch.id.to_string(), batch.name.as_str());
-        for status in Status::ALL {
-            let labels = [
-                ("id", id.as_str()),
-                ("name", name),
-                ("status", status.label()),
-            ];
-            let count = batch.counts[status as usize];
-            page.sample(MESSAGES, batch.account, &labels, count as f64);
+    let mut gauge = |metric: &str, help: &str, samples: fn(&BatchFigures) -> Vec<Sample>| {
+        page.begin(metric, Kind::Gauge, help);
+        for batch in all {
+            let id = batch.id.to_string();
+            for (label, value) in samples(batch) {
+                let mut labels = vec![("id", id.as_str()), ("name", batch.name.as_str())];
+                labels.extend(label);
+                page.sample(metric, batch.account, &labels, value);
+            }
         }
-    }
+    };
+    gauge(STATE, "Always 1, with the state of the batch.", |batch| {
+        vec![(Some(("state", batch.state.label())), 1.0)]
+    });
+    gauge(MESSAGES, "Messages of the batch, by status.", |batch| {
+        let count = |status: Status| batch.counts[status as usize] as f64;
+        Vec::from(Status::ALL.map(|status| (Some(("status", status.label())), count(status))))
+    });
     let help = "Messages per second that got a final status during the last minute.";
-    page.begin(RATE, Kind::Gauge, help);
-    for batch in all {
-        let (id, name) = (batch.id.to_string(), batch.name.as_str());
-        page.sample(
-            RATE,
-            batch.account,
-            &[("id", id.as_str()), ("name", name)],
-            batch.rate,
-        );
-    }
+    gauge(RATE, help, |batch| vec![(None, batch.rate)]);
     let help = "Rows of the batch with a reply, a button tap, an opt-out or a charge.";
-    page.begin(RESULTS, Kind::Gauge, help);
-    for BatchFigures {
-        id,
-        account,
-        name,
-        results,
-        ..
-    } in all
-    {
-        let id = id.to_string();
-        for (kind, count) in [
+    gauge(RESULTS, help, |BatchFigures { results, .. }| {
+        let counts = [
             ("reply", results.of(MessageResult::Replied)),
             ("button_tap", results.taps().map(|(_, count)| count).sum()),
             ("opt_out", results.of(MessageResult::OptedOut)),
             ("billable", results.charges().map(|(_, count)| count).sum()),
-        ] {
-            page.sample(
-                RESULTS,
-                *account,
-                &[("id", id.as_str()), ("name", name), ("kind", kind)],
-                count as f64,
-            );
-        }
-    }
+        ];
+        Vec::from(counts.map(|(kind, count)| (Some(("kind", kind)), count as f64)))
+    });
     page.into_text()
 }
+
+/// A label besides those of the batch, and the value.
+type Sample = (Option<(&'static str, &'static str)>, f64);

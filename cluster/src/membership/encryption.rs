@@ -27,6 +27,7 @@ use zajil_model::replay_filter::{DatagramSender, DatagramStamp};
 use zajil_model::time::Timestamp;
 
 use super::keys::{KeyId, KeyRing};
+use crate::metrics::gossip::DropReason;
 
 const FORMAT: u8 = 1;
 const HEADER: usize = 69;
@@ -43,20 +44,6 @@ pub type Nonce = [u8; 24];
 /// Hash of a cluster id. Distinguishes clusters that use the same keys by mistake.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ClusterTag([u8; 8]);
-
-/// Why a datagram cannot be decrypted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DecryptError {
-    Length,
-    Format,
-    Cluster,
-    /// The key is not in the ring.
-    Key,
-    /// The datagram was sent too long ago, or in the future.
-    Untimely,
-    /// The authentication tag is wrong: the datagram was changed, or encrypted with another key.
-    Forged,
-}
 
 impl ClusterTag {
     pub fn of(cluster: &str) -> Self {
@@ -105,19 +92,19 @@ pub fn decrypt<'a>(
     cluster: ClusterTag,
     now: Timestamp,
     datagram: &'a mut [u8],
-) -> Result<(DatagramStamp, &'a [u8]), DecryptError> {
+) -> Result<(DatagramStamp, &'a [u8]), DropReason> {
     if !(OVERHEAD..=MAX_DATAGRAM_LENGTH).contains(&datagram.len()) {
-        return Err(DecryptError::Length);
+        return Err(DropReason::Length);
     }
     let (header, rest) = datagram.split_at_mut(HEADER);
     let (body, tag) = rest.split_at_mut(rest.len() - TAG);
     let header = DatagramHeader::read(header)?;
     if header.cluster != cluster {
-        return Err(DecryptError::Cluster);
+        return Err(DropReason::Cluster);
     }
-    let key = ring.decryption_key(header.key).ok_or(DecryptError::Key)?;
+    let key = ring.decryption_key(header.key).ok_or(DropReason::Key)?;
     if !header.stamp.is_timely(now) {
-        return Err(DecryptError::Untimely);
+        return Err(DropReason::Untimely);
     }
     let tag = Tag::try_from(&*tag).expect("the tag was split off by its length");
     key.cipher
@@ -127,7 +114,7 @@ pub fn decrypt<'a>(
             (&mut *body).into(),
             &tag,
         )
-        .map_err(|_| DecryptError::Forged)?;
+        .map_err(|_| DropReason::Forged)?;
     Ok((header.stamp, body))
 }
 
@@ -140,9 +127,9 @@ struct DatagramHeader<'a> {
 }
 
 impl<'a> DatagramHeader<'a> {
-    fn read(bytes: &'a [u8]) -> Result<Self, DecryptError> {
+    fn read(bytes: &'a [u8]) -> Result<Self, DropReason> {
         if bytes[0] != FORMAT {
-            return Err(DecryptError::Format);
+            return Err(DropReason::Format);
         }
         Ok(Self {
             bytes,
@@ -198,7 +185,7 @@ mod tests {
         cluster: &str,
         now: Timestamp,
         encrypted: &[u8],
-    ) -> Result<(DatagramStamp, Vec<u8>), DecryptError> {
+    ) -> Result<(DatagramStamp, Vec<u8>), DropReason> {
         let mut datagram = encrypted.to_vec();
         let decrypted = decrypt(ring, ClusterTag::of(cluster), now, &mut datagram);
         decrypted.map(|(stamp, plain)| (stamp, plain.to_vec()))
@@ -231,10 +218,10 @@ mod tests {
             .unwrap_err()
         };
 
-        assert_eq!(why(&[1], "away", NOW, &datagram), DecryptError::Cluster);
-        assert_eq!(why(&[2], "home", NOW, &datagram), DecryptError::Key);
-        assert_eq!(why(&[1], "home", later, &datagram), DecryptError::Untimely);
-        assert_eq!(why(&[1], "home", NOW, &newer), DecryptError::Format);
+        assert_eq!(why(&[1], "away", NOW, &datagram), DropReason::Cluster);
+        assert_eq!(why(&[2], "home", NOW, &datagram), DropReason::Key);
+        assert_eq!(why(&[1], "home", later, &datagram), DropReason::Untimely);
+        assert_eq!(why(&[1], "home", NOW, &newer), DropReason::Format);
     }
 
     #[test]
@@ -243,7 +230,7 @@ mod tests {
         for length in [0, 1, HEADER, OVERHEAD - 1, MAX_DATAGRAM_LENGTH + 1] {
             let why = decrypted(&ring, "home", NOW, &vec![1; length]);
 
-            assert_eq!(why, Err(DecryptError::Length), "{length}");
+            assert_eq!(why, Err(DropReason::Length), "{length}");
         }
     }
 

@@ -12,7 +12,6 @@ use parking_lot::Mutex;
 use zajil_model::replay_filter::{DatagramSender, ReplayError};
 use zajil_model::time::Clock;
 
-use super::encryption::DecryptError;
 use crate::metrics::gossip::{DropReason, GossipMetrics};
 
 #[cfg(test)]
@@ -49,19 +48,6 @@ impl Transport for PreboundSocket {
     async fn open(&self, listen: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
         let socket = self.0.lock().take();
         socket.ok_or_else(|| anyhow::anyhow!("the gossip socket on {listen} is already in use"))
-    }
-}
-
-impl From<DecryptError> for DropReason {
-    fn from(why: DecryptError) -> Self {
-        match why {
-            DecryptError::Length => Self::Length,
-            DecryptError::Format => Self::Format,
-            DecryptError::Cluster => Self::Cluster,
-            DecryptError::Key => Self::Key,
-            DecryptError::Untimely => Self::Untimely,
-            DecryptError::Forged => Self::Forged,
-        }
     }
 }
 

@@ -4,71 +4,46 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use metrics::{Counter, Gauge, Unit, counter, describe_counter, describe_gauge, gauge};
+use metrics::{Counter, Gauge, counter, gauge};
 
-const MEMBERS: &str = "zajil_gossip_members";
-const CHANGES: &str = "zajil_gossip_state_changes_total";
-const DROPPED: &str = "zajil_gossip_packets_dropped_total";
-const PACKETS: &str = "zajil_gossip_packets_total";
-const DETECTION: &str = "zajil_gossip_detection_timeout_seconds";
-const VIEW: &str = "zajil_cluster_view_hash";
-
-/// Why a gossip datagram was dropped.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DropReason {
-    Length,
-    Format,
-    Cluster,
-    Key,
-    /// Sent too long ago, or in the future.
-    Untimely,
-    /// The datagram was forged or changed.
-    Forged,
-    Repeated,
-    /// There are more senders than the replay detection can track.
-    Crowded,
-    /// Sent by this node, or by another one with its id and incarnation.
-    Own,
-    /// Authentic, but not a valid gossip message.
-    NotUnderstood,
-    /// Sent to the internal pair of sockets by another process on this machine.
-    Stranger,
-    Unsent,
+zajil_model::metric_names! {
+    gauge MEMBERS = "zajil_gossip_members",
+        "other nodes known through gossip, by state";
+    counter CHANGES = "zajil_gossip_state_changes_total",
+        "peers that became live or were lost";
+    counter DROPPED = "zajil_gossip_packets_dropped_total",
+        "gossip datagrams dropped, by reason";
+    counter PACKETS = "zajil_gossip_packets_total",
+        "gossip datagrams received and sent";
+    gauge DETECTION = "zajil_gossip_detection_timeout_seconds",
+        "longest silence before a live peer is considered lost";
+    gauge VIEW = "zajil_cluster_view_hash",
+        "hash of the set of live nodes; equal on all nodes that agree";
 }
 
-impl DropReason {
-    /// All reasons, in the order of their discriminants.
-    pub const ALL: [Self; 12] = [
-        Self::Length,
-        Self::Format,
-        Self::Cluster,
-        Self::Key,
-        Self::Untimely,
-        Self::Forged,
-        Self::Repeated,
-        Self::Crowded,
-        Self::Own,
-        Self::NotUnderstood,
-        Self::Stranger,
-        Self::Unsent,
-    ];
-
-    /// Label in metrics and logs.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Length => "length",
-            Self::Format => "format",
-            Self::Cluster => "cluster",
-            Self::Key => "key",
-            Self::Untimely => "untimely",
-            Self::Forged => "forged",
-            Self::Repeated => "repeated",
-            Self::Crowded => "crowded",
-            Self::Own => "own",
-            Self::NotUnderstood => "not_understood",
-            Self::Stranger => "stranger",
-            Self::Unsent => "unsent",
-        }
+zajil_model::listed_enum! {
+    /// Why a gossip datagram was dropped.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub enum DropReason {
+        Length => "length",
+        Format => "format",
+        Cluster => "cluster",
+        /// The key is not in the ring.
+        Key => "key",
+        /// Sent too long ago, or in the future.
+        Untimely => "untimely",
+        /// The authentication tag is wrong: the datagram was changed, or has another key.
+        Forged => "forged",
+        Repeated => "repeated",
+        /// There are more senders than the replay detection can track.
+        Crowded => "crowded",
+        /// Sent by this node, or by another one with its id and incarnation.
+        Own => "own",
+        /// Authentic, but not a valid gossip message.
+        NotUnderstood => "not_understood",
+        /// Sent to the internal pair of sockets by another process on this machine.
+        Stranger => "stranger",
+        Unsent => "unsent",
     }
 }
 
@@ -98,24 +73,6 @@ pub struct GossipMetrics {
     view: Gauge,
 }
 
-fn describe() {
-    let count = Unit::Count;
-    describe_gauge!(MEMBERS, count, "other nodes known through gossip, by state");
-    describe_counter!(CHANGES, count, "peers that became live or were lost");
-    describe_counter!(DROPPED, count, "gossip datagrams dropped, by reason");
-    describe_counter!(PACKETS, count, "gossip datagrams received and sent");
-    describe_gauge!(
-        DETECTION,
-        Unit::Seconds,
-        "longest silence before a live peer is considered lost"
-    );
-    describe_gauge!(
-        VIEW,
-        count,
-        "hash of the set of live nodes; equal on all nodes that agree"
-    );
-}
-
 impl Default for GossipMetrics {
     fn default() -> Self {
         Self::new()
@@ -125,7 +82,7 @@ impl Default for GossipMetrics {
 impl GossipMetrics {
     /// Describes and registers all metrics, so that they exist from the start.
     pub fn new() -> Self {
-        describe();
+        describe_metrics();
         Self {
             dropped: DropReason::ALL.map(|why| counter!(DROPPED, "reason" => why.label())),
             drops: Arc::new(DropReason::ALL.map(|_| AtomicU64::new(0))),

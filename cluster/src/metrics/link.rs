@@ -2,22 +2,31 @@
 
 use std::time::Duration;
 
-use metrics::{
-    Unit, counter, describe_counter, describe_gauge, describe_histogram, gauge, histogram,
-};
+use metrics::{counter, gauge, histogram};
 use zajil_model::time::Timestamp;
 
 use crate::link::{HandshakeError, LinkError, TrafficClass};
 
-const CALLS: &str = "zajil_link_calls_total";
-const DURATION: &str = "zajil_link_call_duration_seconds";
-const IN_FLIGHT: &str = "zajil_link_calls_in_flight";
-const SERVED: &str = "zajil_link_served_total";
-const BYTES: &str = "zajil_link_bytes_total";
-const CONNECTIONS: &str = "zajil_link_connections_total";
-const LOST: &str = "zajil_link_connections_lost_total";
-const REFUSED: &str = "zajil_link_handshake_failures_total";
-const CERTIFICATE: &str = "zajil_link_certificate_end_time_seconds";
+zajil_model::metric_names! {
+    counter CALLS = "zajil_link_calls_total",
+        "calls to other nodes, by outcome";
+    histogram DURATION = "zajil_link_call_duration_seconds",
+        "time from a call to its reply";
+    gauge IN_FLIGHT = "zajil_link_calls_in_flight",
+        "calls to other nodes that wait for a reply";
+    counter SERVED = "zajil_link_served_total",
+        "calls from other nodes, by outcome";
+    counter BYTES = "zajil_link_bytes_total",
+        "bytes read (in) and written (out)";
+    counter CONNECTIONS = "zajil_link_connections_total",
+        "successful handshakes to (out) and from (in) other nodes";
+    counter LOST = "zajil_link_connections_lost_total",
+        "connections that ended unexpectedly, by reason";
+    counter REFUSED = "zajil_link_handshake_failures_total",
+        "failed handshakes, by reason";
+    gauge CERTIFICATE = "zajil_link_certificate_end_time_seconds",
+        "end of the certificate of this node, as Unix time; missing without keys";
+}
 
 /// Whether this node or the peer initiated an action.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,30 +44,14 @@ impl Direction {
     }
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum ServeOutcome {
-    Answered,
-    /// The call was not started, because too many were running.
-    Overloaded,
-    Expired,
-    Panicked,
-}
-
-impl ServeOutcome {
-    const ALL: [Self; 4] = [
-        Self::Answered,
-        Self::Overloaded,
-        Self::Expired,
-        Self::Panicked,
-    ];
-
-    const fn label(self) -> &'static str {
-        match self {
-            Self::Answered => "answered",
-            Self::Overloaded => "overloaded",
-            Self::Expired => "expired",
-            Self::Panicked => "panicked",
-        }
+zajil_model::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+    pub(crate) enum ServeOutcome {
+        Answered => "answered",
+        /// The call was not started, because too many were running.
+        Overloaded => "overloaded",
+        Expired => "expired",
+        Panicked => "panicked",
     }
 }
 
@@ -77,22 +70,7 @@ pub fn describe() {
         counter!(BYTES, "way" => direction.label()).increment(0);
         counter!(CONNECTIONS, "way" => direction.label()).increment(0);
     }
-    describe_counter!(CALLS, "calls to other nodes, by outcome");
-    describe_histogram!(DURATION, Unit::Seconds, "time from a call to its reply");
-    describe_gauge!(IN_FLIGHT, "calls to other nodes that wait for a reply");
-    describe_counter!(SERVED, "calls from other nodes, by outcome");
-    describe_counter!(BYTES, Unit::Bytes, "bytes read (in) and written (out)");
-    describe_counter!(
-        CONNECTIONS,
-        "successful handshakes to (out) and from (in) other nodes"
-    );
-    describe_counter!(LOST, "connections that ended unexpectedly, by reason");
-    describe_counter!(REFUSED, "failed handshakes, by reason");
-    describe_gauge!(
-        CERTIFICATE,
-        Unit::Seconds,
-        "end of the certificate of this node, as Unix time; missing without keys"
-    );
+    describe_metrics();
 }
 
 /// Shows when the certificate of this node ends.

@@ -2,26 +2,40 @@
 
 use std::time::Duration;
 
-use metrics::{
-    Counter, Gauge, Histogram, Unit, counter, describe_counter, describe_gauge, describe_histogram,
-    gauge, histogram,
-};
+use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram};
 
-const RENEWALS: &str = "zajil_lease_renewals_total";
-const RENEW_SECONDS: &str = "zajil_lease_renew_duration_seconds";
-const LOST: &str = "zajil_lease_lost_total";
-const JOINS: &str = "zajil_lease_joins_total";
-const CHALLENGES: &str = "zajil_lease_challenges_total";
-const HELD_BACK: &str = "zajil_lease_challenges_held_back";
-const TAKES: &str = "zajil_shard_takes_total";
-const RELEASES: &str = "zajil_shard_releases_total";
-const SHARDS_LOST: &str = "zajil_shards_lost_total";
-const BUSY: &str = "zajil_shards_in_motion";
-const UNOWNED: &str = "zajil_shards_unowned";
-const EXPECTED: &str = "zajil_shards_expected";
-const SCAN_SECONDS: &str = "zajil_ownership_scan_duration_seconds";
-const HANDOVER_SECONDS: &str = "zajil_handover_duration_seconds";
-const TAKEOVER_SECONDS: &str = "zajil_takeover_duration_seconds";
+zajil_model::metric_names! {
+    counter RENEWALS = "zajil_lease_renewals_total",
+        "attempts to renew the lease of this node, by outcome";
+    histogram RENEW_SECONDS = "zajil_lease_renew_duration_seconds",
+        "duration of lease renewals";
+    counter LOST = "zajil_lease_lost_total",
+        "incarnations of this node that were declared dead";
+    counter JOINS = "zajil_lease_joins_total",
+        "incarnations that this node started";
+    counter CHALLENGES = "zajil_lease_challenges_total",
+        "attempts to declare a peer dead, by outcome";
+    gauge HELD_BACK = "zajil_lease_challenges_held_back",
+        "peers with an expired lease that get one more lease period";
+    counter TAKES = "zajil_shard_takes_total",
+        "shards that this node acquired, by outcome";
+    counter RELEASES = "zajil_shard_releases_total",
+        "shards that this node handed over, by outcome";
+    counter SHARDS_LOST = "zajil_shards_lost_total",
+        "shards that this node dropped without a handover";
+    gauge BUSY = "zajil_shards_in_motion",
+        "shards that this node is acquiring or handing over";
+    gauge UNOWNED = "zajil_shards_unowned",
+        "shards without a live owner";
+    gauge EXPECTED = "zajil_shards_expected",
+        "shards that each node should own";
+    histogram SCAN_SECONDS = "zajil_ownership_scan_duration_seconds",
+        "time to read the rows of all shards";
+    histogram HANDOVER_SECONDS = "zajil_handover_duration_seconds",
+        "time from closing a shard until the next owner serves it";
+    histogram TAKEOVER_SECONDS = "zajil_takeover_duration_seconds",
+        "time from acquiring a shard until this node serves it";
+}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum RenewalOutcome {
@@ -38,14 +52,9 @@ pub(crate) struct OwnershipMetrics {
     joins: Counter,
     challenges: [Counter; 3],
     held_back: Gauge,
-    shards: ShardMetrics,
-}
-
-#[derive(Clone, Debug)]
-struct ShardMetrics {
     takes: [Counter; 2],
     releases: [Counter; 2],
-    lost: Counter,
+    shards_lost: Counter,
     busy: Gauge,
     unowned: Gauge,
     expected: Gauge,
@@ -54,50 +63,10 @@ struct ShardMetrics {
     takeover_seconds: Histogram,
 }
 
-fn describe() {
-    let count = |name, what: &'static str| describe_counter!(name, Unit::Count, what);
-    count(
-        RENEWALS,
-        "attempts to renew the lease of this node, by outcome",
-    );
-    count(LOST, "incarnations of this node that were declared dead");
-    count(JOINS, "incarnations that this node started");
-    count(CHALLENGES, "attempts to declare a peer dead, by outcome");
-    count(TAKES, "shards that this node acquired, by outcome");
-    count(RELEASES, "shards that this node handed over, by outcome");
-    count(
-        SHARDS_LOST,
-        "shards that this node dropped without a handover",
-    );
-    describe_gauge!(
-        HELD_BACK,
-        Unit::Count,
-        "peers with an expired lease that get one more lease period"
-    );
-    describe_gauge!(
-        BUSY,
-        Unit::Count,
-        "shards that this node is acquiring or handing over"
-    );
-    describe_gauge!(UNOWNED, Unit::Count, "shards without a live owner");
-    describe_gauge!(EXPECTED, Unit::Count, "shards that each node should own");
-    let seconds = |name, what: &'static str| describe_histogram!(name, Unit::Seconds, what);
-    seconds(RENEW_SECONDS, "duration of lease renewals");
-    seconds(SCAN_SECONDS, "time to read the rows of all shards");
-    seconds(
-        HANDOVER_SECONDS,
-        "time from closing a shard until the next owner serves it",
-    );
-    seconds(
-        TAKEOVER_SECONDS,
-        "time from acquiring a shard until this node serves it",
-    );
-}
-
 impl OwnershipMetrics {
     /// Describes and registers all metrics, so that they exist from the start.
     pub(crate) fn new() -> Self {
-        describe();
+        describe_metrics();
         let outcomes = |name: &'static str, yes: &'static str, no: &'static str| {
             [yes, no].map(|outcome| counter!(name, "outcome" => outcome))
         };
@@ -110,17 +79,15 @@ impl OwnershipMetrics {
             challenges: ["dead", "renewed", "unknown"]
                 .map(|outcome| counter!(CHALLENGES, "outcome" => outcome)),
             held_back: gauge!(HELD_BACK),
-            shards: ShardMetrics {
-                takes: outcomes(TAKES, "open", "failed"),
-                releases: outcomes(RELEASES, "taken", "untold"),
-                lost: counter!(SHARDS_LOST),
-                busy: gauge!(BUSY),
-                unowned: gauge!(UNOWNED),
-                expected: gauge!(EXPECTED),
-                scan_seconds: histogram!(SCAN_SECONDS),
-                handover_seconds: histogram!(HANDOVER_SECONDS),
-                takeover_seconds: histogram!(TAKEOVER_SECONDS),
-            },
+            takes: outcomes(TAKES, "open", "failed"),
+            releases: outcomes(RELEASES, "taken", "untold"),
+            shards_lost: counter!(SHARDS_LOST),
+            busy: gauge!(BUSY),
+            unowned: gauge!(UNOWNED),
+            expected: gauge!(EXPECTED),
+            scan_seconds: histogram!(SCAN_SECONDS),
+            handover_seconds: histogram!(HANDOVER_SECONDS),
+            takeover_seconds: histogram!(TAKEOVER_SECONDS),
         }
     }
 
@@ -153,31 +120,31 @@ impl OwnershipMetrics {
     }
 
     pub(crate) fn acquired(&self, open: bool, took: Duration) {
-        self.shards.takes[usize::from(!open)].increment(1);
+        self.takes[usize::from(!open)].increment(1);
         if open {
-            self.shards.takeover_seconds.record(took);
+            self.takeover_seconds.record(took);
         }
     }
 
     /// Counts a handover. `confirmed` is whether the next owner confirmed it.
     pub(crate) fn handed_over(&self, confirmed: bool, took: Duration) {
-        self.shards.releases[usize::from(!confirmed)].increment(1);
+        self.releases[usize::from(!confirmed)].increment(1);
         if confirmed {
-            self.shards.handover_seconds.record(took);
+            self.handover_seconds.record(took);
         }
     }
 
     pub(crate) fn lost_shard(&self) {
-        self.shards.lost.increment(1);
+        self.shards_lost.increment(1);
     }
 
     pub(crate) fn busy(&self, shards: usize) {
-        self.shards.busy.set(shards as f64);
+        self.busy.set(shards as f64);
     }
 
     pub(crate) fn scanned(&self, took: Duration, unowned: usize, expected: usize) {
-        self.shards.scan_seconds.record(took);
-        self.shards.unowned.set(unowned as f64);
-        self.shards.expected.set(expected as f64);
+        self.scan_seconds.record(took);
+        self.unowned.set(unowned as f64);
+        self.expected.set(expected as f64);
     }
 }

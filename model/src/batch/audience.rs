@@ -28,17 +28,19 @@ pub struct EarlierRows {
     pub button: Option<String>,
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum RowOutcome {
-    #[default]
-    All,
-    Delivered,
-    Read,
-    NotRead,
-    Replied,
-    Tapped,
-    Cancelled,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum RowOutcome {
+        #[default]
+        All => "all",
+        Delivered => "delivered",
+        Read => "read",
+        NotRead => "not_read",
+        Replied => "replied",
+        Tapped => "tapped",
+        Cancelled => "cancelled",
+    }
 }
 
 impl Audience {
@@ -59,19 +61,6 @@ impl EarlierRows {
 }
 
 impl RowOutcome {
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::All => "all",
-            Self::Delivered => "delivered",
-            Self::Read => "read",
-            Self::NotRead => "not_read",
-            Self::Replied => "replied",
-            Self::Tapped => "tapped",
-            Self::Cancelled => "cancelled",
-        }
-    }
-
     fn is_that_of(self, state: &MessageState) -> bool {
         let (status, is_answered) = (state.status, state.results.replied_at().is_some());
         let is_sent = matches!(status, Status::Sent | Status::Delivered);

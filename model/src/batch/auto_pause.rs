@@ -38,34 +38,16 @@ pub struct AutoPause {
     pub on_restriction: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum PauseRule {
-    SameFailure,
-    Failed,
-    Limited,
-    OptOuts,
-    Restriction,
-}
-
-impl PauseRule {
-    pub const ALL: [Self; 5] = [
-        Self::SameFailure,
-        Self::Failed,
-        Self::Limited,
-        Self::OptOuts,
-        Self::Restriction,
-    ];
-
-    /// Value in the API and in metrics. The sender's rules have the names of their fields.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::SameFailure => "same_failure",
-            Self::Failed => "failed_percent",
-            Self::Limited => "limited_percent",
-            Self::OptOuts => "opt_out_percent",
-            Self::Restriction => "on_restriction",
-        }
+crate::listed_enum! {
+    /// The labels of the sender's rules are the names of their fields.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum PauseRule {
+        SameFailure => "same_failure",
+        Failed => "failed_percent",
+        Limited => "limited_percent",
+        OptOuts => "opt_out_percent",
+        Restriction => "on_restriction",
     }
 }
 

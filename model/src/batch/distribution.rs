@@ -1,7 +1,7 @@
 //! Distribution of the recipients of a batch over its WhatsApp numbers (instances).
 
 use crate::address::Address;
-use crate::id::InstanceId;
+use crate::id::{InstanceId, mix};
 
 /// Returns the instance that sends to a recipient, by weighted rendezvous hashing. A recipient
 /// always gets messages from the same number, and removing an instance moves only its own
@@ -30,14 +30,6 @@ fn score(recipient: &Address, instance: InstanceId, weight: f64) -> f64 {
     let hash = mix(mix(recipient.stable_hash()) ^ instance.get());
     let fraction = ((hash >> 11) as f64 + 0.5) / (1_u64 << 53) as f64;
     -weight / fraction.ln()
-}
-
-/// SplitMix64: each input bit affects every output bit.
-const fn mix(value: u64) -> u64 {
-    let mut x = value.wrapping_add(0x9E37_79B9_7F4A_7C15);
-    x = (x ^ (x >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-    x = (x ^ (x >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-    x ^ (x >> 31)
 }
 
 #[cfg(test)]

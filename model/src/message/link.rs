@@ -29,6 +29,19 @@ pub fn encoded(text: &str) -> String {
     encoded
 }
 
+/// Percent-encodes a text for a path, a query or a header.
+pub fn encoded_value(text: &str) -> String {
+    let mut encoded = String::with_capacity(text.len());
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
+            encoded.push(char::from(byte));
+        } else {
+            write!(encoded, "%{byte:02X}").ok();
+        }
+    }
+    encoded
+}
+
 /// Encodes the variable end of a button's URL. `#` would hide the rest from the server, and Meta may
 /// refuse `:`. `&` and `+` are text, except in a query that the sender wrote: from a `name=` on.
 pub fn encoded_end(value: &str) -> String {

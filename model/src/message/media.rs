@@ -22,14 +22,16 @@ pub struct MediaMessage {
     pub file_name: Option<Box<str>>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum MediaKind {
-    Image,
-    Video,
-    Audio,
-    Document,
-    Sticker,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum MediaKind {
+        Image => "image",
+        Video => "video",
+        Audio => "audio",
+        Document => "document",
+        Sticker => "sticker",
+    }
 }
 
 /// A file, identified by its content. The bytes are in the store.
@@ -54,25 +56,6 @@ pub struct FileOrigin {
 }
 
 impl MediaKind {
-    pub const ALL: [Self; 5] = [
-        Self::Image,
-        Self::Video,
-        Self::Audio,
-        Self::Document,
-        Self::Sticker,
-    ];
-
-    /// Value in the API and in metrics.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Image => "image",
-            Self::Video => "video",
-            Self::Audio => "audio",
-            Self::Document => "document",
-            Self::Sticker => "sticker",
-        }
-    }
-
     /// Returns how WhatsApp shows a file of this type, unless the sender chooses another way.
     pub fn of_type(mime_type: &str) -> Self {
         match mime_type.split_once('/') {

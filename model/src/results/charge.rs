@@ -4,51 +4,28 @@ use serde::{Deserialize, Serialize};
 
 use crate::phone::Country;
 
-/// The numbers are stored.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
-)]
-pub enum PriceCategory {
-    /// One that this version does not know.
-    #[default]
-    Other = 0,
-    Marketing = 1,
-    /// Sent through the Marketing Messages API.
-    MarketingLite = 2,
-    Utility = 3,
-    Authentication = 4,
-    AuthenticationInternational = 5,
-    Service = 6,
-    ReferralConversion = 7,
+crate::listed_enum! {
+    /// The numbers are stored.
+    /// The labels are also Meta's.
+    #[derive(
+        Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize,
+    )]
+    pub enum PriceCategory {
+        /// One that this version does not know.
+        #[default]
+        Other = 0 => "other",
+        Marketing = 1 => "marketing",
+        /// Sent through the Marketing Messages API.
+        MarketingLite = 2 => "marketing_lite",
+        Utility = 3 => "utility",
+        Authentication = 4 => "authentication",
+        AuthenticationInternational = 5 => "authentication-international",
+        Service = 6 => "service",
+        ReferralConversion = 7 => "referral_conversion",
+    }
 }
 
 impl PriceCategory {
-    /// Ordered by number.
-    pub const ALL: [Self; 8] = [
-        Self::Other,
-        Self::Marketing,
-        Self::MarketingLite,
-        Self::Utility,
-        Self::Authentication,
-        Self::AuthenticationInternational,
-        Self::Service,
-        Self::ReferralConversion,
-    ];
-
-    /// Value in the API and at Meta.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Other => "other",
-            Self::Marketing => "marketing",
-            Self::MarketingLite => "marketing_lite",
-            Self::Utility => "utility",
-            Self::Authentication => "authentication",
-            Self::AuthenticationInternational => "authentication-international",
-            Self::Service => "service",
-            Self::ReferralConversion => "referral_conversion",
-        }
-    }
-
     /// Ignores case and dashes: Meta writes both `-` and `_`.
     pub fn parse(word: &str) -> Option<Self> {
         fn letters(word: &str) -> impl Iterator<Item = u8> {

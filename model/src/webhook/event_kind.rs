@@ -4,91 +4,41 @@ use serde::{Deserialize, Serialize};
 
 use crate::lifecycle::Status;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum EventKind {
-    MessageSent,
-    MessageDelivered,
-    MessageRead,
-    MessageFailed,
-    MessageExpired,
-    MessageCancelled,
-    MessageSuppressed,
-    MessageUnknown,
-    /// An instance (a WhatsApp number) received a message from a person.
-    MessageReceived,
-    InstanceConnected,
-    InstanceDisconnected,
-    InstanceRestricted,
-    InstanceWarned,
-    BatchStarted,
-    BatchProgress,
-    BatchFinished,
-    RecipientOptedOut,
-    RecipientPossiblyOptedOut,
-    /// A test event that a client requested.
-    EndpointTest,
-    /// Another endpoint of the account was disabled.
-    EndpointDisabled,
-    /// This endpoint may have missed events.
-    EndpointGap,
-    TemplateChanged,
+crate::listed_enum! {
+    /// The label is the `type` of the event.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum EventKind {
+        MessageSent => "message.sent",
+        MessageDelivered => "message.delivered",
+        MessageRead => "message.read",
+        MessageFailed => "message.failed",
+        MessageExpired => "message.expired",
+        MessageCancelled => "message.cancelled",
+        MessageSuppressed => "message.suppressed",
+        MessageUnknown => "message.unknown",
+        /// An instance (a WhatsApp number) received a message from a person.
+        MessageReceived => "message.received",
+        InstanceConnected => "instance.connected",
+        InstanceDisconnected => "instance.disconnected",
+        InstanceRestricted => "instance.restricted",
+        InstanceWarned => "instance.warned",
+        BatchStarted => "batch.started",
+        BatchProgress => "batch.progress",
+        BatchFinished => "batch.finished",
+        RecipientOptedOut => "recipient.opted_out",
+        RecipientPossiblyOptedOut => "recipient.possibly_opted_out",
+        /// A test event that a client requested.
+        EndpointTest => "endpoint.test",
+        /// Another endpoint of the account was disabled.
+        EndpointDisabled => "endpoint.disabled",
+        /// This endpoint may have missed events.
+        EndpointGap => "endpoint.gap",
+        TemplateChanged => "template.changed",
+    }
 }
 
 impl EventKind {
-    pub const ALL: [Self; 22] = [
-        Self::MessageSent,
-        Self::MessageDelivered,
-        Self::MessageRead,
-        Self::MessageFailed,
-        Self::MessageExpired,
-        Self::MessageCancelled,
-        Self::MessageSuppressed,
-        Self::MessageUnknown,
-        Self::MessageReceived,
-        Self::InstanceConnected,
-        Self::InstanceDisconnected,
-        Self::InstanceRestricted,
-        Self::InstanceWarned,
-        Self::BatchStarted,
-        Self::BatchProgress,
-        Self::BatchFinished,
-        Self::RecipientOptedOut,
-        Self::RecipientPossiblyOptedOut,
-        Self::EndpointTest,
-        Self::EndpointDisabled,
-        Self::EndpointGap,
-        Self::TemplateChanged,
-    ];
-
-    /// Value in the API, and the `type` of the event.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::MessageSent => "message.sent",
-            Self::MessageDelivered => "message.delivered",
-            Self::MessageRead => "message.read",
-            Self::MessageFailed => "message.failed",
-            Self::MessageExpired => "message.expired",
-            Self::MessageCancelled => "message.cancelled",
-            Self::MessageSuppressed => "message.suppressed",
-            Self::MessageUnknown => "message.unknown",
-            Self::MessageReceived => "message.received",
-            Self::InstanceConnected => "instance.connected",
-            Self::InstanceDisconnected => "instance.disconnected",
-            Self::InstanceRestricted => "instance.restricted",
-            Self::InstanceWarned => "instance.warned",
-            Self::BatchStarted => "batch.started",
-            Self::BatchProgress => "batch.progress",
-            Self::BatchFinished => "batch.finished",
-            Self::RecipientOptedOut => "recipient.opted_out",
-            Self::RecipientPossiblyOptedOut => "recipient.possibly_opted_out",
-            Self::EndpointTest => "endpoint.test",
-            Self::EndpointDisabled => "endpoint.disabled",
-            Self::EndpointGap => "endpoint.gap",
-            Self::TemplateChanged => "template.changed",
-        }
-    }
-
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.label() == word)
     }

@@ -8,28 +8,21 @@ use serde::{Deserialize, Serialize};
 use super::EventKind;
 use crate::id::InstanceId;
 
-/// Filter for the status events of messages. A large batch causes millions of them.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum StatusEvents {
-    #[default]
-    Each,
-    /// All except `sent`, which is usually followed by another status. `read` is included, because
-    /// some channels do not report `delivered` before it.
-    Final,
-    None,
+crate::listed_enum! {
+    /// Filter for the status events of messages. A large batch causes millions of them.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum StatusEvents {
+        #[default]
+        Each => "each",
+        /// All except `sent`, which is usually followed by another status. `read` is included,
+        /// because some channels do not report `delivered` before it.
+        Final => "final",
+        None => "none",
+    }
 }
 
 impl StatusEvents {
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Each => "each",
-            Self::Final => "final",
-            Self::None => "none",
-        }
-    }
-
     const fn includes(self, kind: EventKind) -> bool {
         match self {
             Self::Each => true,

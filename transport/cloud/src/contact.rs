@@ -7,24 +7,19 @@ use zajil_model::phone::Phone;
 use crate::json::{Lenient, Scalar};
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(crate) struct Contact<'a> {
     /// The number under which WhatsApp knows the person. It may differ from their phone number.
-    #[serde(borrow)]
     pub(crate) wa_id: Scalar<'a>,
-    #[serde(borrow)]
     pub(crate) user_id: Scalar<'a>,
     /// The id that linked business portfolios share.
-    #[serde(borrow)]
     parent_user_id: Scalar<'a>,
-    #[serde(borrow)]
     pub(crate) profile: Lenient<Profile<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(crate) struct Profile<'a> {
-    #[serde(borrow)]
     pub(crate) name: Scalar<'a>,
 }
 

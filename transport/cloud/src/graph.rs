@@ -13,6 +13,7 @@ use hyper::body::Body;
 use hyper_util::client::legacy::{self, Client};
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use tower_service::Service as _;
+pub(crate) use zajil_model::message::link::encoded_value as encoded;
 use zajil_transport::ManagementError;
 
 mod connect;
@@ -218,19 +219,6 @@ pub(crate) fn request(
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
     request
-}
-
-/// Percent-encodes a value for the query of a URL.
-pub(crate) fn encoded(value: &str) -> String {
-    let mut text = String::with_capacity(value.len());
-    for byte in value.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            text.push(char::from(byte));
-        } else {
-            text.push_str(&format!("%{byte:02X}"));
-        }
-    }
-    text
 }
 
 fn no_reply(error: &legacy::Error) -> NoReply {

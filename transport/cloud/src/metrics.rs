@@ -3,14 +3,23 @@
 
 use std::collections::BTreeSet;
 
-use ::metrics::{Counter, Unit, counter, describe_counter, describe_gauge, gauge};
+use ::metrics::{Counter, counter, gauge};
 use parking_lot::Mutex;
 use zajil_model::time::Timestamp;
 
-pub const SKIPPED: &str = "zajil_cloud_webhook_skipped_total";
-const UNREAD: &str = "zajil_cloud_unread_notices_total";
-const ENDING_TOKENS: &str = "zajil_cloud_ending_tokens_total";
-const VERSION_END: &str = "zajil_cloud_api_version_end_time_seconds";
+zajil_model::metric_names! {
+    counter SKIPPED = "zajil_cloud_webhook_skipped_total",
+        "Skipped parts of webhooks, by reason: `foreign` (status of a message that another program \
+         sent), `unknown` (kind that Zajil does not read) or `malformed`.";
+    counter UNREAD = "zajil_cloud_unread_notices_total",
+        "Fields, events and restrictions in callbacks for which Zajil has no rule, by Meta's name.";
+    counter ENDING_TOKENS = "zajil_cloud_ending_tokens_total",
+        "Daily checks that found an access token that ends within 14 days. The log names its \
+         instance.";
+    gauge VERSION_END = "zajil_cloud_api_version_end_time_seconds",
+        "End of the version of the Graph API that this node uses, as Unix time; missing if Meta \
+         has not announced it.";
+}
 
 /// Names that get a series of their own. Meta has about 30 fields, and as many events.
 const MAX_NAMES: usize = 100;
@@ -23,26 +32,7 @@ const OTHER: &str = "other";
 
 /// Registers the help texts. Call this after installing the metrics recorder.
 pub fn describe() {
-    describe_counter!(
-        SKIPPED,
-        "Skipped parts of webhooks, by reason: `foreign` (status of a message that another \
-         program sent), `unknown` (kind that Zajil does not read) or `malformed`."
-    );
-    describe_counter!(
-        ENDING_TOKENS,
-        "Daily checks that found an access token that ends within 14 days. The log names its \
-         instance."
-    );
-    describe_counter!(
-        UNREAD,
-        "Fields, events and restrictions in callbacks for which Zajil has no rule, by Meta's name."
-    );
-    describe_gauge!(
-        VERSION_END,
-        Unit::Seconds,
-        "End of the version of the Graph API that this node uses, as Unix time; missing if Meta \
-         has not announced it."
-    );
+    describe_metrics();
     // Create all series at the start: otherwise `increase` in Prometheus misses their first event.
     for reason in [Skipped::Foreign, Skipped::Unknown, Skipped::Malformed] {
         drop(reason.counter());

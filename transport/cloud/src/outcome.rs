@@ -45,48 +45,36 @@ pub(crate) enum Outcome {
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct GraphError<'a> {
-    #[serde(borrow)]
     code: Scalar<'a>,
-    #[serde(borrow)]
     error_subcode: Scalar<'a>,
-    #[serde(borrow)]
     message: Scalar<'a>,
-    #[serde(borrow)]
     error_data: Lenient<ErrorData<'a>>,
-    #[serde(borrow)]
     fbtrace_id: Scalar<'a>,
     /// Explains why a template is refused.
-    #[serde(borrow)]
     error_user_msg: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(crate) struct ErrorData<'a> {
-    #[serde(borrow)]
     pub(crate) details: Scalar<'a>,
 }
 
 /// The fields of a response that determine the outcome.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Answer<'a> {
-    #[serde(borrow)]
     error: Option<GraphError<'a>>,
-    #[serde(borrow)]
     messages: Option<Vec<Lenient<Accepted<'a>>>>,
-    #[serde(borrow)]
     contacts: Items<Contact<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Accepted<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow)]
     message_status: Scalar<'a>,
 }
 

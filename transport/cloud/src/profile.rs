@@ -29,23 +29,18 @@ const STANDARD_THROUGHPUT: u32 = 80;
 const HIGH_THROUGHPUT: u32 = 1_000;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Answer<'a> {
-    #[serde(borrow)]
     display_phone_number: Scalar<'a>,
-    #[serde(borrow)]
     quality_rating: Scalar<'a>,
-    #[serde(borrow)]
     whatsapp_business_manager_messaging_limit: Scalar<'a>,
-    #[serde(borrow)]
     throughput: Lenient<Throughput<'a>>,
     is_on_biz_app: Lenient<bool>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Throughput<'a> {
-    #[serde(borrow)]
     level: Scalar<'a>,
 }
 

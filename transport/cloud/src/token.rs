@@ -17,22 +17,18 @@ const NOTICE: Duration = Duration::from_secs(14 * 86_400);
 const DAY: u64 = 86_400;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Answer<'a> {
-    #[serde(borrow)]
     data: Lenient<Token<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(crate) struct Token<'a> {
     /// The app for which the token was made.
-    #[serde(borrow)]
     pub(crate) app_id: Scalar<'a>,
-    #[serde(borrow)]
     scopes: Items<Scalar<'a>>,
     /// Unix time in seconds; 0 for tokens that never expire.
-    #[serde(borrow)]
     expires_at: Scalar<'a>,
 }
 

@@ -2,13 +2,20 @@
 
 use std::time::Duration;
 
-use ::metrics::{Unit, counter, describe_counter, describe_gauge, gauge};
+use ::metrics::{counter, gauge};
 
-const CONNECTS: &str = "zajil_web_connects_total";
-const UNDECRYPTABLE: &str = "zajil_web_undecryptable_total";
-const VERSION_AGE: &str = "zajil_web_client_version_age_seconds";
-const EXPIRING: &str = "zajil_web_client_expiring";
-const REFUSALS: &str = "zajil_web_refusals_total";
+zajil_model::metric_names! {
+    counter CONNECTS = "zajil_web_connects_total",
+        "Logins of linked phones, by result: `ok` or `failed`.";
+    counter UNDECRYPTABLE = "zajil_web_undecryptable_total",
+        "Messages to linked phones that could not be decrypted at the first try.";
+    gauge VERSION_AGE = "zajil_web_client_version_age_seconds",
+        "Time since the client version of linked phones last changed; 0 without such phones.";
+    gauge EXPIRING = "zajil_web_client_expiring",
+        "1 if WhatsApp has announced the end of the client version, or refuses it.";
+    counter REFUSALS = "zajil_web_refusals_total",
+        "Messages of linked phones that WhatsApp refused, by its code or `other`.";
+}
 
 /// The server chooses the codes, so only these get a series of their own.
 const CODES: [&str; 10] = [
@@ -17,27 +24,7 @@ const CODES: [&str; 10] = [
 const OTHER_CODE: &str = "other";
 
 pub(crate) fn describe() {
-    describe_counter!(
-        CONNECTS,
-        "Logins of linked phones, by result: `ok` or `failed`."
-    );
-    describe_counter!(
-        UNDECRYPTABLE,
-        "Messages to linked phones that could not be decrypted at the first try."
-    );
-    describe_gauge!(
-        VERSION_AGE,
-        Unit::Seconds,
-        "Time since the client version of linked phones last changed; 0 without such phones."
-    );
-    describe_gauge!(
-        EXPIRING,
-        "1 if WhatsApp has announced the end of the client version, or refuses it."
-    );
-    describe_counter!(
-        REFUSALS,
-        "Messages of linked phones that WhatsApp refused, by its code or `other`."
-    );
+    describe_metrics();
     // Create all series at the start: otherwise `increase` in Prometheus misses their first event.
     for result in ["ok", "failed"] {
         drop(counter!(CONNECTS, "result" => result));

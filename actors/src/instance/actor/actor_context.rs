@@ -92,7 +92,7 @@ impl ActorContext {
         let id = self.context.node.wa_key.message_id(wa_id);
         let own_id = id.filter(|id| id.issuing_shard() == self.handle.shard());
         if own_id.is_none() {
-            self.context.node.metrics.unknown_id();
+            self.context.node.metrics.unknown_ids.increment(1);
         }
         own_id
     }

@@ -20,7 +20,7 @@ impl InstanceState {
     pub(super) fn on_acked(&mut self, id: MessageId, at: Timestamp, event: MessageEvent) {
         let took = self.outbox.on_ack(id, self.me.mono());
         if let Some(took) = took {
-            self.me.context.node.metrics.waits.acked(took);
+            self.me.context.node.metrics.waits.server_ack.record(took);
         }
         if took.is_some()
             || self
@@ -148,7 +148,7 @@ impl InstanceState {
         let Some(mut prepared) = self.outbox.remove_in_flight(id) else {
             return;
         };
-        self.me.context.node.metrics.ambiguous();
+        self.me.context.node.metrics.ambiguous.increment(1);
         self.on_answer_lost();
         let reported_by = now + self.session.report_timeout();
         if reported_by > now {

@@ -73,11 +73,11 @@ impl InstanceState {
         let due = self.inbox.due_at(&prepared.ready.item.message);
         let waits = &self.me.context.node.metrics.waits;
         if prepared.attempt == 1 {
-            waits.queued(now.since(due));
+            waits.queue.record(now.since(due));
         }
         let ready_for = now.since(prepared.ready.not_before.max(due));
         if !self.part_rates.applies_to(prepared.ready.queue) {
-            waits.in_excess(self.outbox.allowed_duration(mono).min(ready_for));
+            waits.excess.record(self.outbox.allowed_duration(mono).min(ready_for));
         }
     }
 
@@ -102,7 +102,7 @@ impl InstanceState {
             .context
             .node
             .metrics
-            .submitted(count - refused.len());
+            .submitted.increment((count - refused.len()) as u64);
         if !refused.is_empty() {
             self.outbox.take_back(&refused, mono);
         }

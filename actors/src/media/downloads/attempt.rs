@@ -127,7 +127,7 @@ impl MediaLibrary {
                 changed.into_iter().chain([row.delete()]).collect()
             }
             Err(error) => {
-                self.0.metrics.download_failed();
+                self.0.metrics.downloads_failed.increment(1);
                 let next = pending.after(&error, message, self.now());
                 let is_last = next.is_none();
                 tracing::warn!(id = %message, %error, is_last, "cannot download the file of a message");

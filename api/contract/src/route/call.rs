@@ -5,6 +5,7 @@ use std::marker::PhantomData;
 
 use serde::Serialize;
 use serde_json::Value;
+pub use zajil_model::message::link::encoded_value as encoded;
 
 use super::Route;
 
@@ -67,19 +68,6 @@ fn add_parameter(target: &mut String, name: &str, value: Value) {
     let separator = if target.contains('?') { '&' } else { '?' };
     // Writing to a string cannot fail.
     write!(target, "{separator}{name}={}", encoded(&text)).ok();
-}
-
-/// Percent-encodes a text for a path, a query or a header.
-pub fn encoded(text: &str) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            encoded.push(char::from(byte));
-        } else {
-            write!(encoded, "%{byte:02X}").ok();
-        }
-    }
-    encoded
 }
 
 #[cfg(test)]

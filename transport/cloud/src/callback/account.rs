@@ -15,35 +15,26 @@ use crate::profile::people_a_day;
 const OPEN_END: u32 = 24 * 3_600;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct AccountChange<'a> {
-    #[serde(borrow)]
     event: Scalar<'a>,
-    #[serde(borrow)]
     restriction_info: Items<Restriction<'a>>,
-    #[serde(borrow)]
     ban_info: Lenient<Ban<'a>>,
-    #[serde(borrow)]
     message_template_name: Scalar<'a>,
-    #[serde(borrow)]
     current_limit: Scalar<'a>,
-    #[serde(borrow)]
     max_daily_conversations_per_business: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Restriction<'a> {
-    #[serde(borrow)]
     restriction_type: Scalar<'a>,
-    #[serde(borrow)]
     expiration: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Ban<'a> {
-    #[serde(borrow)]
     waba_ban_state: Scalar<'a>,
 }
 

@@ -18,119 +18,91 @@ pub(super) struct Text<'a> {
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct Media<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow)]
     mime_type: Scalar<'a>,
-    #[serde(borrow)]
     pub(super) caption: Scalar<'a>,
-    #[serde(borrow)]
     filename: Scalar<'a>,
-    #[serde(borrow)]
     sha256: Scalar<'a>,
 }
 
 /// The selected button of a template.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct QuickReply<'a> {
-    #[serde(borrow)]
     payload: Scalar<'a>,
-    #[serde(borrow)]
     text: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct Interactive<'a> {
-    #[serde(borrow, alias = "list_reply")]
+    #[serde(alias = "list_reply")]
     button_reply: Lenient<Choice<'a>>,
-    #[serde(borrow)]
     nfm_reply: Lenient<Form<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Choice<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow)]
     title: Scalar<'a>,
 }
 
 /// Answers of a form, as JSON text.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Form<'a> {
-    #[serde(borrow)]
     response_json: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct Reaction<'a> {
-    #[serde(borrow)]
     pub(super) message_id: Scalar<'a>,
-    #[serde(borrow)]
     pub(super) emoji: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct Location<'a> {
-    #[serde(borrow)]
     latitude: Scalar<'a>,
-    #[serde(borrow)]
     longitude: Scalar<'a>,
-    #[serde(borrow)]
     name: Scalar<'a>,
-    #[serde(borrow)]
     address: Scalar<'a>,
 }
 
 /// A notice that a person has another phone number or user id.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct NewAddress<'a> {
-    #[serde(borrow)]
     pub(super) body: Scalar<'a>,
-    #[serde(borrow)]
     pub(super) wa_id: Scalar<'a>,
-    #[serde(borrow)]
     pub(super) user_id: Scalar<'a>,
-    #[serde(borrow)]
     pub(super) previous_user_id: Scalar<'a>,
-    #[serde(borrow)]
     pub(super) parent_user_id: Scalar<'a>,
 }
 
 /// A contact card.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct Card<'a> {
-    #[serde(borrow)]
     name: Lenient<CardName<'a>>,
-    #[serde(borrow)]
     phones: Items<CardPhone<'a>>,
-    #[serde(borrow)]
     origin: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct CardName<'a> {
-    #[serde(borrow)]
     formatted_name: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct CardPhone<'a> {
-    #[serde(borrow)]
     phone: Scalar<'a>,
-    #[serde(borrow)]
     wa_id: Scalar<'a>,
 }
 

@@ -15,23 +15,16 @@ use crate::metrics::Skipped;
 
 /// A message. The field with its content is named after its type.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct InboundItem<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow)]
     from: Scalar<'a>,
-    #[serde(borrow)]
     from_user_id: Scalar<'a>,
-    #[serde(borrow)]
     group_id: Scalar<'a>,
-    #[serde(borrow)]
     timestamp: Scalar<'a>,
-    #[serde(borrow, rename = "type")]
+    #[serde(rename = "type")]
     kind: Scalar<'a>,
-    #[serde(borrow)]
     context: Lenient<Context<'a>>,
-    #[serde(borrow)]
     text: Lenient<Text<'a>>,
     #[serde(
         borrow,
@@ -42,26 +35,18 @@ struct InboundItem<'a> {
         alias = "sticker"
     )]
     media: Lenient<Media<'a>>,
-    #[serde(borrow)]
     button: Lenient<QuickReply<'a>>,
-    #[serde(borrow)]
     interactive: Lenient<Interactive<'a>>,
-    #[serde(borrow)]
     reaction: Lenient<Reaction<'a>>,
-    #[serde(borrow)]
     location: Lenient<Location<'a>>,
-    #[serde(borrow)]
     contacts: Items<Card<'a>>,
-    #[serde(borrow)]
     order: Lenient<Text<'a>>,
-    #[serde(borrow)]
     system: Lenient<NewAddress<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Context<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
 }
 

@@ -50,32 +50,23 @@ struct Change<'a> {
 
 /// A change about one number.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct NumberChange<'a> {
-    #[serde(borrow)]
     metadata: Lenient<Metadata<'a>>,
-    #[serde(borrow)]
     contacts: Items<Contact<'a>>,
-    #[serde(borrow)]
     messages: Lenient<Vec<&'a RawValue>>,
-    #[serde(borrow)]
     statuses: Items<Status<'a>>,
-    #[serde(borrow)]
     user_preferences: Items<PreferenceItem<'a>>,
-    #[serde(borrow)]
     user_id_update: Items<UserIdUpdate<'a>>,
     /// Has the same content while another app or Meta's agent answers in the conversation.
-    #[serde(borrow)]
     standby: Option<&'a RawValue>,
     /// What that app has sent.
-    #[serde(borrow)]
     message_echoes: Lenient<Vec<&'a RawValue>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Metadata<'a> {
-    #[serde(borrow)]
     phone_number_id: Scalar<'a>,
 }
 

@@ -12,19 +12,13 @@ use crate::json::{Items, Scalar};
 use crate::metrics::UnreadNames;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct PreferenceItem<'a> {
-    #[serde(borrow)]
     wa_id: Scalar<'a>,
-    #[serde(borrow)]
     user_id: Scalar<'a>,
-    #[serde(borrow)]
     parent_user_id: Scalar<'a>,
-    #[serde(borrow)]
     category: Scalar<'a>,
-    #[serde(borrow)]
     value: Scalar<'a>,
-    #[serde(borrow)]
     timestamp: Scalar<'a>,
 }
 

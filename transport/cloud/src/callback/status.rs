@@ -21,47 +21,34 @@ use crate::outcome::ErrorData;
 use crate::service_errors::is_of_service;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct Status<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow)]
     status: Scalar<'a>,
-    #[serde(borrow)]
     timestamp: Scalar<'a>,
-    #[serde(borrow)]
     biz_opaque_callback_data: Scalar<'a>,
-    #[serde(borrow)]
     recipient_id: Scalar<'a>,
-    #[serde(borrow)]
     recipient_user_id: Scalar<'a>,
-    #[serde(borrow)]
     recipient_parent_user_id: Scalar<'a>,
-    #[serde(borrow)]
     errors: Items<StatusError<'a>>,
-    #[serde(borrow)]
     pricing: Lenient<Pricing<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Pricing<'a> {
-    #[serde(borrow, rename = "type")]
+    #[serde(rename = "type")]
     kind: Scalar<'a>,
     /// Deprecated. It decides only if there is no type.
     billable: Lenient<bool>,
-    #[serde(borrow)]
     category: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct StatusError<'a> {
-    #[serde(borrow)]
     code: Scalar<'a>,
-    #[serde(borrow)]
     title: Scalar<'a>,
-    #[serde(borrow)]
     error_data: Lenient<ErrorData<'a>>,
 }
 

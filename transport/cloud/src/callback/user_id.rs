@@ -11,26 +11,19 @@ use crate::json::{Lenient, Scalar};
 use crate::metrics::Skipped;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct UserIdUpdate<'a> {
-    #[serde(borrow)]
     wa_id: Scalar<'a>,
-    #[serde(borrow)]
     detail: Scalar<'a>,
-    #[serde(borrow)]
     user_id: Lenient<Ids<'a>>,
-    #[serde(borrow)]
     parent_user_id: Lenient<Ids<'a>>,
-    #[serde(borrow)]
     timestamp: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Ids<'a> {
-    #[serde(borrow)]
     previous: Scalar<'a>,
-    #[serde(borrow)]
     current: Scalar<'a>,
 }
 

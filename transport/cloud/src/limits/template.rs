@@ -21,38 +21,30 @@ const MAX_LATITUDE: f64 = 90.0;
 const MAX_LONGITUDE: f64 = 180.0;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Component<'a> {
-    #[serde(borrow, rename = "type")]
+    #[serde(rename = "type")]
     kind: Scalar<'a>,
-    #[serde(borrow)]
     index: Scalar<'a>,
-    #[serde(borrow)]
     parameters: Vec<Parameter<'a>>,
 }
 
 /// A parameter. The field with its value is named after its type.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Parameter<'a> {
-    #[serde(borrow, rename = "type")]
+    #[serde(rename = "type")]
     kind: Scalar<'a>,
-    #[serde(borrow)]
     parameter_name: Scalar<'a>,
-    #[serde(borrow)]
     text: Scalar<'a>,
-    #[serde(borrow)]
     coupon_code: Scalar<'a>,
-    #[serde(borrow)]
     location: Option<Place<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Place<'a> {
-    #[serde(borrow)]
     latitude: Scalar<'a>,
-    #[serde(borrow)]
     longitude: Scalar<'a>,
 }
 

@@ -30,11 +30,9 @@ const PROGRAM: &str = concat!("Zajil/", env!("CARGO_PKG_VERSION"));
 const FILE_HOSTS: [&str; 3] = [".fbsbx.com", ".fbcdn.net", ".whatsapp.net"];
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Address<'a> {
-    #[serde(borrow)]
     url: Scalar<'a>,
-    #[serde(borrow)]
     file_size: Scalar<'a>,
 }
 

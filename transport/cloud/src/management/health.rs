@@ -18,35 +18,26 @@ const CHECK: &str = "health";
 const CALLING: Range<u32> = 138_000..139_000;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 pub(super) struct Health<'a> {
-    #[serde(borrow)]
     can_send_message: Scalar<'a>,
-    #[serde(borrow)]
     entities: Items<Entity<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Entity<'a> {
-    #[serde(borrow)]
     entity_type: Scalar<'a>,
-    #[serde(borrow)]
     can_send_message: Scalar<'a>,
-    #[serde(borrow)]
     errors: Items<Problem<'a>>,
-    #[serde(borrow)]
     additional_info: Items<Scalar<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Problem<'a> {
-    #[serde(borrow)]
     error_code: Scalar<'a>,
-    #[serde(borrow)]
     error_description: Scalar<'a>,
-    #[serde(borrow)]
     possible_solution: Scalar<'a>,
 }
 

@@ -12,23 +12,18 @@ pub(super) const FIELDS: &str =
     "status,platform_type,quality_rating,health_status,webhook_configuration";
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Number<'a> {
-    #[serde(borrow)]
     status: Scalar<'a>,
-    #[serde(borrow)]
     platform_type: Scalar<'a>,
-    #[serde(borrow)]
     quality_rating: Scalar<'a>,
-    #[serde(borrow)]
     health_status: Lenient<Health<'a>>,
 }
 
 /// The first page of the numbers of a business account. Few accounts have more than 20.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Numbers<'a> {
-    #[serde(borrow)]
     data: Items<Listed<'a>>,
     paging: serde_json::Value,
 }

@@ -51,31 +51,25 @@ struct List<T> {
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct SubscribedApp<'a> {
-    #[serde(borrow)]
     whatsapp_business_api_data: Lenient<Named<'a>>,
 }
 
 /// An app or a field.
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Named<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow)]
     name: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Subscription<'a> {
-    #[serde(borrow)]
     object: Scalar<'a>,
-    #[serde(borrow)]
     callback_url: Scalar<'a>,
     active: Lenient<bool>,
-    #[serde(borrow)]
     fields: Vec<Field<'a>>,
 }
 
@@ -88,18 +82,15 @@ enum Field<'a> {
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Number<'a> {
-    #[serde(borrow)]
     webhook_configuration: Lenient<Overrides<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Overrides<'a> {
-    #[serde(borrow)]
     phone_number: Scalar<'a>,
-    #[serde(borrow)]
     whatsapp_business_account: Scalar<'a>,
 }
 

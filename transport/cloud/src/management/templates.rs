@@ -26,57 +26,42 @@ const MAX_PAGES: usize = 32;
 const MAX_PAGE_BYTES: usize = 4 << 20;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Page<'a> {
-    #[serde(borrow)]
     data: Items<Item<'a>>,
-    #[serde(borrow)]
     paging: Lenient<Paging<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Item<'a> {
-    #[serde(borrow)]
     name: Scalar<'a>,
-    #[serde(borrow)]
     language: Scalar<'a>,
-    #[serde(borrow)]
     category: Scalar<'a>,
-    #[serde(borrow)]
     correct_category: Scalar<'a>,
-    #[serde(borrow)]
     status: Scalar<'a>,
-    #[serde(borrow)]
     components: Option<&'a RawValue>,
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow)]
     rejected_reason: Scalar<'a>,
-    #[serde(borrow)]
     quality_score: Lenient<Quality<'a>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Quality<'a> {
-    #[serde(borrow)]
     score: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Paging<'a> {
-    #[serde(borrow)]
     cursors: Lenient<Cursors<'a>>,
-    #[serde(borrow)]
     next: Scalar<'a>,
 }
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Cursors<'a> {
-    #[serde(borrow)]
     after: Scalar<'a>,
 }
 

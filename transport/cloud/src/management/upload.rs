@@ -25,11 +25,10 @@ const LIFETIME: Duration = Duration::from_secs(29 * 86_400);
 const UPLOAD_ERROR: u32 = 131_053;
 
 #[derive(Debug, Default, Deserialize)]
-#[serde(default)]
+#[serde(default, bound = "'de: 'a")]
 struct Answer<'a> {
-    #[serde(borrow)]
     id: Scalar<'a>,
-    #[serde(borrow, rename = "h")]
+    #[serde(rename = "h")]
     handle: Scalar<'a>,
 }
 

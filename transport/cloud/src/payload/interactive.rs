@@ -16,9 +16,8 @@ pub(super) struct Interactive<'a> {
 }
 
 #[derive(Serialize)]
+#[serde(tag = "type", rename = "text")]
 struct Header<'a> {
-    #[serde(rename = "type")]
-    kind: &'static str,
     text: &'a str,
 }
 
@@ -58,9 +57,8 @@ struct Row<'a> {
 }
 
 #[derive(Serialize)]
+#[serde(tag = "type", rename = "reply")]
 struct Reply<'a> {
-    #[serde(rename = "type")]
-    kind: &'static str,
     reply: &'a Button,
 }
 
@@ -86,10 +84,7 @@ impl<'a> Interactive<'a> {
     }
 
     pub(super) fn buttons(message: &'a Buttons) -> Self {
-        let reply = |reply| Reply {
-            kind: "reply",
-            reply,
-        };
+        let reply = |reply| Reply { reply };
         let buttons = message.buttons.iter().map(reply).collect();
         Self {
             kind: "button",
@@ -137,8 +132,7 @@ impl<'a> Rows<'a> {
 }
 
 fn header(text: Option<&str>) -> Option<Header<'_>> {
-    let header = |text| Header { kind: "text", text };
-    filled(text).map(header)
+    filled(text).map(|text| Header { text })
 }
 
 fn footer(text: Option<&str>) -> Option<Text<'_>> {

@@ -127,6 +127,11 @@ impl Engine {
         &self.0.node.clock
     }
 
+    /// Tasks for which a drain waits.
+    pub fn tasks(&self) -> &tokio_util::task::TaskTracker {
+        &self.0.node.tasks
+    }
+
     pub fn channels(&self) -> &Channels {
         self.directory().channels()
     }

@@ -35,7 +35,7 @@ mod phone;
 mod registry;
 mod reports;
 pub(crate) mod restore_hold;
-mod settle;
+pub(crate) mod settle;
 mod shard_moves;
 mod templates;
 pub mod timeline;
@@ -58,7 +58,7 @@ const DRAIN_POLL_INTERVAL: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug)]
 pub struct Instances {
     node: Arc<NodeContext>,
-    context: Arc<InstanceContext>,
+    pub(crate) context: Arc<InstanceContext>,
     /// Running actors of this node.
     registry: InstanceRegistry,
     management: ChannelManagement,

@@ -39,6 +39,7 @@ pub mod media;
 pub mod metrics;
 pub mod opt_outs;
 pub mod people;
+pub mod restore;
 mod rows;
 pub mod runtime;
 pub mod webhooks;

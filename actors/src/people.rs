@@ -7,14 +7,14 @@ mod earlier;
 mod erase;
 mod messages;
 mod restore;
-mod scrub;
 mod window;
 
 use std::sync::Arc;
 
 pub use erase::Erased;
-pub use restore::{CarriedOver, Waiting};
+pub use restore::CarriedOver;
 
+use crate::batch::Batches;
 use crate::directory::Directory;
 use crate::instance::Instances;
 use crate::media::MediaLibrary;
@@ -24,6 +24,7 @@ use crate::runtime::context::NodeContext;
 #[derive(Clone, Debug)]
 pub struct People {
     pub(crate) node: Arc<NodeContext>,
+    pub(crate) batches: Batches,
     pub(crate) directory: Directory,
     pub(crate) instances: Instances,
     pub(crate) media: MediaLibrary,

@@ -116,6 +116,9 @@ pub(crate) fn commands() -> Router<OpsState> {
     router.serve(restore::preview);
     router.serve(restore::note_source);
     router.serve(restore::carry_over);
+    router.serve(restore::waiting);
+    router.serve(restore::carry_over_outcomes);
+    router.serve(restore::confirm);
     router.serve(restore::release);
     router.serve(log_level::show);
     router.serve(log_level::set);

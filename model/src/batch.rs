@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::restore::Doubt;
 use crate::time::Timestamp;
 
 pub mod audience;
@@ -22,6 +23,7 @@ pub mod hours;
 mod prominence;
 pub mod rate;
 pub mod retry;
+mod restored;
 mod rules;
 
 pub use distribution::pick_instance;
@@ -47,62 +49,37 @@ pub const MAX_TEST_ROW: u32 = 9_999;
 /// and less than a wrong time zone.
 pub const START_TOLERANCE: Duration = Duration::from_secs(15 * 60);
 
-/// What to do with a recipient that occurs twice.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Duplicates {
-    /// Skip the later row, and count it.
-    #[default]
-    Skip,
-    /// Accept both rows.
-    Keep,
-}
-
-impl Duplicates {
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Skip => "skip",
-            Self::Keep => "keep",
-        }
+crate::listed_enum! {
+    /// What to do with a recipient that occurs twice.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Duplicates {
+        /// Skip the later row, and count it.
+        #[default]
+        Skip => "skip",
+        /// Accept both rows.
+        Keep => "keep",
     }
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum BatchState {
-    /// Accepts rows and sends none.
-    #[default]
-    Draft,
-    Running,
-    /// Sends nothing. The time to live of the rows does not run.
-    Paused,
-    /// Sealed, and every row is settled: its message has a final status.
-    Finished,
-    /// Cancelled by a person, or automatically because it became too old.
-    Cancelled,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum BatchState {
+        /// Accepts rows and sends none.
+        #[default]
+        Draft => "draft",
+        Running => "running",
+        /// Sends nothing. The time to live of the rows does not run.
+        Paused => "paused",
+        /// Sealed, and every row is settled: its message has a final status.
+        Finished => "finished",
+        /// Cancelled by a person, or automatically because it became too old.
+        Cancelled => "cancelled",
+    }
 }
 
 impl BatchState {
-    pub const ALL: [Self; 5] = [
-        Self::Draft,
-        Self::Running,
-        Self::Paused,
-        Self::Finished,
-        Self::Cancelled,
-    ];
-
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Draft => "draft",
-            Self::Running => "running",
-            Self::Paused => "paused",
-            Self::Finished => "finished",
-            Self::Cancelled => "cancelled",
-        }
-    }
-
     pub fn parse(word: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|state| state.label() == word)
     }
@@ -193,6 +170,9 @@ pub struct Batch {
     /// fails if it expects the row as it was before the last command.
     #[serde(default)]
     pub commands: u64,
+    /// Set while the batch is unconfirmed after a restore. Stored from format 4 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub doubt: Option<Doubt>,
 }
 
 impl Batch {
@@ -207,6 +187,7 @@ impl Batch {
             ended_at: None,
             revision: 0,
             commands: 0,
+            doubt: None,
         }
     }
 
@@ -268,6 +249,9 @@ impl Batch {
     }
 
     pub fn pause(&mut self, now: Timestamp) -> Result<CommandEffect, WrongState> {
+        if let Some(doubt) = &mut self.doubt {
+            doubt.resumes = false;
+        }
         match self.state {
             BatchState::Running => {
                 self.enter(BatchState::Paused);
@@ -365,6 +349,8 @@ impl Batch {
         self.end_pause(now);
         self.enter(state);
         self.ended_at = Some(now);
+        // An unconfirmed draft may have been started, so a retry does not give its rows back.
+        self.started_at = self.started_at.or(self.doubt.map(|_| now));
     }
 
     fn enter(&mut self, state: BatchState) {

@@ -63,6 +63,11 @@ pub fn backup_time_row_key() -> RowKey {
     meta("backup_time")
 }
 
+/// Returns the key of a row that has the value of the hold if an import has set that.
+pub fn imported_at_row_key() -> RowKey {
+    meta("imported")
+}
+
 /// Reads the value of a row about a restore: microseconds since 1970, as text.
 pub fn time_of_mark(value: &[u8]) -> Result<Timestamp, StoreError> {
     let text = String::from_utf8_lossy(value);
@@ -118,7 +123,7 @@ fn is_exported(key: &RowKey) -> bool {
             let own = [EPOCH, CEILING, STORE].map(meta);
             let is_feed_shard = key.partition.starts_with(FEED_SHARDS.as_bytes());
             let is_marker =
-                [held_row_key(), last_restore_row_key(), unfinished_row_key()].contains(key);
+                [held_row_key(), imported_at_row_key(), last_restore_row_key(), unfinished_row_key()].contains(key);
             !is_marker && !is_feed_shard && !own.contains(key)
         }
         _ => true,

@@ -56,6 +56,9 @@ pub struct PartRules {
     /// When all rows expire, even those that are not read because of a pause or the sending hours.
     pub ends_at: Option<Timestamp>,
     pub rate: Option<PartRate>,
+    /// The true phase of a batch that is unconfirmed after a restore. Its parts are all `Held`.
+    #[serde(default)]
+    pub unconfirmed: Option<PartPhase>,
 }
 
 impl PartState {

@@ -39,7 +39,7 @@ pub(super) const BATCHES: TypedTable<AccountId, BatchId, BatchRecord> =
     TypedTable::new(Table::Batches, "batch");
 pub(super) const PROGRESS: TypedTable<BatchId, (), Progress> =
     TypedTable::new(Table::Batches, "progress of a batch").prefixed("progress");
-const ACCOUNTS: TypedTable<BatchId, (), AccountId> =
+pub(super) const ACCOUNTS: TypedTable<BatchId, (), AccountId> =
     TypedTable::plain(Table::BatchOwners, "owner of a batch");
 
 /// Unfinished batches of all accounts.
@@ -254,6 +254,8 @@ impl BatchRecord {
             BatchState::Paused => PartPhase::Paused,
             BatchState::Cancelled => PartPhase::Cancelled,
         };
+        let unconfirmed = self.life.doubt.map(|_| phase);
+        let phase = unconfirmed.map_or(phase, |_| PartPhase::Held);
         // Leave out the current pause. Parts do not use the total while they are paused.
         let now = self.life.paused_since.unwrap_or(self.life.created_at);
         let has_end = self.rules.hours.is_some() || self.rules.end_at.is_some();
@@ -263,6 +265,7 @@ impl BatchRecord {
             hours: self.rules.hours.clone(),
             ends_at: self.rows_expire_at(now).filter(|_| has_end && is_under_way),
             rate: self.part_rate(instance),
+            unconfirmed,
         };
         PartState {
             phase,

@@ -21,6 +21,7 @@ use crate::marketing_cap::MarketingCaps;
 use crate::media::MediaLibrary;
 use crate::opt_outs::{OptOuts, WithoutErased};
 use crate::people::People;
+use crate::restore::Restore;
 use crate::runtime::context::NodeContext;
 use crate::webhooks::Webhooks;
 
@@ -65,6 +66,7 @@ features! {
     media: MediaLibrary,
     opt_outs: OptOuts,
     people: People,
+    restore: Restore,
     webhooks: Webhooks,
 }
 

@@ -18,6 +18,7 @@ use super::features::Features;
 use super::{EnginePorts, StartError, upgrade};
 use crate::accept::Acceptor;
 use crate::audit::AuditLog;
+use crate::batch::restore::mark_unconfirmed;
 use crate::batch::{BatchPorts, BatchReporter, Batches};
 use crate::callbacks::{Callbacks, MAX_REPORTS};
 use crate::channel::Channels;
@@ -36,6 +37,7 @@ use crate::media::{MediaLibrary, MediaPorts};
 use crate::metrics::Metrics;
 use crate::opt_outs::{OptOutList, OptOuts, WithoutErased};
 use crate::people::People;
+use crate::restore::Restore;
 use crate::runtime::context::{MAX_CHANGES, NodeContext, Runtimes};
 use crate::runtime::ids::{IdGenerator, OpenMode, ShardClocks};
 use crate::runtime::shard_router::{RoutedStore, ShardRouter};
@@ -113,7 +115,6 @@ impl Features {
         let idempotency = Idempotency::new(
             node.store.clone(),
             node.clock.clone(),
-            node.tasks.clone(),
             node.clocks.clone(),
             node.shard_router.clone(),
         );
@@ -136,7 +137,14 @@ impl Features {
         }
         Ok(Self {
             identity: Identity::new(node.store.clone(), node.clock.clone()),
+            restore: Restore {
+                node: node.clone(),
+                batches: batches.clone(),
+                instances: instances.clone(),
+                opt_outs: opt_outs.clone(),
+            },
             people: People {
+                batches: batches.clone(),
                 node: node.clone(),
                 directory: directory.clone(),
                 instances: instances.clone(),
@@ -175,11 +183,15 @@ async fn create_context(ports: &EnginePorts, sending: Handle) -> Result<NodeCont
     };
     let main = Handle::current();
     let is_upgraded = shard_router.ownership().is_alone() || upgrade::is_marked(&*store).await?;
+    let hold = restore_hold::read(store.as_ref()).await?;
+    if let Some(hold) = hold {
+        mark_unconfirmed(store.as_ref(), hold).await?;
+    }
     Ok(NodeContext {
         runtimes: Runtimes { sending, main },
         clocks: ShardClocks::new(store.clone(), clock.clone(), tasks.clone(), opening),
         wa_key: wa_key(store.as_ref()).await?,
-        sending_held: AtomicBool::new(restore_hold::is_restored(store.as_ref()).await?),
+        sending_held: AtomicBool::new(hold.is_some()),
         ownership: shard_router.ownership().clone(),
         cluster: OnceLock::new(),
         upgraded: Arc::new(AtomicBool::new(is_upgraded)),

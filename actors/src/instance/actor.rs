@@ -217,6 +217,7 @@ impl Actor for InstanceActor {
         let moved = context.directory.moved_to_marketing(&instance).await?;
         let faults = Faults::read(&context, &instance, saved.silence).await?;
         let mut inbox = Inbox::new(&parts);
+        inbox.awaits_release = context.node.is_sending_held();
         inbox.count_unseen(store, instance.id).await?;
         let arrived = context.handovers.take(instance.id, Some(epoch));
         let me = ActorContext {
@@ -425,7 +426,8 @@ impl InstanceState {
         self.settle_unreported(now);
         self.session.open_when_due(&self.me, now);
         self.expire(now);
-        let may_send = self.me.may_send();
+        // Nobody reports the return of the lease or of disk space, so the actor polls for both.
+        let may_send = self.me.may_send() && !self.is_disk_full();
         let is_braked = self.braked_until(mono).is_some();
         self.probe_when_due(mono);
         self.review_when_due(now);
@@ -493,7 +495,7 @@ impl InstanceState {
             && !self.housekeeping.is_draining()
             && !self.me.instance.paused
             && !self.me.instance.held
-            && !self.me.context.node.is_sending_held()
+            && !self.inbox.awaits_release
             && self.is_online(now)
             && !self.is_wholly_held(now)
             && !self.outbox.lost_answers().is_stopped()

@@ -3,12 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 
-use zajil_cluster::ShardLocation;
 use zajil_model::id::Shard;
-use zajil_model::lifecycle::MessageEvent;
+use zajil_model::restore::{OUTCOMES_SOURCE, RestoreHold};
 use zajil_model::time::Timestamp;
 use zajil_storage::transfer::{
-    backup_time_row_key, held_row_key, time_of_mark, unfinished_row_key,
+    backup_time_row_key, held_row_key, imported_at_row_key, time_of_mark, unfinished_row_key,
 };
 use zajil_storage::{RowKey, RowStore, RowWrite, StoreError, Table};
 
@@ -16,9 +15,6 @@ use crate::instance::Instances;
 use crate::instance::actor::InstanceMsg;
 use crate::rows::TypedTable;
 use crate::runtime::EngineError;
-
-const NOT_ALL: &str =
-    "other nodes own some shards: stop them until the release is done, or use --resend";
 
 async fn read_time(store: &dyn RowStore, mark: RowKey) -> Result<Option<Timestamp>, StoreError> {
     let row = store.row(&mark).await?;
@@ -30,9 +26,17 @@ pub(crate) async fn is_unfinished(store: &dyn RowStore) -> Result<bool, StoreErr
     Ok(store.row(&unfinished_row_key()).await?.is_some())
 }
 
-/// Whether the store puts sending on hold, after a restore or an import.
-pub(crate) async fn is_restored(store: &dyn RowStore) -> Result<bool, StoreError> {
-    Ok(store.row(&held_row_key()).await?.is_some())
+/// Returns the hold of a store, as it is before any carry-over.
+pub(crate) async fn read(store: &dyn RowStore) -> Result<Option<RestoreHold>, StoreError> {
+    let Some(restored_at) = read_time(store, held_row_key()).await? else {
+        return Ok(None);
+    };
+    Ok(Some(RestoreHold {
+        restored_at,
+        backup_at: read_time(store, backup_time_row_key()).await?,
+        is_import: read_time(store, imported_at_row_key()).await? == Some(restored_at),
+        is_carried_over: false,
+    }))
 }
 
 /// The sources of a carry-over, and whether each was read completely.
@@ -43,7 +47,7 @@ const CARRIED_OVER: TypedTable<(), (), (Option<Timestamp>, Sources)> =
     TypedTable::new(Table::Meta, "sources of a carry-over").prefixed("carried");
 
 impl Instances {
-    /// Returns the sources of opt-outs and erasures that were read during this hold.
+    /// Returns the sources of a carry-over that were read during this hold.
     pub async fn carried_over(&self) -> Result<Sources, StoreError> {
         let store = self.node.store.as_ref();
         let held = read_time(store, held_row_key()).await?;
@@ -59,60 +63,23 @@ impl Instances {
         CARRIED_OVER.row((), ()).set(store, &(held, sources)).await
     }
 
-    /// Returns the time of the backup from which a held store comes, if it is known.
-    pub async fn backup_time(&self) -> Result<Option<Timestamp>, StoreError> {
-        read_time(self.node.store.as_ref(), backup_time_row_key()).await
-    }
-
-    /// Ends the hold after a restore or an import. Unsettled messages from before the restore get
-    /// the status `unknown`, or are sent if `resend` is set. Returns how many were settled.
-    ///
-    /// # Errors
-    /// The store failed, or messages must be settled and other nodes own some of them. The hold
-    /// stays, and the call can be repeated.
-    pub async fn release_hold(&self, resend: bool) -> Result<u64, EngineError> {
-        let instances = self.clone();
-        let release = async move { instances.end_hold(resend).await };
-        self.node.run_to_end(release).await?
-    }
-
-    async fn end_hold(&self, resend: bool) -> Result<u64, EngineError> {
+    pub async fn restore_hold(&self) -> Result<Option<RestoreHold>, StoreError> {
         if !self.node.is_sending_held() {
-            return Ok(0);
+            return Ok(None);
         }
-        if !resend && !self.owns_every_shard() {
-            return Err(EngineError::unavailable(NOT_ALL));
-        }
-        let settled = match read_time(self.node.store.as_ref(), held_row_key()).await? {
-            // Only messages from before the restore may already have been sent, by the installation
-            // from which the data comes.
-            Some(restored) if !resend => {
-                self.settle_all(None, restored, |_| MessageEvent::Unknown)
-                    .await?
-            }
-            _ => 0,
-        };
-        // If a shard left this node meanwhile, its next owner may ignore the outcomes that were
-        // written here.
-        if !resend && !Shard::all().all(|shard| self.node.may_answer(shard)) {
-            return Err(EngineError::unavailable(NOT_ALL));
-        }
-        self.node
-            .store
-            .write(
-                [backup_time_row_key(), held_row_key()]
-                    .map(RowWrite::delete)
-                    .into(),
-            )
-            .await?;
-        self.resume_sending().await?;
-        Ok(settled)
+        let is_carried_over = self.carried_over().await?.get(OUTCOMES_SOURCE) == Some(&true);
+        let hold = read(self.node.store.as_ref()).await?;
+        Ok(hold.map(|hold| RestoreHold { is_carried_over, ..hold }))
     }
 
-    fn owns_every_shard(&self) -> bool {
-        let ownership = &self.node.ownership;
-        let here = |shard| matches!(ownership.locate(shard), ShardLocation::Local(_));
-        ownership.is_alone() || Shard::all().all(here)
+    pub(crate) async fn end_hold(&self) -> Result<(), EngineError> {
+        let marks = [backup_time_row_key(), held_row_key()].map(RowWrite::delete);
+        self.node.store.write(marks.into()).await?;
+        self.resume_sending().await
+    }
+
+    pub(crate) fn owns_every_shard(&self) -> bool {
+        Shard::all().all(|shard| self.node.ownership.owns(shard))
     }
 
     async fn resume_sending(&self) -> Result<(), EngineError> {
@@ -128,9 +95,9 @@ impl Instances {
         if !self.node.is_sending_held() {
             return;
         }
-        let resumed = match is_restored(self.node.store.as_ref()).await {
-            Ok(true) => return,
-            Ok(false) => self.resume_sending().await,
+        let resumed = match read(self.node.store.as_ref()).await {
+            Ok(Some(_)) => return,
+            Ok(None) => self.resume_sending().await,
             Err(error) => Err(error.into()),
         };
         if let Err(error) = resumed {

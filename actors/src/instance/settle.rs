@@ -1,150 +1,129 @@
 //! Gives a final status to messages that will never be sent, after a restore or a deletion.
 
-use zajil_model::id::{InstanceId, MessageId};
-use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
-use zajil_model::time::Timestamp;
-use zajil_storage::{Append, Entry, QueueBacklog, StoreError};
+use std::collections::BTreeSet;
 
+use zajil_model::id::{BatchId, InstanceId};
+use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
+use zajil_storage::{Entry, ListFilter, ListRequest, MessageQueries, MessageRecord, StoreError};
+
+use crate::batch::part_state;
 use crate::instance::Instances;
 use crate::runtime::EngineError;
 
-/// Maximum number of messages that one append settles.
-const SETTLE_BATCH_SIZE: usize = 1_000;
+/// Messages that are read at once, and that one append settles.
+const PAGE: usize = 1_000;
 
-/// Maximum size of the messages that one read returns.
-const MAX_READ_BYTES: usize = 1 << 20;
+/// The lists of unsettled messages that are still to be read. The last comes first.
+#[derive(Debug)]
+pub(crate) struct Unsettled(Vec<ListRequest>);
 
-const END_OF_TIME: Timestamp = Timestamp::from_micros(i64::MAX);
+impl Unsettled {
+    /// Messages move on from `scheduled` to `processing`, so none escapes in this order.
+    pub(crate) const STATUSES: [Status; 3] = [Status::Processing, Status::Pending, Status::Scheduled];
 
-/// Chooses the final event of a message by its current status.
-type SettleEvent = fn(Status) -> MessageEvent;
+    pub(crate) fn of(instance: InstanceId, batch: Option<BatchId>) -> Self {
+        Self(Self::STATUSES.map(|status| Self::list(instance, batch, status)).into())
+    }
+
+    pub(crate) fn list(instance: InstanceId, batch: Option<BatchId>, status: Status) -> ListRequest {
+        let filter = ListFilter {
+            instances: vec![instance],
+            status: Some(status),
+            batch,
+            ..ListFilter::default()
+        };
+        ListRequest::new(filter, None, PAGE)
+    }
+
+    pub(crate) async fn next(&mut self, queries: &dyn MessageQueries) -> Result<Option<Vec<MessageRecord>>, StoreError> {
+        let Some(request) = self.0.pop() else {
+            return Ok(None);
+        };
+        let page = queries.list(request.clone()).await?;
+        let before = page.next;
+        self.0.extend(before.map(|_| ListRequest { before, ..request }));
+        Ok(Some(page.messages))
+    }
+}
 
 impl Instances {
     /// Settles all messages of a deleted instance. The transport may have sent those in flight, so
     /// their outcome is unknown.
-    pub(super) async fn settle_deleted_instance(
-        &self,
-        instance: InstanceId,
-    ) -> Result<(), EngineError> {
-        let end = |status| match status {
-            Status::Processing => MessageEvent::Unknown,
-            _ => MessageEvent::Cancelled,
+    pub(super) async fn settle_deleted_instance(&self, instance: InstanceId) -> Result<(), EngineError> {
+        self.settle_doubtful(instance).await?;
+        let end = |record: &MessageRecord| match record.state.status {
+            Status::Processing => Some(MessageEvent::Unknown),
+            _ => Some(MessageEvent::Cancelled),
         };
-        let settled = self.settle_all(Some(instance), END_OF_TIME, end).await?;
+        let settled = self.settle_all(instance, None, end).await?;
         tracing::info!(%instance, settled, "settled the messages of a deleted instance");
         Ok(())
     }
 
-    /// Settles the messages that were accepted before a time, of one instance or of all. Returns
-    /// their number.
-    pub(super) async fn settle_all(
-        &self,
-        only: Option<InstanceId>,
-        before: Timestamp,
-        end: SettleEvent,
-    ) -> Result<u64, EngineError> {
-        let mut settled = 0;
-        for work in self.node.store.backlogs().await? {
-            if only.is_none_or(|only| only == work.instance) {
-                settled += self.settle_queue(work, before, end).await?;
-                settled += self.settle_schedule(work.instance, before, end).await?;
+    /// Settles what may have left since a restored backup, before all messages are cancelled.
+    pub(super) async fn settle_doubtful(&self, instance: InstanceId) -> Result<(), EngineError> {
+        let (store, mut batches) = (self.node.store.as_ref(), BTreeSet::new());
+        for work in store.backlogs().await? {
+            batches.extend(work.queue.batch().filter(|_| work.instance == instance));
+        }
+        for batch in batches {
+            let part = part_state(store, batch, instance).await?;
+            if part.is_some_and(|part| part.rules.unconfirmed.is_some()) {
+                self.give_up_part(instance, batch).await?;
             }
+        }
+        if let Some(hold) = self.restore_hold().await? {
+            let end = move |record: &MessageRecord| {
+                hold.was_due(&record.chunk, record.message()).then_some(MessageEvent::Unknown)
+            };
+            self.settle_all(instance, None, end).await?;
+        }
+        Ok(())
+    }
+
+    /// Settles the rows of an unconfirmed batch.
+    pub(super) async fn give_up_part(&self, instance: InstanceId, batch: BatchId) -> Result<usize, EngineError> {
+        self.settle_all(instance, Some(batch), |_| Some(MessageEvent::Unknown)).await
+    }
+
+    /// Stores the final events that `end` chooses for messages of one instance, and counts them.
+    pub(crate) async fn settle(
+        &self,
+        instance: InstanceId,
+        records: &[MessageRecord],
+        end: impl Fn(&MessageRecord) -> Option<MessageEvent> + Send,
+    ) -> Result<usize, EngineError> {
+        let (at, mut outcomes) = (self.node.clock.now(), Vec::new());
+        for record in records {
+            outcomes.extend(end(record).map(|event| Outcome { id: record.id(), at, event }));
+        }
+        let settled = outcomes.len();
+        if settled > 0 {
+            self.append(instance, Entry::Outcomes(outcomes)).await?;
         }
         Ok(settled)
     }
 
-    async fn settle_queue(
-        &self,
-        work: QueueBacklog,
-        before: Timestamp,
-        end: SettleEvent,
-    ) -> Result<u64, EngineError> {
-        let (mut settled, mut after) = (0, None);
-        loop {
-            let (chunks, next) = self
-                .node
-                .store
-                .queued_chunks(
-                    work.instance,
-                    work.queue,
-                    after,
-                    SETTLE_BATCH_SIZE,
-                    MAX_READ_BYTES,
-                )
-                .await?;
-            let old = chunks.iter().filter(|read| read.chunk.created_at < before);
-            let ends = old.flat_map(|read| {
-                let states = read.states.iter().enumerate();
-                states
-                    .filter(|(_, state)| {
-                        matches!(state.status, Status::Pending | Status::Processing)
-                    })
-                    .map(|(index, state)| (read.chunk.id(index), end(state.status)))
-            });
-            settled += self.settle(work.instance, ends.collect()).await?;
-            after = next;
-            if after.is_none() {
-                return Ok(settled);
-            }
-        }
+    pub(crate) async fn append(&self, instance: InstanceId, entry: Entry) -> Result<(), EngineError> {
+        let epoch = self.node.open_epoch(instance.shard()).await?;
+        self.node.append(instance.shard(), epoch, vec![entry]).await
     }
 
-    async fn settle_schedule(
+    /// Goes on if the caller leaves: a batch waits only seconds, also for millions of rows.
+    async fn settle_all(
         &self,
         instance: InstanceId,
-        before: Timestamp,
-        end: SettleEvent,
-    ) -> Result<u64, EngineError> {
-        let (mut settled, mut limit) = (0, SETTLE_BATCH_SIZE);
-        loop {
-            let (due, _) = self
-                .node
-                .store
-                .scheduled(instance, END_OF_TIME, limit)
-                .await?;
-            let old = due.iter().filter(|record| record.chunk.created_at < before);
-            let ends: Vec<_> = old
-                .map(|record| (record.id(), end(record.state.status)))
-                .collect();
-            if ends.is_empty() {
-                if due.len() < limit {
-                    return Ok(settled);
-                }
-                // All messages of this page were accepted after `before`, so they stay in the
-                // schedule. Read a larger page to reach the messages behind them.
-                limit *= 2;
+        batch: Option<BatchId>,
+        end: impl Fn(&MessageRecord) -> Option<MessageEvent> + Copy + Send + 'static,
+    ) -> Result<usize, EngineError> {
+        let (instances, mut unsettled) = (self.clone(), Unsettled::of(instance, batch));
+        let settle = async move {
+            let mut settled = 0;
+            while let Some(page) = unsettled.next(&*instances.node.store).await? {
+                settled += instances.settle(instance, &page, end).await?;
             }
-            settled += self.settle(instance, ends).await?;
-        }
-    }
-
-    /// Stores the final events of messages. Returns their number once the events are durable.
-    async fn settle(
-        &self,
-        instance: InstanceId,
-        ends: Vec<(MessageId, MessageEvent)>,
-    ) -> Result<u64, EngineError> {
-        if ends.is_empty() {
-            return Ok(0);
-        }
-        let (shard, at) = (instance.shard(), self.node.clock.now());
-        let epoch = self.node.clocks.ensure_available(shard, 1).await?;
-        let settled = ends.len() as u64;
-        let outcomes = ends
-            .into_iter()
-            .map(|(id, event)| Outcome { id, at, event });
-        let entries = vec![Entry::Outcomes(outcomes.collect())];
-        let (reply, answer) = tokio::sync::oneshot::channel();
-        let append = Append {
-            shard,
-            epoch,
-            entries,
+            Ok::<_, EngineError>(settled)
         };
-        // An error means that the caller has stopped waiting. The messages are settled in any case.
-        self.node
-            .store
-            .append(append, Box::new(move |result| drop(reply.send(result))));
-        answer.await.map_err(|_| StoreError::Closed)??;
-        Ok(settled)
+        self.node.run_to_end(settle).await?
     }
 }

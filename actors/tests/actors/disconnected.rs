@@ -93,7 +93,7 @@ async fn released_node_sends() {
     let world = World::on(store, per_second(10.0)).await;
     let sent = world.send(vec![text(ANNA, "x")]).await;
 
-    cut(&faults, world.engine.instances().release_hold(true)).await;
+    cut(&faults, world.engine.restore().release(true)).await;
 
     world.wait_for_status(sent.first, Status::Sent).await;
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use crate::support::test_cluster::TestCluster;
 use crate::support::{TokioClock, per_second, text};
 use zajil_actors::engine::{Engine, EnginePorts, StartError};
-use zajil_actors::runtime::EngineError;
+use zajil_actors::restore::RestoreError;
 use zajil_actors::runtime::shard_router::{ClusterAccess, StoredOwnership, free_shards};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
@@ -46,10 +46,8 @@ async fn store_with(key: RowKey, value: &str) -> Arc<dyn Store> {
 async fn release_on_one_node_applies_to_all() {
     let (cluster, waits) = two_nodes_held().await;
 
-    assert_eq!(
-        cluster.engine(1).instances().release_hold(true).await,
-        Ok(0)
-    );
+    let plan = cluster.engine(1).restore().release(true).await.unwrap();
+    assert_eq!((plan.tally.unknown, plan.tally.repeated), (0, 1));
 
     cluster.wait_for_status(waits, Status::Sent).await;
     tokio::time::sleep(Duration::from_secs(10)).await;
@@ -61,13 +59,13 @@ async fn release_on_one_node_applies_to_all() {
 async fn only_the_owner_of_all_shards_settles_held_messages() {
     let (mut cluster, waits) = two_nodes_held().await;
 
-    let by_one_of_two = cluster.engine(1).instances().release_hold(false).await;
+    let by_one_of_two = cluster.engine(1).restore().release(false).await;
     cluster.drain(2).await;
     cluster.wait_until_balanced().await;
-    let by_the_last = cluster.engine(1).instances().release_hold(false).await;
+    let by_the_last = cluster.engine(1).restore().release(false).await;
 
-    assert!(matches!(by_one_of_two, Err(EngineError::Unavailable(_))));
-    assert_eq!(by_the_last, Ok(1));
+    assert!(matches!(by_one_of_two, Err(RestoreError::NotAlone)));
+    assert_eq!(by_the_last.unwrap().tally.unknown, 1);
     cluster.wait_for_status(waits, Status::Unknown).await;
     assert_eq!(cluster.whatsapp.frames().len(), 0);
 }

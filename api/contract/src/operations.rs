@@ -2,8 +2,10 @@
 
 mod requests;
 mod responses;
+mod restore;
 mod routes;
 
 pub use requests::*;
 pub use responses::*;
+pub use restore::*;
 pub use routes::*;

@@ -4,27 +4,26 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
-use serde_json::json;
 use zajil_actors::runtime::shard_router::StoredOwnership;
-use zajil_contract::operations::{PreviewRestore, Release, ReleaseRestore};
 use zajil_contract::time::ApiTime;
 use zajil_model::time::Clock;
 use zajil_storage::transfer::restore_marks;
 use zajil_storage::{Store, embedded};
 
 use super::export::{check_nodes_stopped, open_folder};
-use super::{connect, run_client};
+use super::run_client;
 use crate::cli::Settings;
-use crate::client::{Client, NodeOptions};
 use crate::clock::SystemClock;
 use crate::exit;
-use crate::output::{self, shown, shown_time};
+use crate::output::{self, shown_time};
 use crate::runtime::build_runtime;
 use crate::{input, left_out, telemetry};
 
 mod carry_over;
+pub mod old_store;
+mod release;
 
 pub(super) const ON_HOLD: &str = "A node that starts on it sends nothing until `zajil restore release`. \
      Linked phones have to be paired again.";
@@ -47,37 +46,20 @@ pub enum RestoreAction {
     /// Mark a database or a copied data folder as restored, before any node starts on it. Holds
     /// sending, and discards the sessions of linked phones.
     Hold,
-    /// Repeat the opt-outs and erasures that came after the backup, on the running restored node.
+    /// Repeat what came after the backup, on the running restored node: opt-outs, erasures, and
+    /// from the old folder also what was sent, cancelled and paused.
     CarryOver(Box<carry_over::CarryOverArgs>),
-    /// Allow sending after a restore or import. The waiting messages settle as
-    /// `unknown`.
-    Release {
-        /// Node to connect to.
-        #[command(flatten)]
-        target: NodeOptions,
-        /// Send the messages that were waiting. Some may have been sent already.
-        #[arg(long)]
-        resend: bool,
-        /// Only show the time of the backup, and how many people --resend would write to.
-        #[arg(long)]
-        dry_run: bool,
-        /// Do not ask before --resend, and release even if a carry-over is incomplete.
-        #[arg(long, short)]
-        yes: bool,
-    },
+    /// Allow sending after a restore or import. Messages that may have left settle as `unknown`.
+    Release(release::ReleaseArgs),
+    /// State that batches were not started, resumed, cancelled or retried after the backup, so
+    /// that they may send.
+    Confirm(release::ConfirmArgs),
 }
 
 pub fn run(settings: &Settings, args: RestoreArgs) -> Result<ExitCode> {
     match (args.action, args.file) {
-        (
-            Some(RestoreAction::Release {
-                target,
-                resend,
-                dry_run,
-                yes,
-            }),
-            _,
-        ) => run_client(release(settings, target, resend, dry_run, yes)),
+        (Some(RestoreAction::Release(args)), _) => run_client(release::run(settings, args)),
+        (Some(RestoreAction::Confirm(args)), _) => run_client(release::confirm(settings, args)),
         (Some(RestoreAction::CarryOver(args)), _) => run_client(carry_over::run(settings, *args)),
         (Some(RestoreAction::Hold), _) => hold(settings),
         (None, Some(file)) => restore(settings, &file),
@@ -125,57 +107,6 @@ fn hold(settings: &Settings) -> Result<ExitCode> {
         output::print_line(&what_is_missing(None, &[]));
         Ok(())
     })
-}
-
-async fn release(
-    settings: &Settings,
-    target: NodeOptions,
-    resend: bool,
-    dry_run: bool,
-    yes: bool,
-) -> Result<()> {
-    let client = connect(settings, &target)?;
-    let preview = client.call(PreviewRestore::call()).await?;
-    let (state, is_held) = (&preview.data, preview.data.held);
-    let [complete, incomplete] = [true, false].map(|wanted| {
-        let sources = state
-            .carried_over
-            .iter()
-            .filter(|(_, is_complete)| **is_complete == wanted);
-        Vec::from_iter(sources.map(|(name, _)| name.as_str()))
-    });
-    if is_held && !target.json {
-        eprintln!("{}", what_is_missing(state.backup_at, &complete));
-    }
-    ensure!(
-        !is_held || yes || incomplete.is_empty() || complete.contains(&"folder"),
-        "the carry-over of the {} is incomplete: repeat it, or release without it with --yes",
-        incomplete.join(" and ")
-    );
-    let (mut result, mut settled) = (preview.json(), None);
-    let waiting = (dry_run || resend).then_some(&state.waiting);
-    if !dry_run {
-        let (messages, people) = (state.waiting.messages, state.waiting.people);
-        let is_asked = resend && !yes && !target.json && people > 0 && input::has_person();
-        let question =
-            format!("Send {messages} messages to {people} people? Some may have them already.");
-        ensure!(
-            !is_asked || input::confirm(&question)?,
-            "nothing was released"
-        );
-        let body = Release::fields().resend(resend);
-        settled = Some(client.call(ReleaseRestore::call(body)).await?.data.settled);
-        let now =
-            json!({ "settled": settled, "resend": resend, "held": false, "waiting": waiting });
-        result = output::merged(result, now);
-    }
-    let text = output::aligned(&[
-        ("settled", shown(&settled)),
-        ("to send", shown(&waiting.map(|waiting| waiting.messages))),
-        ("people", shown(&waiting.map(|waiting| waiting.people))),
-        ("on hold", shown(&(is_held && dry_run))),
-    ]);
-    Ok(output::print_either(&result, &text, target.json)?)
 }
 
 fn what_is_missing(backup_at: Option<ApiTime>, carried_over: &[&str]) -> String {

@@ -10,11 +10,16 @@ use crate::metrics;
 /// Name of the file. It contains seconds since 1970.
 const FILE: &str = "last-backup";
 
+/// Returns when the store in a folder was last backed up, in whole seconds.
+pub fn last_backup_time(dir: &Path) -> Option<Timestamp> {
+    let text = fs::read_to_string(dir.join(FILE)).ok()?;
+    text.trim().parse().ok().map(Timestamp::from_seconds)
+}
+
 /// Shows the time of the last backup in the metrics, if there was one.
 pub(super) fn show(dir: &Path) {
-    let text = fs::read_to_string(dir.join(FILE)).unwrap_or_default();
-    if let Ok(seconds) = text.trim().parse() {
-        metrics::backed_up(Timestamp::from_seconds(seconds));
+    if let Some(at) = last_backup_time(dir) {
+        metrics::backed_up(at);
     }
 }
 

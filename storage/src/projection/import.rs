@@ -11,7 +11,7 @@ use super::feed::FeedEntry;
 use crate::kv::Kv;
 
 /// An imported state. If the message already has an attempt or is settled in this store, its state
-/// here is newer and stays.
+/// here is newer and stays. A doubt is added to every unsettled message.
 impl StateChange for (MessageId, MessageState) {
     fn id(&self) -> MessageId {
         self.0
@@ -21,6 +21,7 @@ impl StateChange for (MessageId, MessageState) {
         if !state.status.is_settled() && state.attempts == 0 {
             *state = self.1;
         }
+        state.doubtful |= self.1.doubtful && !state.status.is_settled();
     }
 
     /// The feed is imported separately.

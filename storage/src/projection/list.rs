@@ -31,6 +31,8 @@ const ID_SLACK: Duration = Duration::from_secs(60);
 struct QueueWalk {
     /// The next message has this id or a lower one.
     at: MessageId,
+    /// No message below this id has the status of the filter.
+    low: MessageId,
     queue: QueueKey,
     /// First id of the current block, which contains messages that are stored together; `None`
     /// until it is located.
@@ -112,22 +114,15 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             self.keep_those_with(status, &mut queues)?;
         }
         for (queue, head) in queues {
-            let cancels = self.pending_cancels_of(queue.instance);
-            if before > head.last {
-                walks.push(QueueWalk {
-                    at: head.last,
-                    queue,
-                    block: Some(head.open),
-                    cancels,
-                });
-            } else if let Some(at) = before.get().checked_sub(1).and_then(MessageId::new) {
-                walks.push(QueueWalk {
-                    at,
-                    queue,
-                    block: None,
-                    cancels,
-                });
-            }
+            let is_unsettled = request.filter.status.is_some_and(|status| !status.is_settled());
+            let below = before.get().checked_sub(1).and_then(MessageId::new);
+            walks.extend(below.map(|below| QueueWalk {
+                at: below.min(head.last),
+                low: if is_unsettled { head.low } else { key::lowest() },
+                queue,
+                block: (before > head.last).then_some(head.open),
+                cancels: self.pending_cancels_of(queue.instance),
+            }));
         }
         while let Some(mut walk) = walks.pop() {
             let bound = walks.peek().map(|other| other.at);
@@ -149,7 +144,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         bound: Option<MessageId>,
         page: &mut ListBuilder<'_>,
     ) -> Result<bool, StoreError> {
-        let oldest = page.oldest_id();
+        let oldest = page.oldest_id().max(walk.low);
         let start = match walk.block {
             Some(block) => Some(block),
             None => self.seek(walk.queue, walk.at)?,

@@ -15,7 +15,7 @@ use super::check::VerifiedExport;
 use super::format::{ExportItem, ExportedChanges, ExportedChunk, ExportedRow};
 use super::frames::ExportFrameReader;
 use super::{
-    ImportError, Progress, TransferCounts, restore_marks, shard_of, unfinished_row_key,
+    ImportError, Progress, TransferCounts, imported_at_row_key, restore_marks, shard_of, unfinished_row_key,
     wa_key_row_key,
 };
 use crate::idempotency::imported_row_key;
@@ -118,7 +118,9 @@ pub async fn import(
     }
     writer.writes.finish().await?;
     writer.appends.finish().await?;
-    import.store.write(restore_marks(import.now)).await?;
+    let mut marks = restore_marks(import.now);
+    marks.push(RowWrite::put(imported_at_row_key(), time(import.now)));
+    import.store.write(marks).await?;
     import
         .store
         .write(vec![RowWrite::delete(unfinished_row_key())])

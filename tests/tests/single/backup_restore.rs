@@ -6,11 +6,13 @@
 use std::path::Path;
 
 use anyhow::Result;
-use serde_json::json;
+use serde_json::{Value, json};
 use zajil_model::lifecycle::Status;
 use zajil_tests::Scenario;
 use zajil_tests::clock::wall_micros;
+use zajil_tests::cloud_api::CloudScenario;
 use zajil_tests::customer::{TextMessage, ids};
+use zajil_tests::http::Response;
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::program;
@@ -199,5 +201,93 @@ async fn backup_and_restore_overwrite_nothing() -> Result<()> {
         refused.is_err(),
         "a restore went over a folder that is in use"
     );
+    Ok(())
+}
+
+async fn run_json(scenario: &CloudScenario, words: &str) -> Result<Value> {
+    Ok(serde_json::from_str(&scenario.run_command(words, &["--json"]).await?)?)
+}
+
+/// Runs a command on a batch of two rows, and waits until both are read.
+async fn deliver(scenario: &CloudScenario, words: &str, batch: &Value) -> Result<()> {
+    scenario.run_command(words, &[]).await?;
+    let path = format!("/batches/{batch}");
+    let read = async || scenario.customer.must_get(&path).await["by_status"]["read"].take();
+    zajil_tests::eventually(seconds(30), json!(2), read).await;
+    Ok(())
+}
+
+/// The backup has four drafts. The first is then sent, the second cancelled, the third cancelled and
+/// retried, and the last one stays. Returns their ids on the restored node.
+async fn day_of_campaigns() -> Result<(CloudScenario, [Value; 4])> {
+    let mut scenario = CloudScenario::start_default().await?;
+    let (folder, mut ids) = (scenario.folder.path().to_owned(), <[Value; 4]>::default());
+    for (n, id) in ids.iter_mut().enumerate() {
+        std::fs::write(folder.join("list.csv"), format!("phone\n+9665000001{n}1\n+9665000001{n}2\n"))?;
+        let draft = "batch send list.csv --draft --instance cloud-0 --channel-template appointment \
+                     --parameter=1=Noura --parameter=2=Monday";
+        *id = run_json(&scenario, draft).await?["id"].take();
+    }
+    scenario.run_command("backup saved", &[]).await?;
+    deliver(&scenario, &format!("batch start {}", ids[0]), &ids[0]).await?;
+    for id in &ids[1..3] {
+        scenario.customer.must_post(&format!("/batches/{id}/cancel")).await;
+    }
+    let retry = retry(&scenario, &ids[2]).await.expect_status(201).data()["id"].take();
+    deliver(&scenario, &format!("batch start {retry}"), &retry).await?;
+    scenario.node.kill().await;
+
+    std::fs::rename(folder.join("data"), folder.join("old"))?;
+    scenario.run_command("restore saved", &[]).await?;
+    std::fs::copy(folder.join("old/secrets.key"), folder.join("data/secrets.key"))?;
+    scenario.node.start_again().await?;
+    Ok((scenario, ids))
+}
+
+async fn retry(scenario: &CloudScenario, batch: &Value) -> Response {
+    let body = json!({ "reasons": ["cancelled"] });
+    scenario.customer.post(&format!("/batches/{batch}/retry"), &body).await
+}
+
+/// Returns the ids of the unconfirmed batches.
+async fn release(scenario: &CloudScenario) -> Result<Vec<Value>> {
+    let dry = run_json(scenario, "restore release --dry-run").await?["plan"].take();
+    assert_eq!(run_json(scenario, "restore release").await?["plan"], dry);
+    let batches = dry["batches"].as_array().into_iter().flatten();
+    Ok(batches.map(|batch| batch["id"].clone()).collect())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn old_folder_tells_what_was_sent_cancelled_and_retried() -> Result<()> {
+    let (scenario, [sent, cancelled, retried, stays]) = day_of_campaigns().await?;
+
+    for outcomes in [6, 0] {
+        assert_eq!(run_json(&scenario, "restore carry-over old").await?["outcomes"], outcomes);
+    }
+
+    assert_eq!(release(&scenario).await?, std::slice::from_ref(&retried));
+    let shown = async |id: &Value| scenario.customer.must_get(&format!("/batches/{id}")).await;
+    assert_eq!(shown(&sent).await["by_status"]["read"], 2);
+    assert_eq!(shown(&cancelled).await["state"], "cancelled");
+    retry(&scenario, &retried).await.expect_status(409);
+    retry(&scenario, &cancelled).await.expect_status(201);
+    deliver(&scenario, &format!("batch start {stays}"), &stays).await?;
+    assert_eq!(scenario.cloud_api.frames().len(), 6);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn without_the_folder_only_confirmed_batches_start() -> Result<()> {
+    let (scenario, ids) = day_of_campaigns().await?;
+    let [sent, .., stays] = &ids;
+
+    assert_eq!(release(&scenario).await?, ids);
+
+    let refused = scenario.run_command(&format!("batch start {sent}"), &[]).await.unwrap_err();
+    assert!(format!("{refused:#}").contains(&format!("zajil restore confirm {sent}")));
+    assert_eq!(run_json(&scenario, &format!("batch cancel {sent}")).await?["by_status"]["unknown"], 2);
+    scenario.run_command(&format!("restore confirm {stays}"), &[]).await?;
+    deliver(&scenario, &format!("batch start {stays}"), stays).await?;
+    assert_eq!(scenario.cloud_api.frames().len(), 6);
     Ok(())
 }

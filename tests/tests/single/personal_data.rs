@@ -73,7 +73,7 @@ async fn restore_by_the_runbook(carry_over: &str) -> Result<()> {
     scenario.node.start_again().await?;
     assert_eq!(scenario.node.metric("zajil_restore_hold").await, Some(1.0));
     let before = scenario
-        .run_command("restore release --dry-run", &[])
+        .run_command("restore release --resend --dry-run", &[])
         .await?;
     std::fs::write(folder.join("wrong.csv"), "phone\n12\n")?;
     scenario

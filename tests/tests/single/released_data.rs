@@ -86,11 +86,12 @@ async fn backup_of_0_1_is_restored_and_its_batch_finishes() -> Result<()> {
     let operator = node.operator();
     let release = operator.operations("/restore/release", json!({}));
     release.await.expect_status(200);
+    let confirm = operator.operations("/restore/confirm", json!({ "batch_id": BATCH }));
+    confirm.await.expect_status(200);
     for action in ["start", "seal"] {
         let path = format!("/batches/{BATCH}/{action}");
         customer.must_post(&path).await;
     }
-    // The release has settled both rows, so the batch runs for a moment only.
     let state = async || {
         let path = format!("/batches/{BATCH}");
         customer.get(&path).await.data()["state"].take()

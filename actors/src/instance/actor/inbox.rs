@@ -59,6 +59,9 @@ pub(super) struct Inbox {
     gates_valid: Option<Range<Timestamp>>,
     /// End of a pause of all reads after one has failed.
     read_again_at: Option<Timestamp>,
+    /// Whether the release after a restore may still settle what was read. Nothing is sent or
+    /// expires until the queues are read anew.
+    pub(super) awaits_release: bool,
 }
 
 #[derive(Debug, Default)]
@@ -146,6 +149,7 @@ impl Inbox {
         Self {
             queues: queues.map(|queue| (queue, InboxQueue::default())).collect(),
             read_again_at: None,
+            awaits_release: false,
             parts: FxHashMap::default(),
             gates_valid: None,
         }

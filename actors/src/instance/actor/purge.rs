@@ -60,6 +60,7 @@ impl InstanceState {
     /// Removes all waiting messages from memory, and reads the queues from the start.
     pub(super) fn reload(&mut self) {
         self.cancelled.clear();
+        self.inbox.awaits_release = self.me.context.node.is_sending_held();
         self.inbox.reload();
         self.window
             .remove_where(|queue| self.inbox.contains(queue), LAST);

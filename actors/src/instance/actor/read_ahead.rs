@@ -110,7 +110,7 @@ impl InstanceState {
     /// Reads the scheduled messages that are due, if the window has room.
     fn read_schedule(&mut self, now: Timestamp, target: usize) {
         let in_window = self.window.scheduled_count();
-        if in_window >= target {
+        if in_window >= target || self.inbox.awaits_release {
             return;
         }
         let Some(until) = self.schedule.begin_read(now) else {

@@ -3,9 +3,10 @@
 use serde::{Deserialize, Serialize};
 use zajil_cluster::link::Method;
 use zajil_model::id::{AccountId, MessageId};
-use zajil_model::lifecycle::Status;
-use zajil_storage::MessageRecord;
+use zajil_model::lifecycle::{MessageEvent, Status};
+use zajil_storage::{MessageRecord, StoreError};
 
+use crate::batch::part_state;
 use crate::instance::actor::InstanceMsg;
 use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
@@ -48,6 +49,11 @@ impl OwnerRequest for CancelMessage {
         if record.state.status.is_settled() || record.state.status == Status::Processing {
             return Err(CancelError::TooLate(record.state.status));
         }
+        if instances.may_have_left(&record).await.map_err(EngineError::from)? {
+            let instance = record.chunk.instance;
+            instances.settle(instance, &[record], |_| Some(MessageEvent::Unknown)).await?;
+            return Err(CancelError::TooLate(Status::Unknown));
+        }
         let instance = instances.instance(record.chunk.instance).await?;
         let instance = instance.ok_or(CancelError::NotFound)?;
         let guard = instances.registry.acquire(&instance);
@@ -84,5 +90,15 @@ impl Instances {
         let (shard, request) = (id.issuing_shard(), CancelMessage { account, id });
         let cancelled = self.node.shard_router.execute(shard, request, self).await;
         cancelled.map_err(EngineError::from)?
+    }
+
+    /// Whether a message may have been sent since a restored backup.
+    async fn may_have_left(&self, record: &MessageRecord) -> Result<bool, StoreError> {
+        let Some(batch) = record.chunk.queue.batch() else {
+            let hold = self.restore_hold().await?;
+            return Ok(hold.is_some_and(|hold| hold.was_due(&record.chunk, record.message())));
+        };
+        let part = part_state(&*self.node.store, batch, record.chunk.instance).await?;
+        Ok(part.is_some_and(|part| part.rules.unconfirmed.is_some()))
     }
 }

@@ -31,7 +31,9 @@ impl OwnerRequest for SetPartState {
             && self.state.rules.ends_at.is_none();
         // An instance without an actor sends nothing, so a pause already applies. But rows need one
         // to expire.
-        let confirmed = if stops_sending && instances.registry.running(instance).is_none() {
+        let confirmed = if self.state.rules.unconfirmed == Some(PartPhase::Cancelled) {
+            instances.give_up_part(instance, batch).await.map(|_| true)
+        } else if stops_sending && instances.registry.running(instance).is_none() {
             Ok(true)
         } else {
             instances.confirm(instance, batch, self.state).await

@@ -22,6 +22,7 @@ impl OwnerRequest for PurgeInstance {
 
     async fn execute(self, instances: &Instances) -> Self::Response {
         let (instance, shard) = (&self.0, self.0.id.shard());
+        instances.settle_doubtful(instance.id).await?;
         let guard = instances.registry.acquire(instance);
         // The cancel is stored under a new id. Make sure that one is available, because the actor
         // does not wait for ids.

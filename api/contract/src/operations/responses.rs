@@ -106,41 +106,6 @@ pub struct Backup {
     pub file: PathBuf,
 }
 
-/// What a release with `resend` would send.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct RestorePreview {
-    pub held: bool,
-    pub backup_at: Option<ApiTime>,
-    pub waiting: HeldMessages,
-    /// Each source from which a carry-over has begun, and whether it is complete.
-    pub carried_over: BTreeMap<String, bool>,
-}
-
-/// Unsettled messages that no opt-out or erasure stops.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct HeldMessages {
-    pub messages: usize,
-    pub people: usize,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Released {
-    /// Messages that became `unknown`.
-    pub settled: u64,
-    pub resend: bool,
-}
-
-/// Requests that the store did not know. A person counts once for each of their addresses.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct CarriedOver {
-    pub opt_outs: usize,
-    pub opt_ins: usize,
-    pub erasures: usize,
-}
-
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Noted {}
-
 impl Readiness {
     /// Whether the node sends nothing, because its store was restored.
     pub fn is_held(&self) -> bool {

@@ -1,6 +1,8 @@
 //! Routes of the operations API.
 
-use super::{
+use zajil_model::restore::Waiting;
+
+use super::{BatchConfirmation, FormerStates, WaitingQuery,
     AccountChange, AccountDetail, Backup, CarriedOver, CarryOverRequests, ClusterReport, LogLevel,
     NewAccount, NewAccountUser, NewBackup, NewLevel, Noted, Readiness, Release, Released,
     RestorePreview, Source, Suspension,
@@ -76,6 +78,7 @@ routes! {
         drain: POST "/drain",
         access: Operator,
         class: NoTimeout,
+        no_audit: Node,
         returns: Nothing,
     }
 
@@ -136,15 +139,18 @@ routes! {
         create_backup: POST "/backup",
         access: Operator,
         class: NoTimeout,
+        no_audit: Node,
         body: NewBackup,
         returns: Backup,
     }
 
-    /// Shows what a release with `resend` would send.
+    /// Shows what the same release would do. After the hold, lists the unconfirmed batches.
     PreviewRestore {
         preview_restore: POST "/restore/preview",
         access: Operator,
         class: NoTimeout,
+        no_audit: ChangesNothing,
+        body: Release,
         returns: RestorePreview,
     }
 
@@ -152,11 +158,12 @@ routes! {
     NoteSource {
         note_source: POST "/restore/source",
         access: Operator,
+        no_audit: Node,
         body: Source,
         returns: Noted,
     }
 
-    /// Adds the opt-outs, opt-ins and erasures of the store that the restore has replaced.
+    /// Adds the opt-outs, erasures, pauses and states of batches from the store that the restore has replaced.
     CarryOver {
         carry_over: POST "/restore/carry-over",
         access: Operator,
@@ -164,6 +171,36 @@ routes! {
         audit: RestoreCarriedOver,
         body: CarryOverRequests,
         returns: CarriedOver,
+    }
+
+    /// Lists the messages that a carry-over has to look up in the old store.
+    ListWaiting {
+        list_waiting: POST "/restore/waiting",
+        access: Operator,
+        class: NoTimeout,
+        no_audit: ChangesNothing,
+        body: WaitingQuery,
+        returns: Waiting,
+    }
+
+    /// Gives waiting messages the outcomes that they have in the old store.
+    CarryOverOutcomes {
+        carry_over_outcomes: POST "/restore/outcomes",
+        access: Operator,
+        class: NoTimeout,
+        no_audit: Message,
+        body: FormerStates,
+        returns: CarriedOver,
+    }
+
+    /// Lets a batch of a backup send, and be retried.
+    ConfirmRestoredBatch {
+        confirm_restored_batch: POST "/restore/confirm",
+        access: Operator,
+        class: NoTimeout,
+        audit: RestoreConfirmed,
+        body: BatchConfirmation,
+        returns: Noted,
     }
 
     /// Ends the restore hold. After a restore or import, the node sends nothing until this request.
@@ -187,6 +224,7 @@ routes! {
     SetLogLevel {
         set_log_level: PUT "/log-level",
         access: Operator,
+        no_audit: Node,
         body: NewLevel,
         returns: LogLevel,
     }

@@ -1,23 +1,19 @@
-//! `zajil restore carry-over`: repeats opt-outs and erasures from the old data folder, or from lists.
+//! `zajil restore carry-over`: repeats what came after the backup, from the old data folder, or from lists.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use clap::Args;
-use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::json;
-use zajil_actors::directory::{Account, stored_accounts};
-use zajil_actors::opt_outs::OptOutList;
-use zajil_contract::operations::{
-    CarriedOver, CarryOver, CarryOverRequests, ListAccounts, NoteSource, Source,
-};
+use zajil_contract::operations::CarriedOver;
 use zajil_contract::opt_outs::ImportSuppressions;
 use zajil_contract::people::ErasePerson;
 use zajil_lists::ListOptions;
-use zajil_storage::RowStore;
+use zajil_storage::embedded::last_backup_time;
 
+use super::old_store;
 use crate::cli::Settings;
 use crate::client::{Client, NodeClient, NodeOptions};
 use crate::clock::SystemClock;
@@ -29,13 +25,11 @@ use crate::config::Config;
 use crate::output::{self, Column, shown};
 use crate::progress::Progress;
 
-/// Requests in one call. With the longest reasons, they stay below the limit of 1 MiB for a body.
-const AT_ONCE: usize = 500;
-
 const COLUMNS: &[Column<CarriedOver>] = &[
     ("opt-outs", |total| shown(&total.opt_outs)),
     ("opt-ins", |total| shown(&total.opt_ins)),
     ("erasures", |total| shown(&total.erasures)),
+    ("outcomes", |total| shown(&total.outcomes)),
 ];
 
 #[derive(Args, Debug)]
@@ -65,10 +59,7 @@ struct Row {
 
 pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> {
     let (client, json) = (connect(settings, &args.target)?, args.target.json);
-    let note = async |name: &str, complete: bool| {
-        let source = Source::fields().name(name).complete(complete);
-        client.call(NoteSource::call(source)).await
-    };
+    let note = async |name: &str, complete| old_store::note(&client, name, complete).await;
     // Both count as begun, because a fault in the first list keeps the second from being read.
     for (name, file) in [("opt-outs", &args.opt_outs), ("erasures", &args.erasures)] {
         if file.is_some() {
@@ -76,17 +67,11 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
         }
     }
     if let Some(data_dir) = args.folder {
-        let old = open_folder(
-            &Config {
-                data_dir,
-                ..settings.read()?
-            },
-            Arc::new(SystemClock::new()),
-        )?;
-        note("folder", false).await?;
-        let total = from_store(&client, Arc::new(old)).await?;
+        let last_backup = last_backup_time(&data_dir);
+        let config = Config { data_dir, ..settings.read()? };
+        let old = open_folder(&config, Arc::new(SystemClock::new()))?;
+        let total = old_store::carry_over(&client, Arc::new(old), last_backup).await?;
         output::print_either(&json!(total), &output::record(&total, COLUMNS), json)?;
-        note("folder", true).await?;
     }
     if let Some(file) = args.opt_outs {
         let list = ImportFile {
@@ -108,53 +93,6 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
         note("erasures", true).await?;
     }
     Ok(())
-}
-
-/// Sends all requests, because a late callback can make one look older than the backup.
-async fn from_store(client: &NodeClient, old: Arc<dyn RowStore>) -> Result<CarriedOver> {
-    let mut total = CarriedOver {
-        opt_outs: 0,
-        opt_ins: 0,
-        erasures: 0,
-    };
-    let mut progress = Progress::new(None, "requests compared");
-    let restored = client.call(ListAccounts::call()).await?.data;
-    let is_restored = |account: &Account| restored.iter().any(|kept| kept.id == account.id.get());
-    let (accounts, lost): (Vec<_>, Vec<_>) = stored_accounts(&*old)
-        .await?
-        .into_iter()
-        .partition(is_restored);
-    ensure!(
-        !accounts.is_empty(),
-        "the folder has none of this node's accounts: name the one that the restore has replaced"
-    );
-    for account in lost {
-        output::warning(&format!(
-            "the account {} is newer than the backup",
-            account.name
-        ));
-    }
-    let (list, mut done) = (OptOutList::new(old), 0);
-    for account in accounts {
-        let requests = Mutex::new(Vec::new());
-        list.visit_stored(account.id, &|request| requests.lock().push(request))
-            .await?;
-        for some in requests.into_inner().chunks(AT_ONCE) {
-            let body = CarryOverRequests {
-                account_id: account.id,
-                requests: some.to_vec(),
-            };
-            let reply = client.call(CarryOver::call((&body).into())).await;
-            let counts = reply.context("interrupted: run the command again")?.data;
-            total.opt_outs += counts.opt_outs;
-            total.opt_ins += counts.opt_ins;
-            total.erasures += counts.erasures;
-            done += some.len() as u64;
-            progress.set(done, "");
-        }
-    }
-    progress.finish();
-    Ok(total)
 }
 
 async fn erase_all(client: &NodeClient, file: &Path, country: Option<String>) -> Result<u64> {

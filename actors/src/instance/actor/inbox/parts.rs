@@ -46,6 +46,9 @@ impl Inbox {
     }
 
     pub(crate) fn expires_at(&self, message: &MessageRef) -> Timestamp {
+        if self.awaits_release {
+            return NEVER;
+        }
         let (chunk, message) = (message.chunk(), message.message());
         let Some(batch) = chunk.queue.batch() else {
             return message.expires_at(chunk.created_at);

@@ -1,0 +1,211 @@
+//! Batches of a restored store: they are unconfirmed, until the operator or the old store tells more.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use zajil_cluster::link::Method;
+use zajil_model::batch::hours::LocalHours;
+use zajil_model::batch::{BatchCommand, CommandEffect, MAX_BATCH_AGE};
+use zajil_model::id::{AccountId, BatchId};
+use zajil_model::restore::{FormerBatch, RestoreHold};
+use zajil_model::time::Timestamp;
+use zajil_model::zone::Zone;
+use zajil_storage::{RowStore, StoreError, Table};
+
+use super::command::RunBatchCommand;
+use super::job::BatchJob;
+use super::{BatchError, BatchRecord, BatchUpdate, Batches, store};
+use crate::directory::stored_accounts;
+use crate::rows::{SCAN_ROWS, TypedTable};
+use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
+
+/// The time of the restore whose batches are all marked as unconfirmed.
+const MARKED: TypedTable<(), (), Timestamp> =
+    TypedTable::new(Table::Meta, "mark of restored batches").prefixed("unconfirmed");
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum RestoreStep {
+    Adopt { former: Box<FormerBatch>, is_retried: bool },
+    Release { resend: bool },
+    Confirm,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RestoreBatch {
+    account: AccountId,
+    id: BatchId,
+    step: RestoreStep,
+}
+
+/// Reads the batches of an account from the store that a restore has replaced.
+pub async fn former_batches(old: &dyn RowStore, account: AccountId) -> Result<Vec<FormerBatch>, StoreError> {
+    let (mut batches, mut retries) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for record in store::BATCHES.scan(account).all(old).await? {
+        let BatchRecord { id, name, life, start_at, rules, retry_of, .. } = record;
+        let rows = stored_rows(old, id).await?;
+        if let Some(retry) = retry_of.filter(|_| life.started_at.is_some()) {
+            retries.entry(retry.batch).or_default().push((id, rows));
+        }
+        batches.push(FormerBatch { id, name, life, start_at, rules, rows, retries: Vec::new() });
+    }
+    for batch in &mut batches {
+        batch.retries = retries.remove(&batch.id).unwrap_or_default();
+    }
+    Ok(batches)
+}
+
+/// Marks the batches of a backup as unconfirmed, once for each hold. No actor may run yet.
+pub(crate) async fn mark_unconfirmed(rows: &dyn RowStore, hold: RestoreHold) -> Result<(), StoreError> {
+    if MARKED.row((), ()).get(rows).await? == Some(hold.restored_at) {
+        return Ok(());
+    }
+    let since = hold.backup_at.unwrap_or(hold.restored_at);
+    let may_send = |record: &BatchRecord| record.life.ended_at.is_none_or(|at| at + MAX_BATCH_AGE > since);
+    for found in records_where(rows, may_send).await? {
+        let row = store::BATCHES.row(found.account, found.id);
+        if let (Some(mut record), version) = row.get_with_version(rows).await? {
+            record.life.doubt = Some(hold.doubt(&record.life, record.start_at));
+            // A conflict means that another node has done the same.
+            rows.write(vec![row.replace(version, &record)]).await?;
+        }
+    }
+    MARKED.row((), ()).set(rows, &hold.restored_at).await
+}
+
+impl Batches {
+    /// Returns a batch of any account.
+    pub async fn record_by_id(&self, id: BatchId) -> Result<BatchRecord, BatchError> {
+        let account = store::ACCOUNTS.row(id, ()).get(self.store()).await?;
+        self.record(account.ok_or(BatchError::NotFound)?, id).await
+    }
+
+    /// Gives a batch the state that it has in the old store, whose outcomes must be stored already.
+    /// Returns the number of its rows that the backup lacks.
+    pub async fn carry_over(&self, account: AccountId, mut former: FormerBatch) -> Result<u64, BatchError> {
+        let Some(record) = store::BATCHES.row(account, former.id).get(self.store()).await? else {
+            return Ok(former.rows);
+        };
+        let lost = former.rows.saturating_sub(stored_rows(self.store(), former.id).await?);
+        if lost > 0 {
+            // They may be uploaded again only if none of them was sent.
+            former.life.sealed = former.life.started_at.is_some();
+        }
+        let mut is_retried = false;
+        for (retry, rows) in &former.retries {
+            is_retried |= stored_rows(self.store(), *retry).await? < *rows;
+        }
+        let former = Box::new(former);
+        self.restore(&record, RestoreStep::Adopt { former, is_retried }).await?;
+        Ok(lost)
+    }
+
+    pub(crate) async fn unconfirmed(&self) -> Result<Vec<BatchRecord>, StoreError> {
+        records_where(self.store(), |record| record.life.doubt.is_some()).await
+    }
+
+    pub(crate) async fn restore(&self, record: &BatchRecord, step: RestoreStep) -> Result<(), BatchError> {
+        let (account, id) = (record.account, record.id);
+        if record.life.doubt.is_some() {
+            self.ask_owner(id, RestoreBatch { account, id, step }).await?;
+        }
+        Ok(())
+    }
+}
+
+impl OwnerRequest for RestoreBatch {
+    const METHOD: Method = Method(225);
+    /// No step changes a confirmed batch.
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    const TIMEOUT: Duration = RunBatchCommand::TIMEOUT;
+    type Response = Result<BatchUpdate, BatchError>;
+    type Owner = Batches;
+
+    async fn execute(self, batches: &Batches) -> Self::Response {
+        let job = |reply| BatchJob::Restore(self.step.clone(), reply);
+        batches.run_job((self.account, self.id), 0, job).await
+    }
+
+    fn is_redirect(response: &Self::Response) -> bool {
+        RunBatchCommand::is_redirect(response)
+    }
+}
+
+impl RestoreStep {
+    pub(super) fn apply(&self, record: &mut BatchRecord, now: Timestamp) -> CommandEffect {
+        let Some(doubt) = record.life.doubt else {
+            return CommandEffect::Unchanged;
+        };
+        match self {
+            Self::Adopt { former, is_retried } => {
+                record.life.adopt(&former.life, *is_retried);
+                (record.name, record.start_at) = (former.name.clone(), former.start_at);
+                record.has_zones |= former.rules.needs_zones();
+                record.rules = former.rules.clone();
+            }
+            Self::Release { resend } => record.life.release(*resend, now),
+            Self::Confirm => record.life.confirm(now),
+        }
+        // What was started is not copied any further: the rest may have been sent.
+        let is_moved = doubt.is_imported && record.life.doubt.is_none();
+        if !is_moved && record.life.started_at.is_some() && record.is_incomplete() {
+            (record.life.sealed, record.copying) = (true, None);
+        }
+        record.life.count_change();
+        CommandEffect::Changed
+    }
+}
+
+impl BatchRecord {
+    /// Says why the batch can neither send nor be retried after a restore, and what to do.
+    pub fn why_unconfirmed(&self) -> Option<String> {
+        let (doubt, id) = (self.life.doubt?, self.id);
+        let (since, remedy) = match (doubt.is_retried, self.life.state.is_ended()) {
+            (true, _) => ("was retried", "To allow repeats, the operator runs `zajil restore confirm --resend"),
+            (_, true) => ("may have been retried", "If not, the operator runs `zajil restore confirm"),
+            _ => ("may have been sent or cancelled", "If so, cancel it. If not, the operator runs `zajil restore confirm"),
+        };
+        Some(format!("The batch comes from a backup, and {since} since. {remedy} {id}`."))
+    }
+
+    /// Whether the rows of a zone may have left by themselves since the backup.
+    pub(crate) fn was_due(&self, zone: Option<Zone>) -> bool {
+        let start = self.life.started_at.or(self.start_at).unwrap_or_default();
+        let hours = self.rules.hours.as_ref().map(|hours| LocalHours::new(hours, zone, start));
+        self.life.doubt.is_some_and(|doubt| doubt.was_due(hours))
+    }
+
+    pub(super) fn check_confirmed(&self) -> Result<(), BatchError> {
+        self.why_unconfirmed().map_or(Ok(()), |why| Err(BatchError::NotPossible(why)))
+    }
+
+    /// Refuses what would let an unconfirmed batch send, or hide which of its rows were due.
+    pub(super) fn check_job(&self, job: &BatchJob) -> Result<(), BatchError> {
+        let was_due = self.life.doubt.is_some_and(|doubt| doubt.due.is_some());
+        match job {
+            BatchJob::Command(BatchCommand::Start | BatchCommand::Resume, ..) => self.check_confirmed(),
+            BatchJob::Change(..) if was_due => self.check_confirmed(),
+            _ => Ok(()),
+        }
+    }
+}
+
+async fn stored_rows(rows: &dyn RowStore, id: BatchId) -> Result<u64, StoreError> {
+    let progress = store::PROGRESS.row(id, ()).get(rows).await?;
+    Ok(progress.unwrap_or_default().accepted)
+}
+
+/// Searches all accounts. Skips a damaged batch, which cannot send either.
+async fn records_where(
+    rows: &dyn RowStore,
+    is_wanted: impl Fn(&BatchRecord) -> bool + Send,
+) -> Result<Vec<BatchRecord>, StoreError> {
+    let mut records = Vec::new();
+    for account in stored_accounts(rows).await? {
+        let mut scan = store::BATCHES.scan(account.id);
+        while let Some(page) = scan.next(rows, SCAN_ROWS).await? {
+            records.extend(page.iter().filter_map(|row| row.value().ok()).filter(&is_wanted));
+        }
+    }
+    Ok(records)
+}

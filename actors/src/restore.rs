@@ -1,0 +1,64 @@
+//! The steps after a restore or an import: carry-over, release and confirmation.
+//!
+//! Each can be repeated after a crash, because the hold ends last. The rules are in
+//! [`zajil_model::restore`].
+
+mod carry_over;
+mod release;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+pub use release::{ReleasePlan, UnconfirmedBatch};
+use zajil_model::id::InstanceId;
+use zajil_storage::StoreError;
+
+use crate::batch::{BatchError, Batches};
+use crate::directory::{stored_accounts, stored_instances};
+use crate::instance::Instances;
+use crate::opt_outs::OptOuts;
+use crate::runtime::EngineError;
+use crate::runtime::context::NodeContext;
+
+#[derive(Clone, Debug)]
+pub struct Restore {
+    pub(crate) node: Arc<NodeContext>,
+    pub(crate) batches: Batches,
+    pub(crate) instances: Instances,
+    pub(crate) opt_outs: OptOuts,
+}
+
+/// After the first two, nothing has changed.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum RestoreError {
+    #[error("this node does not own all shards: stop the others until the release is done")]
+    NotAlone,
+    #[error("{0}")]
+    Refused(&'static str),
+    #[error(transparent)]
+    Batch(#[from] BatchError),
+    #[error(transparent)]
+    Engine(#[from] EngineError),
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl Restore {
+    fn require_alone(&self) -> Result<(), RestoreError> {
+        self.instances.owns_every_shard().then_some(()).ok_or(RestoreError::NotAlone)
+    }
+
+    /// Returns the instances that may have unsettled messages, also deleted ones.
+    async fn senders(&self) -> Result<BTreeSet<InstanceId>, StoreError> {
+        let store = self.node.store.as_ref();
+        let backlogs = store.backlogs().await?;
+        let mut senders = BTreeSet::from_iter(backlogs.iter().map(|work| work.instance));
+        if !self.instances.owns_every_shard() {
+            for account in stored_accounts(store).await? {
+                let instances = stored_instances(store, account.id).await?;
+                senders.extend(instances.iter().map(|instance| instance.id));
+            }
+        }
+        Ok(senders)
+    }
+}

@@ -1,0 +1,65 @@
+//! Gives the waiting messages of a backup the outcomes that they have in the old store.
+//!
+//! Only the command can open that store. It asks for the messages page by page.
+
+use zajil_model::id::{InstanceId, MessageId};
+use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome};
+use zajil_model::restore::{RestoreHold, Waiting, WaitingPage, carried_outcomes};
+use zajil_model::time::Timestamp;
+use zajil_storage::Entry;
+
+use super::{Restore, RestoreError};
+use crate::instance::settle::Unsettled;
+
+const NOT_HELD: &str = "The hold has ended, so only opt-outs and erasures can be carried over.";
+
+impl Restore {
+    /// Without a page, returns only the pages to begin with.
+    pub async fn waiting(&self, page: Option<WaitingPage>) -> Result<Waiting, RestoreError> {
+        self.hold_to_carry_over().await?;
+        let mut waiting = Waiting::default();
+        let Some(page) = page else {
+            for instance in self.senders().await? {
+                let first = |status| WaitingPage { instance, status, before: None };
+                waiting.next.extend(Unsettled::STATUSES.map(first));
+            }
+            return Ok(waiting);
+        };
+        let mut request = Unsettled::list(page.instance, None, page.status);
+        request.before = page.before;
+        let read = self.node.store.list(request).await?;
+        let (records, before) = (read.messages.iter(), read.next);
+        waiting.messages.extend(records.map(|record| (record.id(), record.chunk.created_at)));
+        waiting.next.extend(before.map(|_| WaitingPage { before, ..page }));
+        Ok(waiting)
+    }
+
+    /// Stores the states that messages have in the old store. Returns how many that has settled.
+    pub async fn carry_over(
+        &self,
+        instance: InstanceId,
+        states: &[(MessageId, Timestamp, Option<MessageState>)],
+    ) -> Result<usize, RestoreError> {
+        let (hold, at) = (self.hold_to_carry_over().await?, self.node.clock.now());
+        let mut outcomes = Vec::new();
+        for &(id, created_at, state) in states {
+            match state {
+                Some(state) => outcomes.extend(carried_outcomes(id, &state, at)),
+                None if created_at >= hold.lost_until() => {}
+                // Retention has deleted it there, so it had ended.
+                None => outcomes.push(Outcome { id, at, event: MessageEvent::Unknown }),
+            }
+        }
+        let settled = outcomes.chunk_by(|one, next| one.id == next.id).count();
+        if settled > 0 {
+            self.instances.append(instance, Entry::Outcomes(outcomes)).await?;
+        }
+        Ok(settled)
+    }
+
+    async fn hold_to_carry_over(&self) -> Result<RestoreHold, RestoreError> {
+        self.require_alone()?;
+        let hold = self.instances.restore_hold().await?;
+        hold.ok_or(RestoreError::Refused(NOT_HELD))
+    }
+}

@@ -1,0 +1,170 @@
+//! Decides what a restored store may still send.
+//!
+//! The installation went on after its backup. What was *due* before the restore may have left. A
+//! batch may also have been started or retried by hand, so each is *unconfirmed* until the operator
+//! or the old store says what has happened to it.
+
+use serde::{Deserialize, Serialize};
+
+use crate::batch::hours::LocalHours;
+use crate::batch::{Batch, BatchRules, BatchState};
+use crate::id::{BatchId, InstanceId, MessageId};
+use crate::lifecycle::{MessageEvent, MessageState, Outcome, Status};
+use crate::message::{Chunk, Message};
+use crate::time::Timestamp;
+
+/// The source of a carry-over that is complete when the old store has told what it has sent.
+pub const OUTCOMES_SOURCE: &str = "outcomes";
+
+/// The hold of sending after a restore or an import.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RestoreHold {
+    pub restored_at: Timestamp,
+    /// Unknown for a database.
+    pub backup_at: Option<Timestamp>,
+    pub is_import: bool,
+    /// Whether the old store has told which messages it has sent.
+    pub is_carried_over: bool,
+}
+
+/// What is open about an unconfirmed batch.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Doubt {
+    /// The time that the backup lacks, and in which the batch sent by itself. `None` after the
+    /// release, which has decided about these rows.
+    pub due: Option<(Timestamp, Timestamp)>,
+    /// Whether it is paused only because of the restore.
+    pub resumes: bool,
+    /// Whether only an import has raised the doubt.
+    pub is_imported: bool,
+    /// Whether a retry has sent rows that the backup does not know.
+    pub is_retried: bool,
+}
+
+/// What a release does with an unsettled message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Fate {
+    Keep,
+    /// Keep it, but never report it as not sent.
+    Repeat,
+    Unknown,
+}
+
+/// The unsettled messages of a release, by what it does with them.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Tally {
+    pub unknown: u64,
+    /// Messages that are kept, and need no confirmation. No opt-out or erasure stops them.
+    pub to_send: u64,
+    /// The recipients of `to_send`.
+    pub people: usize,
+    /// Messages that are kept although they may have left.
+    pub repeated: u64,
+}
+
+/// A page of the unsettled messages that a carry-over looks up in the old store.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct WaitingPage {
+    pub instance: InstanceId,
+    pub status: Status,
+    pub before: Option<MessageId>,
+}
+
+/// Unsettled messages with their times of acceptance, and the pages that follow.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Waiting {
+    pub messages: Vec<(MessageId, Timestamp)>,
+    pub next: Vec<WaitingPage>,
+}
+
+/// A batch as the store has it that the restore has replaced.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct FormerBatch {
+    pub id: BatchId,
+    pub name: String,
+    pub life: Batch,
+    pub start_at: Option<Timestamp>,
+    pub rules: BatchRules,
+    pub rows: u64,
+    /// Those that were started, with their numbers of rows.
+    pub retries: Vec<(BatchId, u64)>,
+}
+
+impl RestoreHold {
+    /// Whether a message is no row of a batch, and may have left since the backup.
+    pub fn was_due(self, chunk: &Chunk, message: &Message) -> bool {
+        let is_open = !self.is_carried_over && chunk.queue.batch().is_none();
+        is_open && message.due_at(chunk.created_at) <= self.lost_until()
+    }
+
+    /// Returns the doubt about a batch of the backup, which may have one of an earlier restore.
+    pub fn doubt(self, life: &Batch, start_at: Option<Timestamp>) -> Doubt {
+        let (earlier, until) = (life.doubt.unwrap_or_default(), self.lost_until());
+        let start = match life.state {
+            BatchState::Running => life.started_at,
+            BatchState::Draft => start_at.filter(|at| *at <= until),
+            BatchState::Paused | BatchState::Finished | BatchState::Cancelled => None,
+        };
+        let from = start.map(|start| start.max(self.backup_at.unwrap_or(start)));
+        let from = earlier.due.map(|(from, _)| from).or(from);
+        let due = from.map(|from| (from, until));
+        let is_imported = self.is_import && life.doubt.is_none_or(|doubt| doubt.is_imported);
+        Doubt { due, is_imported, ..earlier }
+    }
+
+    /// After an import, `resend` states that nothing has happened since the export.
+    pub const fn fate(self, was_due: bool, resend: bool) -> Fate {
+        match (was_due && !(self.is_import && resend), resend) {
+            (false, _) => Fate::Keep,
+            (true, true) => Fate::Repeat,
+            (true, false) => Fate::Unknown,
+        }
+    }
+
+    /// Returns until when the old installation may have run. The clock of a new machine may be behind.
+    pub fn lost_until(self) -> Timestamp {
+        self.restored_at.max(self.backup_at.unwrap_or_default())
+    }
+}
+
+impl Doubt {
+    /// Whether the batch is still unconfirmed after a release.
+    pub const fn outlasts(self, resend: bool) -> bool {
+        !(self.is_imported && resend)
+    }
+
+    /// Whether rows with these sending hours may have left without a further command.
+    pub fn was_due(self, hours: Option<LocalHours>) -> bool {
+        self.due.is_some_and(|(from, until)| {
+            let opens_at = hours.and_then(|hours| hours.span(from).opens_at());
+            opens_at.is_none_or(|at| at <= until)
+        })
+    }
+}
+
+/// Returns the outcomes that give a restored message the state that it has in the old store. None
+/// if it has certainly not left, and still waits.
+pub fn carried_outcomes(id: MessageId, old: &MessageState, now: Timestamp) -> Vec<Outcome> {
+    let end = match old.status {
+        Status::Sent | Status::Delivered | Status::Read => None,
+        _ if old.may_have_been_sent() => Some(MessageEvent::Unknown),
+        Status::Processing | Status::Unknown => Some(MessageEvent::Unknown),
+        Status::Scheduled | Status::Pending => None,
+        Status::Failed if old.by_channel => old.failure.map(MessageEvent::Rejected),
+        Status::Failed => old.failure.map(MessageEvent::Failed),
+        Status::Expired => Some(MessageEvent::Expired),
+        Status::Cancelled => Some(MessageEvent::Cancelled),
+        Status::Suppressed => Some(MessageEvent::Suppressed),
+    };
+    let sent_at = old.sent_at.filter(|_| end != Some(MessageEvent::Unknown));
+    let events = [
+        sent_at.map(|at| (at, MessageEvent::Acked)),
+        old.delivered_at.map(|at| (at, MessageEvent::Delivered)),
+        old.read_at.map(|at| (at, MessageEvent::Read)),
+        end.map(|event| (old.ended_at.unwrap_or(now), event)),
+    ];
+    let replied_at = old.results.replied_at().unwrap_or(now);
+    let results = old.results.all().map(|result| (replied_at, MessageEvent::Result(result)));
+    let events = events.into_iter().flatten().chain(results);
+    events.map(|(at, event)| Outcome { id, at, event }).collect()
+}

@@ -1,0 +1,125 @@
+//! `zajil restore release` and `zajil restore confirm`: the decisions about what may be sent.
+
+use anyhow::{Context, Result, ensure};
+use clap::Args;
+use serde_json::json;
+use zajil_contract::operations::{
+    BatchConfirmation, ConfirmRestoredBatch, PreviewRestore, Release, ReleasePlan, ReleaseRestore,
+    UnconfirmedBatch,
+};
+use zajil_contract::route::Fields;
+use zajil_model::id::BatchId;
+
+use super::what_is_missing;
+use crate::cli::Settings;
+use crate::client::{Client, NodeOptions};
+use crate::command::connect;
+use crate::input;
+use crate::output::{self, Column, shown, shown_time};
+
+const COLUMNS: &[Column<UnconfirmedBatch>] = &[
+    ("batch", |batch| shown(&batch.id)),
+    ("account", |batch| shown(&batch.account_id)),
+    ("name", |batch| shown(&batch.name)),
+    ("state", |batch| shown(&batch.state)),
+    ("start", |batch| shown_time(batch.start_at)),
+    ("may have left", |batch| shown(&batch.due)),
+    ("kept", |batch| shown(&batch.kept)),
+    ("note", |batch| shown(&batch.retried.then_some("was retried"))),
+];
+
+const UNCONFIRMED: &str = "These batches send nothing, and cannot be retried, until you confirm them.\n\
+    Was one started, resumed, cancelled or retried after the backup? After the release:\n  \
+    no:  zajil restore confirm ID...\n  \
+    yes: zajil batch cancel ID, unless it has ended. Its rows become unknown.\n";
+
+#[derive(Args, Debug)]
+pub struct ReleaseArgs {
+    /// Node to connect to.
+    #[command(flatten)]
+    target: NodeOptions,
+    /// Keep the messages that may have left since the backup. Some people get them twice.
+    #[arg(long)]
+    resend: bool,
+    /// Only show what the same command would do, and the batches that need a confirmation.
+    #[arg(long)]
+    dry_run: bool,
+    /// Do not ask before --resend, and release even if a carry-over is incomplete.
+    #[arg(long, short)]
+    yes: bool,
+}
+
+#[derive(Args, Debug)]
+pub struct ConfirmArgs {
+    /// Ids of batches of any account, as `zajil restore release --dry-run` lists them.
+    #[arg(required = true, value_name = "ID")]
+    batches: Vec<u64>,
+    /// Before the release: also keep their rows that may have left. Some people get them twice.
+    #[arg(long)]
+    resend: bool,
+    /// Node to connect to.
+    #[command(flatten)]
+    target: NodeOptions,
+}
+
+pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
+    let ReleaseArgs { target, resend, dry_run, yes } = args;
+    let (client, body) = (connect(settings, &target)?, Release::fields().resend(resend));
+    let preview = client.call(PreviewRestore::call(body.clone())).await?;
+    let (state, is_held) = (&preview.data, preview.data.held);
+    let [complete, incomplete] = [true, false].map(|wanted| {
+        let sources = state
+            .carried_over
+            .iter()
+            .filter(|(_, is_complete)| **is_complete == wanted);
+        Vec::from_iter(sources.map(|(name, _)| name.as_str()))
+    });
+    if is_held && !target.json {
+        eprintln!("{}", what_is_missing(state.backup_at, &complete));
+    }
+    ensure!(
+        !is_held || yes || incomplete.is_empty() || complete.contains(&"folder"),
+        "the carry-over of the {} is incomplete: repeat it, or release without it with --yes",
+        incomplete.join(" and ")
+    );
+    let (mut result, mut plan) = (preview.json(), state.plan.clone());
+    if !dry_run {
+        let repeated = plan.map_or(state.waiting.messages as u64, |plan| plan.tally.repeated);
+        let is_asked = resend && !yes && !target.json && repeated > 0 && input::has_person();
+        let question = format!("Keep {repeated} messages that people may have already?");
+        ensure!(!is_asked || input::confirm(&question)?, "nothing was released");
+        let released = client.call(ReleaseRestore::call(body)).await?;
+        let now = json!({ "held": false, "waiting": resend.then_some(&state.waiting) });
+        result = output::merged(output::merged(result, released.json()), now);
+        plan = released.data.plan;
+    }
+    let text = describe(plan.as_ref(), is_held && dry_run);
+    Ok(output::print_either(&result, &text, target.json)?)
+}
+
+pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()> {
+    let (client, resend) = (connect(settings, &args.target)?, args.resend);
+    for id in &args.batches {
+        let stopped = || format!("stopped at batch {id}; those before it are confirmed");
+        let batch_id = BatchId::new(*id).context("no such batch").with_context(stopped)?;
+        let body = Fields::of_body(&BatchConfirmation { batch_id, resend });
+        client.call(ConfirmRestoredBatch::call(body)).await.with_context(stopped)?;
+    }
+    Ok(output::print_done(&format!("confirmed {}", shown(&args.batches)), args.target.json)?)
+}
+
+/// A node of version 0.3 returns no plan.
+fn describe(plan: Option<&ReleasePlan>, is_held: bool) -> String {
+    let tally = plan.map(|plan| plan.tally);
+    let figures = output::aligned(&[
+        ("settled", shown(&tally.map(|tally| tally.unknown))),
+        ("to send", shown(&tally.map(|tally| tally.to_send))),
+        ("people", shown(&tally.map(|tally| tally.people))),
+        ("repeats", shown(&tally.map(|tally| tally.repeated))),
+        ("on hold", shown(&is_held)),
+    ]);
+    match plan.filter(|plan| !plan.batches.is_empty()) {
+        Some(plan) => format!("{figures}\n{}\n{UNCONFIRMED}", output::table(&plan.batches, COLUMNS)),
+        None => figures,
+    }
+}

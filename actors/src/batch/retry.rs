@@ -70,7 +70,10 @@ impl Batches {
             // The upload of the first batch has decided about duplicates and exclusions.
             duplicates: Duplicates::Keep,
             exclude: Audience::default(),
-            copying: ports.upgraded.load(Ordering::Acquire).then(Audience::default),
+            copying: ports
+                .upgraded
+                .load(Ordering::Acquire)
+                .then(Audience::default),
             life: Batch::draft(now),
             pause_cause: None,
             retry_of: Some(retry_of),
@@ -90,14 +93,22 @@ impl Batches {
     }
 
     /// Copies the rows into the retry, and seals it.
-    pub async fn fill_retry(&self, plan: &RetryPlan, retry: &BatchRecord) -> Result<BatchView, BatchError> {
+    pub async fn fill_retry(
+        &self,
+        plan: &RetryPlan,
+        retry: &BatchRecord,
+    ) -> Result<BatchView, BatchError> {
         let (account, id) = (retry.account, retry.id);
         let progress = store::PROGRESS.row(id, ()).get(self.store()).await?;
         let copied = progress.and_then(|progress| progress.copied);
         let first = plan.rows.partition_point(|id| Some(*id) <= copied);
         for block in plan.rows[first..].chunks(BLOCK_ROWS) {
             let records = self.shown().messages(block).await?;
-            let rows = records.iter().flatten().filter_map(|record| self.copy_of(plan, record)).collect();
+            let rows = records
+                .iter()
+                .flatten()
+                .filter_map(|record| self.copy_of(plan, record))
+                .collect();
             let (router, request) = (&self.0.ports.shard_router, CopyRows { account, id, rows });
             router.execute(id.shard(), request, self).await??;
         }
@@ -145,10 +156,14 @@ pub(super) fn check_start(record: &BatchRecord, now: Timestamp) -> Result<(), Ba
 
 fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
     if plan.rows.is_empty() {
-        let taken = plan.earlier.iter().map(|retry| format!(" Batch {} is an earlier retry.", retry.batch));
+        let taken = plan
+            .earlier
+            .iter()
+            .map(|retry| format!(" Batch {} is an earlier retry.", retry.batch));
         return Err(BatchError::NotPossible(format!(
             "No row is left to send again.{} Cancelled rows, and failures that stay until you remove \
-             their cause, are taken only if `reasons` (`--reason`) names them, and `unknown` rows never.",
+             their cause, are taken only if `reasons` (`--reason`) names them. Rows that are \
+             `unknown`, or failed after an attempt whose response was lost, are never taken.",
             String::from_iter(taken)
         )));
     }
@@ -160,9 +175,15 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
     if not_before > not_after {
         return Err(too_old());
     }
-    if plan.start_at.is_some_and(|at| at.max(now) < not_before || at > not_after) {
+    if plan
+        .start_at
+        .is_some_and(|at| at.max(now) < not_before || at > not_after)
+    {
         let from = not_before.max(now);
-        return Err(field("start_at", format!("The start at field must be from {from} to {not_after}.")));
+        return Err(field(
+            "start_at",
+            format!("The start at field must be from {from} to {not_after}."),
+        ));
     }
     Ok(RetryOf {
         batch: plan.source.id,

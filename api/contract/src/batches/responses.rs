@@ -81,7 +81,7 @@ pub struct BatchSummary {
     /// started or sealed. If the request was interrupted, repeat it.
     #[serde(default)]
     pub incomplete: bool,
-    /// The audience that is not wholly copied.
+    /// The audience that is not wholly copied. To add it again, leave out a list that is empty.
     pub incomplete_audience: Option<Exclusion>,
 }
 

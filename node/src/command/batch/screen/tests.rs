@@ -12,8 +12,12 @@ fn screen(changes: &Value) -> String {
         "rows_received": 985, "taken": 985, "duplicate_rows": 0, "suppressed": 0, "refused": 0,
         "by_status": {}, "per_instance": [], "rate_now": 0.04, "held_back": 0, "retries": [],
         "time_zones": [], "replies": 0, "button_taps": [], "opt_outs": 0,
+        "waiting": [], "failures": [],
     });
-    batch.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+    batch
+        .as_object_mut()
+        .unwrap()
+        .extend(changes.as_object().unwrap().clone());
     text(&sample(batch))
 }
 
@@ -77,13 +81,22 @@ fn each_kind_of_unsent_row_has_its_command() {
     let resume = r"send --draft --resume 7 --group=-5 --from-batch 3:tapped='I'\''m in'";
     for (batch, command) in [
         (json!({"incomplete": true, "retry_of": 3}), "retry 3"),
-        (json!({"incomplete": true, "incomplete_audience": audience}), resume),
-        (json!({"incomplete": true, "duplicates": "keep"}), "cancel 7"),
+        (
+            json!({"incomplete": true, "incomplete_audience": audience}),
+            resume,
+        ),
+        (
+            json!({"incomplete": true, "duplicates": "keep"}),
+            "cancel 7",
+        ),
         (json!({"state": "cancelled", "retry_of": 3}), "show 3"),
         (json!({"failures": [failure]}), "retry --reason 131009 7"),
         (deleted, "retry --reason cancelled --instance NAME 7"),
     ] {
         let shown = screen(&batch);
-        assert!(shown.contains(&format!(": zajil batch {command}\n")), "{shown}");
+        assert!(
+            shown.contains(&format!(": zajil batch {command}\n")),
+            "{shown}"
+        );
     }
 }

@@ -1,0 +1,77 @@
+//! The operator reads `zajil batch show`, and does what it says without asking whether that is safe.
+
+use serde_json::{Value, json};
+use zajil_node::command::batch::screen;
+
+use super::choices::Choices;
+use super::world::World;
+
+impl World {
+    /// Returns whether a command has succeeded.
+    pub(super) fn follow_advice(&mut self, batch: &str) -> bool {
+        let detail = self.get(&format!("/batches/{batch}"));
+        let screen = screen::text(&serde_json::from_str(&detail.to_string()).unwrap());
+        if !detail["unconfirmed"].is_null() && self.restored.is_none() {
+            return self.decide(batch);
+        }
+        screen.lines().any(|line| {
+            line.split_once(": zajil batch ")
+                .is_some_and(|(_, command)| {
+                    self.note(&format!("advice: {line}"));
+                    self.run_command(command, &detail)
+                })
+        })
+    }
+
+    /// Confirms a batch of a backup, unless the operator's own records speak against that.
+    fn decide(&mut self, batch: &str) -> bool {
+        let route = if self.commanded.contains(batch) {
+            "cancel_batch"
+        } else {
+            "confirm_restored_batch"
+        };
+        self.succeeds(route, &mut Choices::from([("batch", batch.to_owned())]))
+    }
+
+    fn run_command(&mut self, command: &str, detail: &Value) -> bool {
+        let words: Vec<_> = command.split(' ').collect();
+        let option = |name| words.iter().skip_while(|word| **word != name).nth(1);
+        let id = option("--resume").or(words.last()).unwrap();
+        let choices = &mut Choices::from([("batch", (*id).to_owned())]);
+        match words[0] {
+            "show" | "report" => false,
+            "start" => match self.call("start_batch", choices) {
+                Some(answer) if answer.body["errors"].get("end_at").is_some() => {
+                    // "Change or remove it."
+                    choices.insert("change", r#"{"end_at":null}"#.to_owned());
+                    self.succeeds("update_batch", choices) && self.succeeds("start_batch", choices)
+                }
+                answer => answer.is_some_and(|answer| answer.is_confirmed()),
+            },
+            verb @ ("resume" | "cancel") => self.succeeds(&format!("{verb}_batch"), choices),
+            "send" => {
+                let mut sources = detail["incomplete_audience"].as_object().unwrap().clone();
+                sources.retain(|_, ids| ids.get(0).is_some());
+                choices.insert("audience", Value::from(sources).to_string());
+                self.succeeds("add_batch_audience", choices) && self.succeeds("seal_batch", choices)
+            }
+            "retry" => {
+                let mut body = json!({});
+                if let Some(reasons) = option("--reason") {
+                    body["reasons"] = reasons.split(',').collect();
+                }
+                if option("--instance").is_some() {
+                    body["instances"] = json!([self.fill("$instance", choices)]);
+                }
+                choices.insert("retry", body.to_string());
+                let is_made = self.succeeds("retry_batch", choices);
+                // The command shows the new draft, with its next step.
+                if is_made {
+                    self.follow_advice(&self.created["retry_batch"].clone());
+                }
+                is_made
+            }
+            _ => panic!("the operator does not know `zajil batch {command}`"),
+        }
+    }
+}

@@ -1,0 +1,272 @@
+//! Backups, lost disks, and the steps of the runbook in `docs/BACKUP.md`.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use http::Method;
+use rand::Rng as _;
+use rand::seq::IndexedRandom as _;
+use zajil_model::id::MessageId;
+use zajil_model::lifecycle::Status;
+use zajil_model::time::Timestamp;
+use zajil_node::command::restore::old_store;
+use zajil_storage::transfer::{backup_time_row_key, restore_marks};
+use zajil_storage::{MessageRecord, RowWrite};
+
+use super::choices::{Choices, text};
+use super::clock::{DAY, HOUR, SECOND};
+use super::disk::{Disk, Snapshot, WriteFault};
+use super::ledger::{Barrier, Fate, Row};
+use super::process::Answer;
+use super::world::World;
+
+/// So many that one of them has no fault.
+const ATTEMPTS: usize = 10;
+
+pub(super) struct Backup {
+    snapshot: Snapshot,
+    at: Timestamp,
+}
+
+/// A restore that is not released yet.
+pub(super) struct Restored {
+    /// `None` if it is lost.
+    old_folder: Option<Arc<Disk>>,
+    plans: BTreeSet<MessageId>,
+}
+
+impl World {
+    pub(super) fn back_up_or_restore(&mut self) {
+        if self.restored.is_some() {
+            return;
+        }
+        if self.backup.is_some() && self.dice.random_ratio(2, 3) {
+            return self.restore();
+        }
+        self.commanded = &self.commanded & &self.unconfirmed();
+        let at = self.wall();
+        self.call("create_backup", &mut Choices::new());
+        let snapshot = self.node().mount.backup.lock().take();
+        self.backup = snapshot.map(|snapshot| Backup { snapshot, at });
+    }
+
+    /// Carries over and releases, and repeats each step until it succeeds.
+    pub(super) fn release(&mut self) {
+        let Some(restored) = self.restored.take() else {
+            return;
+        };
+
+        // The operator may have ended some during the hold.
+        let mut plans = &restored.plans & &self.plans();
+        match &restored.old_folder {
+            Some(folder) => {
+                plans = &plans - &unknown(folder);
+                self.carry_over(folder);
+            }
+            None => self.enter_lists(),
+        }
+        let resend = self.dice.random_ratio(1, 4);
+        if resend && restored.old_folder.is_none() {
+            let mut ledger = self.ledger.lock();
+            for record in self
+                .disk
+                .messages()
+                .iter()
+                .filter(|record| !record.state.status.is_settled())
+            {
+                ledger
+                    .rows
+                    .entry(Row::of(record.message()))
+                    .or_default()
+                    .repeats += 1;
+            }
+        }
+        assert!(
+            (0..ATTEMPTS).any(|_| self.release_as_shown(resend)),
+            "the release never succeeds"
+        );
+        for record in self.disk.messages() {
+            let (ledger, row) = (self.ledger.lock(), Row::of(record.message()));
+            if ledger
+                .rows
+                .get(&row)
+                .is_some_and(|facts| facts.may_be_erased)
+            {
+                plans.remove(&record.id());
+            }
+        }
+        if let Some(id) = plans.intersection(&unknown(&self.disk)).next() {
+            self.fail(format!("the release destroys the plan of message {id}"));
+        } else if !plans.is_empty() {
+            self.reach("a release with plans");
+        }
+    }
+
+    pub(super) fn unconfirmed(&self) -> BTreeSet<String> {
+        let batches = self.list("/batches").into_iter();
+        batches
+            .filter(|batch| !batch["unconfirmed"].is_null())
+            .map(|batch| text(&batch["id"]))
+            .collect()
+    }
+
+    /// Compares a release with its dry run. Returns whether it has succeeded.
+    fn release_as_shown(&mut self, resend: bool) -> bool {
+        let (node, body) = (self.node(), format!(r#"{{"resend":{resend}}}"#));
+        let preview = node
+            .run(node.api.ask(&Method::POST, "/restore/preview", &body))
+            .unwrap();
+        let before = unknown(&self.disk).len();
+        let answer = self.call(
+            "release_restore",
+            &mut Choices::from([("resend", resend.to_string())]),
+        );
+        let Some(answer) = answer.filter(Answer::is_confirmed) else {
+            return false;
+        };
+        let (shown, done) = (&preview.body["data"]["plan"], &answer.body["data"]["plan"]);
+        let settled = unknown(&self.disk).len().saturating_sub(before);
+        if shown != done || shown["unknown"] != settled {
+            self.fail(format!(
+                "the release differs from its dry run: {shown}, then {done} and {settled} unknown"
+            ));
+        }
+        true
+    }
+
+    /// Returns the messages that cannot have left: they are not due, and nobody has started them.
+    fn plans(&self) -> BTreeSet<MessageId> {
+        let mut drafts = self.list("/batches");
+        drafts.retain(|batch| {
+            let start = batch["start_at"]
+                .as_str()
+                .map(|time| time.parse::<jiff::Timestamp>().unwrap());
+            batch["state"] == "draft"
+                && !self.commanded.contains(&text(&batch["id"]))
+                && start.is_none_or(|start| {
+                    start.as_second() > self.latest.max(self.wall()).as_seconds()
+                })
+        });
+        let mut messages = self.disk.messages();
+        messages.retain(|record| {
+            !record.state.status.is_settled()
+                && match record.chunk.queue.batch() {
+                    Some(id) => drafts.iter().any(|batch| batch["id"] == id.get()),
+                    None => record.message().send_at > Some(self.latest.max(self.wall())),
+                }
+        });
+        messages.iter().map(MessageRecord::id).collect()
+    }
+
+    
+
+    fn restore(&mut self) {
+        if self.dice.random() {
+            for batch in self.list("/batches") {
+                self.follow_advice(&text(&batch["id"]));
+            }
+            self.wait(2 * SECOND);
+        }
+        let has_folder = self.dice.random();
+        self.note(&format!(
+            "the backup is restored; the old folder is kept: {has_folder}"
+        ));
+        let delay = *[HOUR / 12, HOUR, HOUR, 8 * DAY]
+            .choose(&mut self.dice)
+            .unwrap();
+        // The runbook demands a right clock. Nothing can tell what was due by a lost one that is still ahead.
+        self.set_clock(0);
+        let now = self.kill().max(self.latest) + delay;
+        let backup = self.backup.as_ref().unwrap();
+        let disk = Disk::from_snapshot(&backup.snapshot);
+        disk.put(vec![RowWrite::put(
+            backup_time_row_key(),
+            backup.at.as_micros().to_string().into_bytes(),
+        )]);
+        disk.put(restore_marks(now));
+        std::fs::remove_file(self.folder.path().join("clock.json")).unwrap();
+        let old = std::mem::replace(&mut self.disk, Arc::new(disk));
+        self.forget_what_is_lost(has_folder);
+        self.start(now);
+        self.restored = Some(Restored {
+            old_folder: has_folder.then_some(old),
+            plans: self.plans(),
+        });
+    }
+
+    fn forget_what_is_lost(&self, has_folder: bool) {
+        let (ledger, messages) = (&mut *self.ledger.lock(), self.disk.messages());
+        let kept: BTreeSet<_> = messages
+            .iter()
+            .map(|record| Row::of(record.message()))
+            .collect();
+        // Only a new request of the operator can bring the other rows back.
+        ledger.rows.retain(|row, _| kept.contains(row));
+        for (id, fate) in ledger.rows.values().flat_map(|facts| &facts.submitted) {
+            let situation = match messages.iter().find(|record| record.id() == *id) {
+                _ if *fate != Fate::Shown => continue,
+                Some(record) if record.state.status.is_settled() => continue,
+                Some(_) => "a restore of waiting messages that people have got",
+                None => "a restore of rows that were retried since",
+            };
+            ledger.reached.insert(situation);
+        }
+        ledger.barriers.retain(|barrier| match barrier {
+            Barrier::Block(_) | Barrier::Stop(_) => true,
+            Barrier::Erasure(row) => kept.contains(row),
+            Barrier::Pause(_) | Barrier::Cancel(_) => has_folder,
+            Barrier::Hold | Barrier::Suspension | Barrier::Deletion(_) => false,
+        });
+        ledger.barriers.insert(Barrier::Hold);
+    }
+
+    fn carry_over(&mut self, folder: &Disk) {
+        self.reach("a release with the old folder");
+        if self.dice.random_ratio(1, 4) {
+            self.arm(WriteFault::Crash, 12);
+        }
+        loop {
+            self.note("zajil restore carry-over");
+            let done = self.node().run(old_store::carry_over(
+                &self.node().api,
+                folder.store.clone(),
+                None,
+            ));
+            self.wait(SECOND / 10);
+            if let Some(done) = done {
+                done.unwrap();
+                return;
+            }
+        }
+    }
+
+    /// Repeats opt-outs and erasures from the operator's own records.
+    fn enter_lists(&mut self) {
+        self.reach("a release without the old folder");
+        let mut steps = BTreeSet::new();
+        self.ledger.lock().barriers.retain(|barrier| {
+            steps.extend(match barrier {
+                Barrier::Block(person) | Barrier::Stop(person) => {
+                    Some(("create_suppression", person.clone()))
+                }
+                Barrier::Erasure(row) => Some(("erase_person", row.person.clone())),
+                _ => None,
+            });
+            // It becomes an entry of the account.
+            !matches!(barrier, Barrier::Stop(_))
+        });
+        for (route, person) in steps {
+            let choices = &mut Choices::from([("person", person)]);
+            assert!(
+                (0..ATTEMPTS).any(|_| self.succeeds(route, choices)),
+                "{route} never succeeds"
+            );
+        }
+    }
+}
+
+fn unknown(disk: &Disk) -> BTreeSet<MessageId> {
+    let mut messages = disk.messages();
+    messages.retain(|record| record.state.status == Status::Unknown);
+    messages.iter().map(MessageRecord::id).collect()
+}

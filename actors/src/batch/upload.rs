@@ -224,7 +224,8 @@ impl LocalUpload {
         let (progress, progress_row) = row.get_with_version(&*self.ports.rows).await?;
         let progress = progress.unwrap_or_default();
         let (account, is_copying) = (self.record.account, self.record.copying.is_some());
-        let (mut recipients, mut uncounted, mut stored) = (PersonSet::default(), Vec::new(), 0_usize);
+        let (mut recipients, mut uncounted, mut stored) =
+            (PersonSet::default(), Vec::new(), 0_usize);
         if self.record.duplicates == Duplicates::Skip && (progress.accepted > 0 || is_copying) {
             for sender in &self.record.senders {
                 let [covered, others] = self.covered_recipients(sender.instance, progress).await?;
@@ -238,7 +239,11 @@ impl LocalUpload {
         // A batch that counts more rows than it has would never finish.
         let missing = stored.saturating_sub(progress.accepted as usize);
         if uncounted.len() > missing {
-            recipients.add(self.batches.people(account, &uncounted.split_off(missing)).await?);
+            recipients.add(
+                self.batches
+                    .people(account, &uncounted.split_off(missing))
+                    .await?,
+            );
         }
         *self.shared.progress.lock() = progress;
         self.cache.recipients = Some(recipients);
@@ -337,17 +342,26 @@ impl LocalUpload {
     /// Returns the instances that get new rows, with their weights. A deleted one gets them only if
     /// it has rows of the block that is being repeated, is the last, or the channels differ.
     async fn senders(&self, before: Progress) -> Result<Vec<(InstanceId, f64)>, BatchError> {
+        if let [only] = &self.record.senders[..] {
+            return Ok(vec![(only.instance, only.weight)]);
+        }
         let mut senders: Vec<_> = self.record.senders.iter().collect();
         for deleted in self.batches.deleted_senders(&self.record).await? {
-            let part = store::load_part_progress(&self.ports, self.record.id, deleted.instance).await?;
+            let part =
+                store::load_part_progress(&self.ports, self.record.id, deleted.instance).await?;
             if part.is_none_or(|part| part.next_row <= before.rows_received)
                 && senders.len() > 1
-                && senders.iter().all(|other| other.transport == deleted.transport)
+                && senders
+                    .iter()
+                    .all(|other| other.transport == deleted.transport)
             {
                 senders.retain(|sender| sender.instance != deleted.instance);
             }
         }
-        Ok(senders.iter().map(|sender| (sender.instance, sender.weight)).collect())
+        Ok(senders
+            .iter()
+            .map(|sender| (sender.instance, sender.weight))
+            .collect())
     }
 
     /// Stores a block, and notifies the instances that have new rows.

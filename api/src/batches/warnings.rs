@@ -156,10 +156,14 @@ pub(super) fn united_states(charges: &[(Charge, u64)]) -> Option<String> {
 /// Warns of rows that a deletion or a purge has cancelled, and of closed windows.
 pub(super) async fn at_start(api: &ApiState, view: &BatchView) -> Vec<String> {
     let deleted = deleted_instances(api, &view.record).await.into_iter();
-    let mut warnings = Vec::from_iter(deleted.map(|name| format!("The instance {name} was deleted.")));
+    let mut warnings =
+        Vec::from_iter(deleted.map(|name| format!("The instance {name} was deleted.")));
     if let rows @ 1.. = view.counts[Status::Cancelled as usize] {
-        warnings.push(format!("Rows that are cancelled already: {rows}. To send them after the end of the batch: \
-             zajil batch retry --reason cancelled {}", view.record.id));
+        warnings.push(format!(
+            "Rows that are cancelled already: {rows}. For the command that sends them: \
+             zajil batch show {}",
+            view.record.id
+        ));
     }
     warnings.extend(last_windows(api, view).await);
     warnings

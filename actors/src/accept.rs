@@ -114,10 +114,16 @@ impl Acceptor {
 
     /// Keeps an erasure that is dated ahead of the clock from covering new messages.
     fn after_erasures(&self, mut submission: AcceptRequest) -> AcceptRequest {
-        let set = self.instances.context.opt_outs.in_memory(submission.instance.account);
+        let set = self
+            .instances
+            .context
+            .opt_outs
+            .in_memory(submission.instance.account);
         if let Some(set) = set.filter(|set| set.has_erasure_since(self.node.clock.now())) {
             for message in &mut submission.messages {
-                message.origin_at = message.origin_at.or_else(|| set.after_erasure(&message.recipient));
+                message.origin_at = message
+                    .origin_at
+                    .or_else(|| set.after_erasure(&message.recipient));
             }
         }
         submission

@@ -106,7 +106,12 @@ impl MarketingCaps {
         let untidy = pages::untidy(&*self.node.store, account, cap, now).await?;
         for ids in untidy.chunks(MAX_GROUP) {
             let changes = ids.iter().copied().map(Change::Tidy).collect();
-            self.send(ChangePlaces { account, cap, changes }).await?;
+            self.send(ChangePlaces {
+                account,
+                cap,
+                changes,
+            })
+            .await?;
         }
         Ok(())
     }

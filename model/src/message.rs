@@ -24,28 +24,17 @@ pub use payload::{
 };
 pub use text::{MessageText, share_texts};
 
-/// Priority class of a message, among the messages of the same instance (WhatsApp number).
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Lane {
-    /// One-time codes and other urgent messages.
-    High,
-    /// Other single messages.
-    Normal,
-    Bulk,
-}
-
-impl Lane {
+crate::listed_enum! {
+    /// Priority class of a message, among the messages of the same instance (WhatsApp number).
     /// Ordered by priority.
-    pub const ALL: [Self; 3] = [Self::High, Self::Normal, Self::Bulk];
-
-    /// Value in the API and in metrics.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::High => "high",
-            Self::Normal => "normal",
-            Self::Bulk => "bulk",
-        }
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Lane {
+        /// One-time codes and other urgent messages.
+        High => "high",
+        /// Other single messages.
+        Normal => "normal",
+        Bulk => "bulk",
     }
 }
 
@@ -97,27 +86,21 @@ impl Queue {
     }
 }
 
-/// Policy for an attempt whose outcome is unknown, if the channel (the messaging service) cannot
-/// detect repeated message ids.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum OnAmbiguous {
-    /// Settle as `unknown` and never send again.
-    #[default]
-    Unknown,
-    /// Send again. The recipient may get the message twice.
-    Resend,
+crate::listed_enum! {
+    /// Policy for an attempt whose outcome is unknown, if the channel (the messaging service)
+    /// cannot detect repeated message ids.
+    #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum OnAmbiguous {
+        /// Settle as `unknown` and never send again.
+        #[default]
+        Unknown => "unknown",
+        /// Send again. The recipient may get the message twice.
+        Resend => "resend",
+    }
 }
 
 impl OnAmbiguous {
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Unknown => "unknown",
-            Self::Resend => "resend",
-        }
-    }
-
     /// The default is not stored.
     pub fn is_default(&self) -> bool {
         *self == Self::default()

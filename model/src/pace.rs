@@ -31,12 +31,14 @@ pub const MAX_BURST: u32 = 10_000;
 /// Maximum jitter, as a part of the gap between two messages.
 pub const MAX_JITTER: f64 = 0.5;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Per {
-    Second,
-    Minute,
-    Hour,
+crate::listed_enum! {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+    #[serde(rename_all = "snake_case")]
+    pub enum Per {
+        Second => "second",
+        Minute => "minute",
+        Hour => "hour",
+    }
 }
 
 /// Largest share of the daily limit that can be kept for single messages. Batches keep a tenth, so
@@ -90,15 +92,6 @@ pub struct SavedDailyCap {
 }
 
 impl Per {
-    /// Value in the API.
-    pub const fn label(self) -> &'static str {
-        match self {
-            Self::Second => "second",
-            Self::Minute => "minute",
-            Self::Hour => "hour",
-        }
-    }
-
     pub const fn seconds(self) -> f64 {
         match self {
             Self::Second => 1.0,

@@ -34,6 +34,9 @@ const CHECK_CLOCK_INTERVAL: Duration = Duration::from_secs(60);
 /// Interval between attempts to convert the data of earlier versions. Each reads a row per account.
 const CONVERT_INTERVAL: Duration = Duration::from_secs(30);
 
+/// Interval between searches for interrupted erasures. Each reads a partition per account.
+const ERASURES_INTERVAL: Duration = Duration::from_secs(600);
+
 /// Starts all tasks. They end when `stopping` is cancelled.
 pub fn start(
     config: &Config,
@@ -53,6 +56,9 @@ pub fn start(
     tasks.spawn(stopping.clone().run_until_cancelled_owned(converting));
     let indexing = index_contact_groups(engine.clone());
     tasks.spawn(stopping.clone().run_until_cancelled_owned(indexing));
+
+    let erasing = finish_erasures(engine.clone());
+    tasks.spawn(stopping.clone().run_until_cancelled_owned(erasing));
 
     let clock = Arc::new(RetentionClock::start(config, clock));
     let watched = Arc::clone(&clock);
@@ -108,6 +114,15 @@ async fn index_contact_groups(engine: Engine) {
             Err(error) => tracing::warn!(%error, "cannot index the groups of contacts yet"),
         }
         sleep(CONVERT_INTERVAL).await;
+    }
+}
+
+async fn finish_erasures(engine: Engine) {
+    loop {
+        if let Err(error) = engine.finish_erasures().await {
+            tracing::warn!(%error, "cannot finish an interrupted erasure yet");
+        }
+        sleep(ERASURES_INTERVAL).await;
     }
 }
 

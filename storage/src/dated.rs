@@ -38,12 +38,18 @@ impl Layout {
     pub(crate) fn of(table: Table) -> Option<Self> {
         let (prefix, day_at, len): (&[u8], _, _) = match table {
             // An id and a day. Ids have 53 bits, so no name begins like them.
-            Table::ChannelIds | Table::Events | Table::Deliveries | Table::MediaParts => (&[0], 8, 12),
+            Table::ChannelIds | Table::Events | Table::Deliveries | Table::MediaParts => {
+                (&[0], 8, 12)
+            }
             Table::IdempotencyDays => (&[], 0, 5),
             // The lists of version 0.1.
             Table::Idempotency => (b"day", 3, 7),
             _ => return None,
         };
-        Some(Self { prefix, len, day_at })
+        Some(Self {
+            prefix,
+            len,
+            day_at,
+        })
     }
 }

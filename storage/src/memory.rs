@@ -24,11 +24,11 @@ use crate::projection::key::QueueKey;
 use crate::projection::{Budgets, Positioned, Projection};
 use crate::row::is_violated;
 use crate::transfer::ExportSource;
-use crate::{DatedPartition, 
-    Append, AppendCallback, ChangeFeed, ChangePage, ExpiryRange, FeedItem, FeedQuery, Health,
-    ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk,
-    Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter,
-    WriteResult,
+use crate::{
+    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
+    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
+    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
+    Table, Totals, TotalsFilter, WriteResult,
 };
 
 /// Accepted chunks by their position in the log (LSN).

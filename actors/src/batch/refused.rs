@@ -2,12 +2,13 @@
 //! personal data, and live as long as messages.
 
 use zajil_model::address::Address;
-use zajil_model::id::{AccountId, BatchId};
+use zajil_model::id::{AccountId, BatchId, InstanceId};
 use zajil_model::time::Timestamp;
 use zajil_storage::{StoreError, Table};
 
 use super::store::{BATCHES, REFUSED};
 use super::{BatchError, BatchRecord, Batches, RefusedRow};
+use crate::directory::DirectoryError;
 use crate::rows::{SCAN_ROWS, Scan, TypedTable};
 
 /// The newest batch of an account whose refused rows and cells are deleted.
@@ -34,7 +35,9 @@ impl Batches {
         account: AccountId,
         person: &[Address],
     ) -> Result<Vec<(BatchId, RefusedRow)>, StoreError> {
-        let found = self.refused_since(account, person, Timestamp::default()).await?;
+        let found = self
+            .refused_since(account, person, Timestamp::default())
+            .await?;
         Ok(found.into_iter().map(|(id, _, row)| (id, row)).collect())
     }
 
@@ -65,6 +68,20 @@ impl Batches {
         Ok(found)
     }
 
+    /// Returns the instances of an account, and the deleted ones whose rows a retry can still copy.
+    pub(crate) async fn instances_with_rows(&self, account: AccountId) -> Result<Vec<InstanceId>, DirectoryError> {
+        let mut instances = self.0.ports.directory.instance_ids(account).await?;
+        let mut scan = self.unexpired(account).await?;
+        while let Some(batches) = scan.next(self.store(), SCAN_ROWS).await? {
+            for batch in batches {
+                instances.extend(batch.value()?.senders.iter().map(|sender| sender.instance));
+            }
+            instances.sort_unstable();
+            instances.dedup();
+        }
+        Ok(instances)
+    }
+
     /// Deletes the refused rows and the cells of older batches.
     pub(crate) async fn delete_lists_before(
         &self,
@@ -83,7 +100,10 @@ impl Batches {
                 REFUSED.delete_partition(self.store(), batch.id).await?;
                 self.delete_cells(batch.id).await?;
                 if is_first {
-                    EXPIRED.row(account, ()).set(self.store(), &batch.id).await?;
+                    EXPIRED
+                        .row(account, ())
+                        .set(self.store(), &batch.id)
+                        .await?;
                 }
             }
         }

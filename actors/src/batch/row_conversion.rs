@@ -241,7 +241,9 @@ impl RowConverter<'_> {
                 purpose: Some(text.purpose()).filter(|purpose| *purpose != Purpose::Marketing),
                 reply_to: None,
                 list_position: ListPosition::new(number, source.line),
-                origin_at: source.origin_at.or_else(|| self.suppressed.after_erasure(&row.recipient)),
+                origin_at: source
+                    .origin_at
+                    .or_else(|| self.suppressed.after_erasure(&row.recipient)),
             }),
             _ => Err(errors),
         }

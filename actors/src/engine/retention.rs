@@ -16,6 +16,7 @@ use zajil_storage::{DatedPartition, FEED_RETENTION, StoreError, Table};
 
 use super::Engine;
 use crate::directory::DirectoryError;
+use crate::instance::ChangeError;
 use crate::rows::TypedTable;
 use crate::{channel, daily_limit, devices, identity, inbound};
 
@@ -27,7 +28,10 @@ const DATED: [(Table, Duration); 6] = [
     (Table::Deliveries, FEED_RETENTION),
     (Table::Events, FEED_RETENTION),
     (Table::MediaParts, Duration::ZERO),
-    (Table::ChannelIds, Duration::from_secs(channel::ids::RETENTION_DAYS as u64 * 86_400)),
+    (
+        Table::ChannelIds,
+        Duration::from_secs(channel::ids::RETENTION_DAYS as u64 * 86_400),
+    ),
     (Table::IdempotencyDays, RESPONSE_TTL),
     (Table::Idempotency, RESPONSE_TTL),
 ];
@@ -52,11 +56,23 @@ impl Engine {
     ///
     /// # Errors
     /// The last failure, after everything else is done. The next call deletes the rest.
-    pub async fn delete_old_events(&self, now: Timestamp, retention: Duration) -> Result<(), DirectoryError> {
-        let mut sweep = Sweep { engine: self, now, retention, failure: None };
+    pub async fn delete_old_events(
+        &self,
+        now: Timestamp,
+        retention: Duration,
+    ) -> Result<(), DirectoryError> {
+        let mut sweep = Sweep {
+            engine: self,
+            now,
+            retention,
+            failure: None,
+        };
         self.daily_limits().forget_unused(now);
         for account in self.directory().accounts().await? {
-            sweep.note("delete ids of files", self.delete_file_ids(account.id).await);
+            sweep.note(
+                "delete ids of files",
+                self.delete_file_ids(account.id).await,
+            );
             if sweep.owns(account.id.shard()) {
                 let span = tracing::warn_span!("sweep", account = %account.id);
                 Box::pin(sweep.account(account.id)).instrument(span).await;
@@ -70,6 +86,18 @@ impl Engine {
             sweep.shared().await;
         }
         sweep.failure.map_or(Ok(()), |error| Err(error.into()))
+    }
+
+    /// The step of the sweep that needs no steady clock, so it also runs while retention pauses.
+    pub async fn finish_erasures(&self) -> Result<(), ChangeError> {
+        let mut finished = Ok(());
+        for account in self.directory().accounts().await? {
+            if self.0.node.ownership.owns(account.id.shard()) {
+                let checked = Box::pin(self.people().check_erasures(account.id)).await;
+                finished = finished.and(checked);
+            }
+        }
+        finished
     }
 
     async fn delete_file_ids(&self, account: AccountId) -> Result<(), DirectoryError> {
@@ -94,7 +122,8 @@ impl Sweep<'_> {
         let responses = engine.webhooks().delete_old_responses(id, now);
         self.note("delete responses of receivers", responses.await);
         let places = engine.marketing_caps().delete_expired(id, now);
-        self.every(PLACES_INTERVAL, id.get(), "delete places", places).await;
+        self.every(PLACES_INTERVAL, id.get(), "delete places", places)
+            .await;
         let lines = engine.audit_log().delete_expired(id, now);
         self.note("delete audit entries", lines.await);
         // Imports check this themselves. Contacts that are created one by one grow slowly enough.
@@ -113,7 +142,15 @@ impl Sweep<'_> {
     }
 
     async fn delete_day(&self, partition: DatedPartition) -> Result<(), StoreError> {
-        let (engine, DatedPartition { table, key, day, owner }) = (self.engine, partition);
+        let (
+            engine,
+            DatedPartition {
+                table,
+                key,
+                day,
+                owner,
+            },
+        ) = (self.engine, partition);
         match (table, AccountId::new(owner), EndpointId::new(owner)) {
             (Table::MediaParts, Some(account), _) => engine.media().sweep_list(account, day).await,
             (Table::Deliveries, _, Some(id)) => engine.webhooks().delete_log(id, day).await,

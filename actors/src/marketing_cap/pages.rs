@@ -122,7 +122,11 @@ impl Pages {
 
     /// Lets the places of a page that are dated ahead count from now.
     pub(super) fn date_back(&mut self, id: PageId, now: Timestamp) {
-        let places = self.pages.get_mut(&id).into_iter().flat_map(|page| &mut page.0);
+        let places = self
+            .pages
+            .get_mut(&id)
+            .into_iter()
+            .flat_map(|page| &mut page.0);
         for place in places.filter(|place| place.is_ahead(now)) {
             place.use_by = now;
             self.changed.insert(id);

@@ -110,7 +110,12 @@ impl Fixture {
     /// Moves the clock, and deletes what has expired.
     async fn pass(&self, days: u32) {
         self.clock.pass(DAY * days);
-        for list in self.store.dated_partitions(Table::MediaParts).await.unwrap() {
+        for list in self
+            .store
+            .dated_partitions(Table::MediaParts)
+            .await
+            .unwrap()
+        {
             self.library.sweep_list(account(), list.day).await.unwrap();
         }
     }

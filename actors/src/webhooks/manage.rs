@@ -257,7 +257,11 @@ impl Webhooks {
     }
 
     /// Removes old error pages from the progress of disabled endpoints. The others write theirs.
-    pub(crate) async fn delete_old_responses(&self, account: AccountId, now: Timestamp) -> Result<(), StoreError> {
+    pub(crate) async fn delete_old_responses(
+        &self,
+        account: AccountId,
+        now: Timestamp,
+    ) -> Result<(), StoreError> {
         let store = &*self.0.context.node.store;
         for record in EndpointList::read(store, account).await?.records {
             if !record.is_enabled()

@@ -72,10 +72,12 @@ impl EndpointProgress {
 
     /// An error page may repeat events, so it lives no longer. Returns whether one was removed.
     pub(super) fn remove_old_response(&mut self, now: Timestamp) -> bool {
-        self.last_failure.as_mut().is_some_and(|FailedAttempt { at, response }| {
-            let is_old_page = response.status.is_some() && now.since(*at) > FEED_RETENTION;
-            is_old_page && !std::mem::take(&mut response.text).is_empty()
-        })
+        self.last_failure
+            .as_mut()
+            .is_some_and(|FailedAttempt { at, response }| {
+                let is_old_page = response.status.is_some() && now.since(*at) > FEED_RETENTION;
+                is_old_page && !std::mem::take(&mut response.text).is_empty()
+            })
     }
 
     pub(super) fn put(&self, id: EndpointId) -> RowWrite {
@@ -172,7 +174,8 @@ mod tests {
         progress.last_failure.as_mut().unwrap().response.status = Some(500);
         let (end, second) = (NOW + FEED_RETENTION, Duration::from_secs(1));
 
-        let removed = [end, end + second, end + second].map(|now| progress.remove_old_response(now));
+        let removed =
+            [end, end + second, end + second].map(|now| progress.remove_old_response(now));
 
         assert_eq!(removed, [false, true, false]);
     }

@@ -223,12 +223,21 @@ async fn expired_bytes_are_gone_after_a_stop_without_an_erasure() {
     let (folder, clock) = (tempfile::tempdir().unwrap(), Arc::new(WrongClock::new()));
     let config = EmbeddedConfig {
         segment_bytes: 4 << 20,
-        ..EmbeddedConfig::new(folder.path(), clock.clone(), Arc::new(|why| panic!("{why}")))
+        ..EmbeddedConfig::new(
+            folder.path(),
+            clock.clone(),
+            Arc::new(|why| panic!("{why}")),
+        )
     };
     let store = Arc::new(EmbeddedStore::open(config).unwrap());
     let world = World::at(store.clone(), clock.clone(), per_second(100.0)).await;
     world.store_secrets().await;
-    let retire = async || store.apply_retention(world.clock.now(), RETENTION).await.unwrap();
+    let retire = async || {
+        store
+            .apply_retention(world.clock.now(), RETENTION)
+            .await
+            .unwrap()
+    };
     retire().await;
 
     clock.set_ahead_by(100 * 86_400);
@@ -237,6 +246,11 @@ async fn expired_bytes_are_gone_after_a_stop_without_an_erasure() {
     world.sweep().await;
     retire().await;
 
+    // A thread deletes retired segments in steps.
+    let log = || std::fs::read_dir(folder.path().join("log")).unwrap();
+    while log().any(|file| format!("{:?}", file.unwrap().file_name()).contains("spare-")) {
+        sleep(Duration::from_millis(10)).await;
+    }
     let found = SECRETS.map(|secret| occurrences(folder.path(), &secret.as_bytes()[3..9]) > 0);
     assert_eq!(found, [false, false, true, false], "only the contact stays");
 }
@@ -252,13 +266,16 @@ async fn erasure_after_a_clock_that_was_ahead_covers_only_the_past() {
     sleep(Duration::from_secs(1)).await;
     world.sara_writes("again").await;
     let new = world.send(vec![text(SARA, "new")]).await.first;
-    world.sweep().await;
+    world.engine.finish_erasures().await.unwrap();
 
     world.wait_for_status(new, Status::Sent).await;
     let is_shown = async |id| world.engine.queries().message(id).await.unwrap().is_some();
     assert_eq!([is_shown(old).await, is_shown(new).await], [false, true]);
     let (people, sara) = (world.engine.people(), phone(SARA).into());
-    let again = people.erase(world.account, &sara, "api", None).await.unwrap();
+    let again = people
+        .erase(world.account, &sara, "api", None)
+        .await
+        .unwrap();
     assert_eq!((again.outbound, again.inbound, again.contacts), (1, 1, 0));
     assert!(!is_shown(new).await);
 }
@@ -268,17 +285,52 @@ async fn contact_and_refused_row_that_are_dated_ahead_are_erased() {
     let (world, clock) = World::with_wrong_clock(86_400).await;
     let (engine, account) = (&world.engine, world.account);
     let new = new_batch(std::slice::from_ref(&world.instance));
-    let id = engine.batches().create(account, new).await.unwrap().record.id;
-    let source = RowSource { cells: vec![("to".into(), SARA.into())], ..RowSource::default() };
+    let id = engine
+        .batches()
+        .create(account, new)
+        .await
+        .unwrap()
+        .record
+        .id;
+    let source = RowSource {
+        cells: vec![("to".into(), SARA.into())],
+        ..RowSource::default()
+    };
     let mut upload = engine.batches().upload(account, id, 0).await.unwrap();
-    upload.append_rows(vec![UploadRow { row: Err(Vec::new()), source }]).await.unwrap();
+    upload
+        .append_rows(vec![UploadRow {
+            row: Err(Vec::new()),
+            source,
+        }])
+        .await
+        .unwrap();
     let other = phone("+966509999999");
-    let contact = NewContact { phone: other, name: None, label: None, group_id: None };
-    engine.directory().create_contact(account, contact).await.unwrap();
+    let contact = NewContact {
+        phone: other,
+        name: None,
+        label: None,
+        group_id: None,
+    };
+    engine
+        .directory()
+        .create_contact(account, contact)
+        .await
+        .unwrap();
     clock.set_ahead_by(0);
-    let refused = async || engine.batches().refused(account, id, None, 9).await.unwrap().len();
+    let refused = async || {
+        engine
+            .batches()
+            .refused(account, id, None, 9)
+            .await
+            .unwrap()
+            .len()
+    };
 
-    let erased = engine.people().erase(account, &other.into(), "api", None).await.unwrap();
+    let erased = engine
+        .people()
+        .erase(account, &other.into(), "api", None)
+        .await
+        .unwrap();
     assert_eq!((erased.contacts, refused().await), (1, 1));
     world.erase_sara().await;
     assert_eq!(refused().await, 0);

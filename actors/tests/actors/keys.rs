@@ -145,8 +145,11 @@ async fn old_keys_are_deleted_although_an_older_list_is_unreadable() {
     let today = world.clock.now().day();
     let list_of_version_0_1 = |age: i32| [&b"day"[..], &(today.0 - age).to_be_bytes()].concat();
     let [unreadable, list] = [10, 9].map(list_of_version_0_1);
-    faults.fail_reads_of_partition(unreadable);
     let key = [7; 32];
+    let entry = RowKey::new(Table::Idempotency, unreadable.clone(), key);
+    let entry = RowWrite::put(entry, Vec::new());
+    world.store.write(vec![entry]).await.unwrap();
+    faults.fail_reads_of_partition(unreadable);
     let rows = [
         RowKey::new(Table::Idempotency, list, key),
         shared_row_key(&key),
@@ -156,12 +159,10 @@ async fn old_keys_are_deleted_although_an_older_list_is_unreadable() {
         world.store.write(vec![write]).await.unwrap();
     }
 
-    // The first request after a start also starts the deletion of old keys.
-    let keys = world.engine.idempotency();
-    let begun = keys.begin(scope(world.account, "new"), BODY).await;
-    assert!(matches!(begun, Ok(IdempotencyStatus::Fresh(_))));
-    tokio::time::sleep(Duration::from_secs(60)).await;
+    let retention = Duration::from_secs(45 * 86_400);
+    let swept = world.engine.delete_old_events(world.clock.now(), retention);
 
+    assert!(swept.await.is_err());
     for row in &rows {
         assert_eq!(world.store.row(row).await.unwrap(), None);
     }

@@ -19,7 +19,10 @@ impl World {
     pub(crate) async fn with_wrong_clock(ahead: i64) -> (Self, Arc<WrongClock>) {
         let (store, clock) = (Arc::new(MemoryStore::new()), Arc::new(WrongClock::new()));
         clock.set_ahead_by(ahead);
-        (Self::at(store, clock.clone(), per_second(10.0)).await, clock)
+        (
+            Self::at(store, clock.clone(), per_second(10.0)).await,
+            clock,
+        )
     }
 
     pub(crate) async fn sweep(&self) {
@@ -117,15 +120,39 @@ async fn files_and_responses_are_deleted_after_a_long_stop() {
     let (world, clock) = World::with_wrong_clock(0).await;
     let (engine, account) = (&world.engine, world.account);
     let bytes = futures_util::stream::iter([Ok("text".into())]);
-    let file = engine.media().upload(account, Some("a.txt"), bytes).await.unwrap();
-    let scope = Scope { account, method: "POST", path: "/batches", key: "order-1" };
-    let Ok(IdempotencyStatus::Fresh(ticket)) = engine.idempotency().begin(scope, b"{}").await else {
+    let file = engine
+        .media()
+        .upload(account, Some("a.txt"), bytes)
+        .await
+        .unwrap();
+    let scope = Scope {
+        account,
+        method: "POST",
+        path: "/batches",
+        key: "order-1",
+    };
+    let Ok(IdempotencyStatus::Fresh(ticket)) = engine.idempotency().begin(scope, b"{}").await
+    else {
         panic!("the key is new")
     };
     ticket.complete(201, b"{}").await.unwrap();
-    let list = world.store.dated_partitions(Table::IdempotencyDays).await.unwrap().remove(0);
-    let entry = world.store.rows(list.table, &list.key, None, 1, false).await.unwrap().remove(0);
-    let file = RowKey::new(Table::Media, account.get().to_be_bytes(), file.id.get().to_be_bytes());
+    let list = world
+        .store
+        .dated_partitions(Table::IdempotencyDays)
+        .await
+        .unwrap()
+        .remove(0);
+    let entry = world
+        .store
+        .rows(list.table, &list.key, None, 1, false)
+        .await
+        .unwrap()
+        .remove(0);
+    let file = RowKey::new(
+        Table::Media,
+        account.get().to_be_bytes(),
+        file.id.get().to_be_bytes(),
+    );
     let response = RowKey::new(Table::Idempotency, entry.key.sort, []);
 
     for (days, is_kept) in [(6, true), (400, false)] {
@@ -133,7 +160,11 @@ async fn files_and_responses_are_deleted_after_a_long_stop() {
         world.sweep().await;
 
         for key in [&file, &response] {
-            assert_eq!(world.store.row(key).await.unwrap().is_some(), is_kept, "{key:?}");
+            assert_eq!(
+                world.store.row(key).await.unwrap().is_some(),
+                is_kept,
+                "{key:?}"
+            );
         }
     }
 }
@@ -147,7 +178,10 @@ async fn batch_that_is_dated_ahead_keeps_no_other_list() {
         let new = new_batch(std::slice::from_ref(&world.instance));
         let id = batches.create(world.account, new).await.unwrap().record.id;
         let mut upload = batches.upload(world.account, id, 0).await.unwrap();
-        upload.append_rows(vec![Err::<NewRow, RowErrors>(Vec::new())]).await.unwrap();
+        upload
+            .append_rows(vec![Err::<NewRow, RowErrors>(Vec::new())])
+            .await
+            .unwrap();
         ids.push(id);
     }
 
@@ -156,7 +190,14 @@ async fn batch_that_is_dated_ahead_keeps_no_other_list() {
         world.sweep().await;
 
         for (id, left) in ids.iter().zip(left) {
-            assert_eq!(batches.refused(world.account, *id, None, 9).await.unwrap().len(), left);
+            assert_eq!(
+                batches
+                    .refused(world.account, *id, None, 9)
+                    .await
+                    .unwrap()
+                    .len(),
+                left
+            );
         }
     }
 }

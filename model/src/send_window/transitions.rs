@@ -96,7 +96,11 @@ impl<T> SendWindow<T> {
                 entry.not_before = entry.not_before - back;
             }
         }
-        self.delayed = self.delayed.iter().map(|(due, at)| (*due - back, *at)).collect();
+        self.delayed = self
+            .delayed
+            .iter()
+            .map(|(due, at)| (*due - back, *at))
+            .collect();
     }
 
     /// Marks delayed messages as ready when they are due.

@@ -21,10 +21,16 @@ pub(super) fn entries_for(rows: &[RowWrite]) -> Vec<RowWrite> {
 impl CqlStore {
     /// Removes the entries of emptied partitions. Those of recent days stay: their first row may be
     /// on its way.
-    pub(super) async fn listed_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
+    pub(super) async fn listed_partitions(
+        &self,
+        table: Table,
+    ) -> Result<Vec<DatedPartition>, StoreError> {
         let (list, mut found) = (entry(table, Vec::new()), Vec::new());
         let yesterday = self.shared.db.clock.now().day().0 - 1;
-        for row in self.rows(list.table, &list.partition, None, usize::MAX, false).await? {
+        for row in self
+            .rows(list.table, &list.partition, None, usize::MAX, false)
+            .await?
+        {
             let Some(dated) = DatedPartition::of(table, &row.key.sort) else {
                 continue;
             };
@@ -53,7 +59,9 @@ impl CqlStore {
             ControlFlow::Continue(())
         };
         // Not in a task of the store: it can take long, and must end with its caller.
-        let read = db.scan(&db.statements.row_reads.partitions, KEYS_AT_ONCE, (), visit).await;
+        let read = db
+            .scan(&db.statements.row_reads.partitions, KEYS_AT_ONCE, (), visit)
+            .await;
         for entries in entries.chunks(KEYS_AT_ONCE) {
             self.write(entries.to_vec()).await?;
         }
@@ -68,7 +76,11 @@ pub(super) fn is_of_list(key: &RowKey) -> bool {
 }
 
 fn entry(table: Table, partition: Vec<u8>) -> RowKey {
-    RowKey::new(Table::Checkpoints, [&b"dated"[..], &[table as u8]].concat(), partition)
+    RowKey::new(
+        Table::Checkpoints,
+        [&b"dated"[..], &[table as u8]].concat(),
+        partition,
+    )
 }
 
 fn put(key: RowKey) -> RowWrite {

@@ -24,40 +24,20 @@ const PAGE_ROWS: i32 = 256;
 /// requests.
 const SECOND_SERVER_AFTER: Duration = Duration::from_millis(300);
 
-/// Determines the timeout of a request, and whether it may be repeated.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum RequestKind {
-    /// Unconditional write of absolute values. It may be repeated.
-    Append,
-    /// Conditional write. The driver never repeats it.
-    Conditional,
-    /// Read that sees all acknowledged conditional writes, and completes those in progress.
-    Serial,
-    /// Read of a few rows.
-    Read,
-    /// Read of many rows.
-    Scan,
-}
-
-impl RequestKind {
-    /// All kinds, ordered by number. The request counters rely on this order.
-    pub(super) const ALL: [Self; 5] = [
-        Self::Append,
-        Self::Conditional,
-        Self::Serial,
-        Self::Read,
-        Self::Scan,
-    ];
-
-    /// Label in metrics.
-    pub(super) const fn label(self) -> &'static str {
-        match self {
-            Self::Append => "append",
-            Self::Conditional => "lwt",
-            Self::Serial => "serial",
-            Self::Read => "read",
-            Self::Scan => "scan",
-        }
+zajil_model::listed_enum! {
+    /// Determines the timeout of a request, and whether it may be repeated.
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+    pub(super) enum RequestKind {
+        /// Unconditional write of absolute values. It may be repeated.
+        Append => "append",
+        /// Conditional write. The driver never repeats it.
+        Conditional => "lwt",
+        /// Read that sees all acknowledged conditional writes, and completes those in progress.
+        Serial => "serial",
+        /// Read of a few rows.
+        Read => "read",
+        /// Read of many rows.
+        Scan => "scan",
     }
 }
 
@@ -324,7 +304,9 @@ impl RowReads {
                  sort < ? ORDER BY sort DESC";
         let all = "SELECT tab, part, sort, value FROM KEYSPACE.rows";
         Ok(Self {
-            partitions: with.one(Scan, "SELECT DISTINCT tab, part FROM KEYSPACE.rows").await?,
+            partitions: with
+                .one(Scan, "SELECT DISTINCT tab, part FROM KEYSPACE.rows")
+                .await?,
             all: with.one(Scan, all).await?,
             get: with.one(Read, get).await?,
             get_many: with.one(Read, get_many).await?,

@@ -17,11 +17,11 @@ use super::shard::ShardProjection;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
 use super::{CqlStore, dated, intents, row_table};
 use crate::projection::key::QueueKey;
-use crate::{DatedPartition, 
-    Append, AppendCallback, ChangeFeed, ChangePage, ExpiryRange, FeedItem, FeedQuery, Health,
-    ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk,
-    Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter,
-    WriteResult,
+use crate::{
+    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
+    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
+    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
+    Table, Totals, TotalsFilter, WriteResult,
 };
 
 /// Additional time that a claim needs under high load, compared with an append. A claim also checks
@@ -112,7 +112,7 @@ impl RowStore for CqlStore {
             }
             intents::write(&db, rows).await
         })
-            .await
+        .await
     }
 
     async fn row(&self, key: &RowKey) -> Result<Option<Row>, StoreError> {

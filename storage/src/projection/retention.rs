@@ -69,7 +69,8 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         });
         let mut positions = positions.collect::<Result<Vec<_>, StoreError>>()?;
         // Those of a clock that was ahead would keep new ones from being stored.
-        let ahead = positions.split_off(positions.partition_point(|(at, _)| *at <= now + POSITION_INTERVAL));
+        let ahead = positions
+            .split_off(positions.partition_point(|(at, _)| *at <= now + POSITION_INTERVAL));
         let old = positions.partition_point(|(at, _)| *at <= now - FEED_RETENTION);
         let below = old.checked_sub(1).map(|newest| positions[newest].1);
         let feeds = self.state.read().feed_ranges.clone();

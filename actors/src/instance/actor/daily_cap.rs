@@ -129,7 +129,8 @@ impl CapReservations {
 
     /// Returns until when the cap blocks all messages.
     pub(super) fn until(&self, now: Timestamp) -> Option<Timestamp> {
-        self.until.filter(|until| *until > now && until.since(now) <= TWO_DAYS)
+        self.until
+            .filter(|until| *until > now && until.since(now) <= TWO_DAYS)
     }
 
     pub(super) fn set(&mut self, instance: &Instance, now: Timestamp) {

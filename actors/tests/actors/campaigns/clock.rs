@@ -30,7 +30,9 @@ async fn retry_waits_its_own_time() {
     for restarts in [false, true] {
         let (mut world, clock) = World::with_wrong_clock(YEAR).await;
         let throttled = json!({ "class": "throttled", "wait_ms": 90_000, "first_attempts": 1 });
-        world.whatsapp.set_script(json!({ "refusals": [throttled] }));
+        world
+            .whatsapp
+            .set_script(json!({ "refusals": [throttled] }));
         let id = world.send(vec![text("+966501234567", "Hi")]).await.first;
         seconds(5).await;
 
@@ -49,7 +51,9 @@ async fn retry_waits_its_own_time() {
 #[tokio::test(start_paused = true)]
 async fn daily_cap_ends_with_the_real_day() {
     let (mut world, clock) = World::with_wrong_clock(YEAR).await;
-    world.change(|instance| instance.pace.daily_cap = Some(1)).await;
+    world
+        .change(|instance| instance.pace.daily_cap = Some(1))
+        .await;
     world.send(vec![text("+966501234567", "Hi"); 2]).await;
     seconds(5).await;
 
@@ -81,7 +85,10 @@ async fn place_of_the_marketing_cap_counts_from_the_next_sweep() {
 async fn row_is_sent_after_an_erasure_that_is_dated_ahead() {
     let (world, clock) = World::with_wrong_clock(YEAR).await;
     let (people, person) = (world.engine.people(), phone("+966500000000").into());
-    people.erase(world.account, &person, "api", None).await.unwrap();
+    people
+        .erase(world.account, &person, "api", None)
+        .await
+        .unwrap();
 
     clock.set_ahead_by(0);
     world.start_batch(world.offer_batch(), 1).await;

@@ -12,10 +12,10 @@ use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::{Clock as _, Timestamp};
 use zajil_storage::cql::LogClock;
-use zajil_storage::{DatedPartition, 
-    Append, AppendCallback, Condition, ExpiryRange, Health, ListPage, ListRequest, MessageLog,
-    MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite,
-    ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
+use zajil_storage::{
+    Append, AppendCallback, Condition, DatedPartition, ExpiryRange, Health, ListPage, ListRequest,
+    MessageLog, MessageQueries, MessageRecord, QueueBacklog, QueuedChunk, Row, RowKey, RowStore,
+    RowWrite, ShardOpened, Store, StoreError, Table, Totals, TotalsFilter, WriteResult,
 };
 
 use super::NodeStore;

@@ -257,9 +257,17 @@ fn feed_keeps_changes_for_seven_days_and_accepts_old_cursors() {
 #[test]
 fn dated_partitions_are_named_while_they_have_rows() {
     on_every_kind(|world| async move {
+        // Captures all of it, so that its folder stays.
+        let world = &world;
         let (store, table) = (&world.store, Table::ChannelIds);
         let key = |day: i32| [&7_u64.to_be_bytes()[..], &day.to_be_bytes()].concat();
-        for partition in [key(254), key(255), key(256), b"theirs123456".to_vec(), vec![0; 13]] {
+        for partition in [
+            key(254),
+            key(255),
+            key(256),
+            b"theirs123456".to_vec(),
+            vec![0; 13],
+        ] {
             let put = |sort| RowWrite::put(RowKey::new(table, partition.clone(), sort), vec![1]);
             store.write(vec![put("a"), put("b")]).await.unwrap();
         }
@@ -271,7 +279,10 @@ fn dated_partitions_are_named_while_they_have_rows() {
         assert_eq!(named().await, [(7, 255), (7, 256)]);
 
         // A database of version 0.3 has no list.
-        store.delete_partition(Table::Checkpoints, b"dated\x19").await.unwrap();
+        store
+            .delete_partition(Table::Checkpoints, b"dated\x19")
+            .await
+            .unwrap();
         store.find_earlier_partitions().await.unwrap();
 
         assert_eq!(named().await, [(7, 255), (7, 256)]);
@@ -281,16 +292,30 @@ fn dated_partitions_are_named_while_they_have_rows() {
 #[test]
 fn clock_that_was_ahead_keeps_no_changes() {
     on_every_kind(|mut world| async move {
-        world.store.apply_retention(world.now + WEEK * 50, WEEK * 99).await.unwrap();
+        world
+            .store
+            .apply_retention(world.now + WEEK * 50, WEEK * 99)
+            .await
+            .unwrap();
         let chunk = world.chunk(1, Queue::Normal, vec![message(1)]);
         world.accept(1, &chunk).await;
-        world.record_events(1, vec![(chunk.first, MessageEvent::Acked)]).await;
+        world
+            .record_events(1, vec![(chunk.first, MessageEvent::Acked)])
+            .await;
 
         for _ in 0..2 {
             world.apply_retention(WEEK * 99).await;
             world.later(FEED_RETENTION + DAY);
         }
 
-        assert!(world.store.changes(account(), None, 9).await.unwrap().changes.is_empty());
+        assert!(
+            world
+                .store
+                .changes(account(), None, 9)
+                .await
+                .unwrap()
+                .changes
+                .is_empty()
+        );
     });
 }

@@ -9,11 +9,11 @@ use zajil_model::address::Address;
 use zajil_model::id::{BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
 use zajil_model::message::Queue;
 use zajil_model::time::Timestamp;
-use zajil_storage::{DatedPartition, 
-    Append, AppendCallback, ChangeFeed, ChangePage, Entry, ExpiryRange, FeedItem, FeedQuery,
-    Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog,
-    QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals,
-    TotalsFilter, WriteResult,
+use zajil_storage::{
+    Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, Entry, ExpiryRange, FeedItem,
+    FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
+    QueueBacklog, QueuedChunk, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError,
+    Table, Totals, TotalsFilter, WriteResult,
 };
 
 use super::FaultyStore;

@@ -14,6 +14,9 @@ const PRIVATE: u32 = 0o600;
 /// Folder mode: only the owner can enter.
 const PRIVATE_FOLDER: u32 = 0o700;
 
+/// Name of `node.json` while no node runs. It keeps its block for a start on a full disk.
+const STOPPED: &str = "node.stopped";
+
 /// Creates a data folder that only its owner can enter, because it holds messages and secrets. An
 /// existing folder keeps its permissions.
 ///
@@ -44,13 +47,28 @@ impl NodeEndpoints {
     /// # Errors
     /// The folder cannot be written.
     pub fn write(self, data_dir: &Path) -> io::Result<()> {
-        write_private(&Self::path(data_dir), &serde_json::to_string(&self)?)
+        let (path, text) = (Self::path(data_dir), serde_json::to_string(&self)?);
+        Self::remove(data_dir);
+        let reuse = || -> io::Result<()> {
+            let stopped = data_dir.join(STOPPED);
+            let mut file = OpenOptions::new().write(true).open(&stopped)?;
+            file.write_all(text.as_bytes())?;
+            file.set_len(text.len() as u64)?;
+            fs::rename(&stopped, &path)
+        };
+        match reuse().or_else(|_| write_private(&path, &text)) {
+            Err(error) if error.kind() == io::ErrorKind::StorageFull => {
+                tracing::warn!(%error, "cannot write node.json: give commands --url and --token");
+                Ok(())
+            }
+            written => written,
+        }
     }
 
-    /// Deletes the file of a stopped node. If that fails, commands try to connect to the stopped
+    /// Renames the file of a stopped node. If that fails, commands try to connect to the stopped
     /// node.
     pub fn remove(data_dir: &Path) {
-        if let Err(error) = fs::remove_file(Self::path(data_dir)) {
+        if let Err(error) = fs::rename(Self::path(data_dir), data_dir.join(STOPPED)) {
             tracing::debug!(%error, "cannot remove node.json");
         }
     }

@@ -31,12 +31,13 @@ impl Room {
 
     /// Refuses a write whose tables show that it can wait.
     pub fn admit(self, rows: &[RowWrite]) -> Result<(), StoreError> {
-        rows.iter().try_for_each(|row| match (row.key.table, row.value.as_deref()) {
-            (Table::MediaParts | Table::RefusedRows, Some([_, ..])) => self.require_ample(),
-            (Table::Idempotency, None) => self.refuse_from(Self::Reserve),
-            // A receiver that is down causes such writes every few seconds.
-            (Table::EndpointProgress, Some(_)) => self.refuse_from(Self::Last),
-            _ => Ok(()),
-        })
+        rows.iter()
+            .try_for_each(|row| match (row.key.table, row.value.as_deref()) {
+                (Table::MediaParts | Table::RefusedRows, Some([_, ..])) => self.require_ample(),
+                (Table::Idempotency, None) => self.refuse_from(Self::Reserve),
+                // A receiver that is down causes such writes every few seconds.
+                (Table::EndpointProgress, Some(_)) => self.refuse_from(Self::Last),
+                _ => Ok(()),
+            })
     }
 }

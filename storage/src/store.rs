@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use zajil_model::time::Timestamp;
 
-use crate::{DatedPartition, Table, ChangeFeed, MessageLog, MessageQueries, RowStore, StoreError};
+use crate::{ChangeFeed, DatedPartition, MessageLog, MessageQueries, RowStore, StoreError, Table};
 
 /// A whole store. Code that needs only one of its parts asks for the trait of that part.
 #[warn(missing_docs)]

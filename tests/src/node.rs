@@ -222,7 +222,9 @@ impl Node {
                 .call(http::Method::GET, &url, RequestOptions::empty())
                 .await
                 .ok()?;
-            (response.status == 200).then_some(info)
+            // On a full disk, a node serves without ever being ready.
+            let is_full = response.text().contains("the disk is nearly full");
+            (response.status == 200 || is_full).then_some(info)
         };
         let ready_or_ended = until("the node is ready", READY_TIMEOUT, async || {
             match running.exit_status() {

@@ -22,7 +22,10 @@ pub(crate) fn show_wait(
         hold: wait
             .hold()
             .map(|hold| HoldShown::from(hold).explained(error)),
-        stalled: matches!(wait.detail, Some(WaitDetail::Stalled | WaitDetail::DiskFull)),
+        stalled: matches!(
+            wait.detail,
+            Some(WaitDetail::Stalled | WaitDetail::DiskFull)
+        ),
     }
 }
 

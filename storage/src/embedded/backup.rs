@@ -70,11 +70,18 @@ impl<'a> Frames<'a> {
         out.write_all(MAGIC).map_err(failed("write the backup"))?;
         out.write_all(&VERSION.to_le_bytes())
             .map_err(failed("write the backup"))?;
-        Ok(Self { out, count: 0, monitor })
+        Ok(Self {
+            out,
+            count: 0,
+            monitor,
+        })
     }
 
     fn put(&mut self, kind: u8, bytes: &[u8]) -> Result<(), StoreError> {
-        if self.monitor.is_some_and(|monitor| !monitor.can_spare(bytes.len() as u64)) {
+        if self
+            .monitor
+            .is_some_and(|monitor| !monitor.can_spare(bytes.len() as u64))
+        {
             let reason = "it would fill the disk of the data folder; choose another disk";
             return Err(StoreError::io("write the backup", reason));
         }

@@ -159,7 +159,11 @@ impl SpaceMonitor {
             space,
             dir,
             watermarks: Watermarks::new(min_free, size),
-            reading: RwLock::new(Reading { free, level, demand }),
+            reading: RwLock::new(Reading {
+                free,
+                level,
+                demand,
+            }),
             claimed: AtomicU64::new(0),
             checking: Mutex::default(),
             flushing: Mutex::default(),
@@ -180,7 +184,11 @@ impl SpaceMonitor {
         metrics::free_space(free);
         let watermarks = self.watermarks.raised_by(demand);
         let (level, needed) = (watermarks.level(before, free), watermarks.low);
-        *self.reading.write() = Reading { free, level, demand };
+        *self.reading.write() = Reading {
+            free,
+            level,
+            demand,
+        };
         match level {
             _ if level == before => {}
             SpaceLevel::Normal => tracing::info!(free, "disk space is available again"),
@@ -225,11 +233,20 @@ impl SpaceMonitor {
 
     /// Tells users how much space ends the refusals. The log lacks `segments` bytes.
     pub(super) fn reason(&self, segments: u64) -> String {
-        let low = self.raised().low;
+        let Reading { free, demand, .. } = *self.reading.read();
+        let ends_at = |mark: u64| (mark + mark / BACK_SHARE + segments).div_ceil(1 << 20);
+        let flushed = Demand {
+            next_flush: 0,
+            ..demand
+        };
+        // About half of the space of a flush stays in use: its tables, and a part of the journal.
+        let low = ends_at(self.watermarks.raised_by(flushed).low) + ((demand.next_flush / 2) >> 20);
+        let out = ends_at(self.raised().out);
         format!(
-            "the disk is nearly full: {} MiB are free, but new messages need {} MiB",
-            self.reading.read().free >> 20,
-            (low + low / BACK_SHARE + segments).div_ceil(1 << 20)
+            "the disk is nearly full: {} MiB are free, but new messages need {} MiB, and sending \
+             beyond the reserve {out} MiB",
+            free >> 20,
+            low.max(out)
         )
     }
 

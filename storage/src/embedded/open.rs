@@ -157,7 +157,8 @@ fn replay(
         if flags.last {
             projection.apply(std::mem::take(&mut append))?;
             if projection.unflushed_bytes() > config.budgets.flush_bytes {
-                let flushed = space_monitor.with_room(|| projection.demand(), || projection.flush());
+                let flushed =
+                    space_monitor.with_room(|| projection.demand(), || projection.flush());
                 flushed.transpose()?;
             }
         }

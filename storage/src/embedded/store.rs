@@ -22,11 +22,11 @@ use crate::codec::{self, Encoded, Record, encode_single};
 use crate::kv::Direction;
 use crate::projection::Projection;
 use crate::projection::key::QueueKey;
-use crate::{DatedPartition, 
-    Append, AppendCallback, ChangeFeed, ChangePage, Condition, ExpiryRange, FeedItem, FeedQuery,
-    Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord, QueueBacklog,
-    QueuedChunk, Room, Row, RowKey, RowStore, RowWrite, ShardOpened, Store, StoreError, Table, Totals,
-    TotalsFilter, WriteResult, metrics,
+use crate::{
+    Append, AppendCallback, ChangeFeed, ChangePage, Condition, DatedPartition, ExpiryRange,
+    FeedItem, FeedQuery, Health, ListPage, ListRequest, MessageLog, MessageQueries, MessageRecord,
+    QueueBacklog, QueuedChunk, Room, Row, RowKey, RowStore, RowWrite, ShardOpened, Store,
+    StoreError, Table, Totals, TotalsFilter, WriteResult, metrics,
 };
 
 /// How long a read on the caller's thread may wait for the lock on the projection. Most appends
@@ -375,7 +375,8 @@ impl ChangeFeed for EmbeddedStore {
 #[async_trait]
 impl Store for EmbeddedStore {
     async fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
-        self.run_blocking(move |projection| projection.dated_partitions(table)).await
+        self.run_blocking(move |projection| projection.dated_partitions(table))
+            .await
     }
 
     async fn apply_retention(

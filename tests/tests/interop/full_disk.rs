@@ -94,11 +94,20 @@ async fn assert_only_new_work_is_refused(scenario: &Scenario) -> Result<()> {
     let (customer, person) = (&scenario.customer, "+4915112345678");
     for path in ["/contacts/import", "/suppressions/import"] {
         let list = RequestOptions::bytes("text/csv", format!("recipient\n{person}\n"));
-        customer.call(Method::POST, path, list).await?.expect_status(503);
+        customer
+            .call(Method::POST, path, list)
+            .await?
+            .expect_status(503);
     }
     let contact = json!({ "phone_number": person });
-    customer.post("/contacts", &contact).await.expect_status(503);
-    customer.post("/suppressions", &contact).await.expect_status(201);
+    customer
+        .post("/contacts", &contact)
+        .await
+        .expect_status(503);
+    customer
+        .post("/suppressions", &contact)
+        .await
+        .expect_status(201);
     Ok(())
 }
 
@@ -184,6 +193,7 @@ async fn node_on_a_full_disk_stops_gracefully_and_restarts() -> Result<()> {
     let ended = scenario.node.stop(seconds(20)).await?;
 
     assert_eq!(ended.code(), Some(0), "{}", scenario.node.log());
+    disk.fill_up()?;
     scenario.node.start_again().await?;
     assert_only_new_work_is_refused(&scenario).await?;
     disk.free_space()?;

@@ -19,7 +19,9 @@ async fn batch_waits_for_the_disk_says_so_and_resumes() {
     let store = Arc::new(FaultyStore::default());
     let world = World::on(store.clone(), per_second(10.0)).await;
     world.whatsapp.set_script(json!({ "idempotent": false }));
-    let id = world.start_batch(new_batch(std::slice::from_ref(&world.instance)), 200).await;
+    let id = world
+        .start_batch(new_batch(std::slice::from_ref(&world.instance)), 200)
+        .await;
     *store.room.lock() = Room::Reserve;
     seconds(5).await;
     let sent = world.whatsapp.frames().len();
@@ -31,7 +33,10 @@ async fn batch_waits_for_the_disk_says_so_and_resumes() {
     let view = world.batch(id).await;
     assert_eq!(world.whatsapp.frames().len(), sent);
     assert_eq!(view.waiting[0].wait.detail, Some(WaitDetail::DiskFull));
-    assert_eq!((view.eta, view.counts[Status::Processing as usize]), (None, 0));
+    assert_eq!(
+        (view.eta, view.counts[Status::Processing as usize]),
+        (None, 0)
+    );
 
     *store.room.lock() = Room::Low;
     seconds(30).await;
@@ -42,12 +47,22 @@ async fn batch_waits_for_the_disk_says_so_and_resumes() {
 async fn running_imports_end_when_space_gets_low() {
     let store = Arc::new(FaultyStore::default());
     let world = World::on(store.clone(), per_second(10.0)).await;
-    let import = world.engine.directory().import_contacts(world.account, Default::default());
+    let import = world
+        .engine
+        .directory()
+        .import_contacts(world.account, Default::default());
     let entries = [opt_out("+966501234567", world.clock.now())];
 
     *store.room.lock() = Room::Low;
 
-    assert_eq!(import.store(Vec::new()).await, Err(DirectoryError::Store(StoreError::Full)));
-    let entered = world.engine.opt_outs().suppress_many(world.account, &entries).await;
+    assert_eq!(
+        import.store(Vec::new()).await,
+        Err(DirectoryError::Store(StoreError::Full))
+    );
+    let entered = world
+        .engine
+        .opt_outs()
+        .suppress_many(world.account, &entries)
+        .await;
     assert_eq!(entered.err(), Some(EngineError::Store(StoreError::Full)));
 }

@@ -52,7 +52,12 @@ fn retry_delay(error: RequestError, wait: Duration) -> Result<Duration, RequestE
             // The node may still be reading the previous upload, whose connection broke.
             let still_reading = refusal.failure.error_code == ErrorCode::RowGap;
             if later.contains(&refusal.status) || still_reading {
-                Ok(refusal.retry_after.unwrap_or(wait))
+                let wait = refusal.retry_after.unwrap_or(wait);
+                if wait >= MAX_BACKOFF {
+                    let reason = crate::output::escaped_lines(&refusal.failure.message);
+                    eprintln!("{reason} Next attempt in {} s.", wait.as_secs());
+                }
+                Ok(wait)
             } else {
                 Err(error)
             }

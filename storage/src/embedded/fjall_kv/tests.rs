@@ -244,7 +244,10 @@ impl DiskSpace for FullFor {
     fn measure(&self, _: &Path) -> std::io::Result<FreeSpace> {
         let (left, size) = (self.0.load(Ordering::SeqCst), 1 << 40);
         self.0.store(left.saturating_sub(1), Ordering::SeqCst);
-        Ok(FreeSpace { free: if left > 0 { 0 } else { size }, size })
+        Ok(FreeSpace {
+            free: if left > 0 { 0 } else { size },
+            size,
+        })
     }
 }
 
@@ -266,5 +269,8 @@ fn compaction_waits_for_space_and_its_old_tables_go() {
     let tables = || fs::read_dir(kv.main.path().join("tables")).unwrap().count();
     assert_eq!(tables(), 3);
     kv.release_space().unwrap();
-    assert_eq!((tables(), kv.get(KvSpace::Main, b"key")), (1, Ok(Some(vec![2]))));
+    assert_eq!(
+        (tables(), kv.get(KvSpace::Main, b"key")),
+        (1, Ok(Some(vec![2])))
+    );
 }

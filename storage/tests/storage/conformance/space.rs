@@ -15,8 +15,8 @@ use zajil_model::message::Queue;
 use zajil_storage::embedded::disk_space::{DiskSpace, FreeSpace};
 use zajil_storage::embedded::log::Failpoints;
 use zajil_storage::{
-    Budgets, EmbeddedConfig, EmbeddedStore, Entry, Health, Room, RowKey, RowWrite, StoreError, Table,
-    WriteResult,
+    Budgets, EmbeddedConfig, EmbeddedStore, Entry, Health, Room, RowKey, RowWrite, StoreError,
+    Table, WriteResult,
 };
 
 use crate::conformance::compare::assert_matches_model;
@@ -82,7 +82,12 @@ fn open(dir: &Path, space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>) -> Embedde
     open_with(dir, space, flushes, MIN_FREE)
 }
 
-fn open_with(dir: &Path, space: &Arc<FakeSpace>, flushes: &Arc<AtomicU64>, min_free: u64) -> EmbeddedStore {
+fn open_with(
+    dir: &Path,
+    space: &Arc<FakeSpace>,
+    flushes: &Arc<AtomicU64>,
+    min_free: u64,
+) -> EmbeddedStore {
     let counted = Arc::clone(flushes);
     let failpoints = Failpoints::new(move |step| {
         if step == Failpoints::FLUSH {
@@ -281,7 +286,12 @@ fn store_starts_again_after_its_log_is_used_up() {
         space.set_free(0);
         let mut written = 0;
         for bytes in [100_000, 10_000, 1] {
-            while world.store.write(vec![row_of(written, bytes)]).await.is_ok() {
+            while world
+                .store
+                .write(vec![row_of(written, bytes)])
+                .await
+                .is_ok()
+            {
                 written += 1;
             }
         }
@@ -290,7 +300,9 @@ fn store_starts_again_after_its_log_is_used_up() {
         world.release();
         world.store = Arc::new(open(world.dir.path(), &space, &flushes));
 
-        let rows = world.store.rows(Table::Contacts, b"account", None, 1_000, false);
+        let rows = world
+            .store
+            .rows(Table::Contacts, b"account", None, 1_000, false);
         assert_eq!(rows.await.unwrap().len(), written as usize);
     });
 }
@@ -302,7 +314,11 @@ fn backup_does_not_fill_the_disk_of_the_store() {
         let (world, target) = (world_on(&space, &flushes), tempfile::tempdir().unwrap());
         space.free.store(MIN_FREE, Ordering::SeqCst);
 
-        let error = world.store.backup(&target.path().join("backup")).await.unwrap_err();
+        let error = world
+            .store
+            .backup(&target.path().join("backup"))
+            .await
+            .unwrap_err();
 
         assert!(error.to_string().contains("choose another disk"), "{error}");
         assert_eq!(fs::read_dir(target.path()).unwrap().count(), 0);

@@ -98,7 +98,8 @@ impl AuditLog {
     /// # Errors
     /// The store failed. The line may be stored all the same.
     pub async fn append(&self, account: AccountId, line: &AuditLine) -> Result<(), StoreError> {
-        self.conclude(account, None, std::slice::from_ref(line)).await
+        self.conclude(account, None, std::slice::from_ref(line))
+            .await
     }
 
     /// Like [`Self::append`], so that the time of a response does not tell whether it was called.
@@ -241,7 +242,11 @@ fn rows_of(account: AccountId, lines: &[(Position, &AuditLine)]) -> Vec<RowWrite
     let hour = lines.first().map(|(position, _)| hour_of(*position));
     let mut rows = Vec::from_iter(hour.map(|hour| HOURS.row(account, hour).put(&())));
     for (position, line) in lines {
-        rows.push(LINES.row((account, hour_of(*position)), *position).put(line));
+        rows.push(
+            LINES
+                .row((account, hour_of(*position)), *position)
+                .put(line),
+        );
     }
     rows
 }

@@ -200,7 +200,10 @@ impl OptOuts {
                 missing.extend(barrier.map_err(EngineError::midway)?.missing);
                 all.append(&mut new);
                 // Read the links after the barrier. Whoever stores a link later finds the requests.
-                new = opt_outs.follow(account, &all, &[]).await.map_err(EngineError::midway)?;
+                new = opt_outs
+                    .follow(account, &all, &[])
+                    .await
+                    .map_err(EngineError::midway)?;
             }
             let missing = missing.into_iter().collect();
             Ok::<_, EngineError>(Barrier { missing })

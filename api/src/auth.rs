@@ -22,8 +22,8 @@ use crate::state::ApiState;
 use account::find_account;
 
 mod access;
-mod room;
 pub(crate) mod account;
+mod room;
 pub(crate) mod trail;
 
 pub(crate) use access::{Anybody, Authorized, Operator};

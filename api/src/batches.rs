@@ -177,7 +177,8 @@ async fn change(
                 .engine
                 .batches()
                 .command(caller.account, id, command)
-                .await.map_err(|error| caller.doubting(error))?;
+                .await
+                .map_err(|error| caller.doubting(error))?;
             let mut warnings = warnings::late(&view, api.now());
             if command == BatchCommand::Start {
                 warnings.extend(warnings::at_start(api, &view).await);

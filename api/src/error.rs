@@ -104,7 +104,13 @@ impl ApiError {
 
     /// Whether the error is one of [`Self::unavailable`].
     pub(crate) const fn ends_soon(&self) -> bool {
-        matches!(self, Self::Unavailable { retry_after: RETRY_SOON_S, .. })
+        matches!(
+            self,
+            Self::Unavailable {
+                retry_after: RETRY_SOON_S,
+                ..
+            }
+        )
     }
 
     /// A validation error of one field. `error` completes the sentence "The NAME field …".

@@ -126,7 +126,11 @@ impl Middleware {
         access: RouteAccess,
         mut request: Request,
     ) -> Response {
-        let (state, router, trail) = (self.0.state.clone(), self.0.router.clone(), Trail::default());
+        let (state, router, trail) = (
+            self.0.state.clone(),
+            self.0.router.clone(),
+            Trail::default(),
+        );
         request.extensions_mut().insert(trail.clone());
         let task = self.0.state.engine.tasks().spawn(async move {
             let _slot = slot;

@@ -165,7 +165,10 @@ async fn delete_suppression(
             });
         }
         Lifted::Partly => {
-            caller.changed(recipient.masked(), Some("their own opt-out stays".to_owned()));
+            caller.changed(
+                recipient.masked(),
+                Some("their own opt-out stays".to_owned()),
+            );
             return Err(ApiError::WrongState(BY_RECIPIENT_ONLY.into()));
         }
         Lifted::ByRecipientOnly => return Err(ApiError::WrongState(BY_RECIPIENT_ONLY.into())),

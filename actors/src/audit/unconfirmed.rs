@@ -59,7 +59,10 @@ impl AuditLog {
         }
         let mut vacant = self.vacant.lock();
         if lines.is_empty() {
-            vacant.entry(account).or_default().extend(begun.map(|line| line.0));
+            vacant
+                .entry(account)
+                .or_default()
+                .extend(begun.map(|line| line.0));
         } else {
             vacant.remove(&account);
         }

@@ -113,7 +113,7 @@ impl People {
         erasure: &mut Erasure,
         until: Option<Timestamp>,
     ) -> Result<(usize, Vec<MessageId>), ChangeError> {
-        let instances = self.directory.instance_ids(account).await?;
+        let instances = self.batches.instances_with_rows(account).await?;
         let set = self.opt_outs.list().suppressions(account).await?;
         let (mut count, mut waiting, mut newest) = (0, Vec::new(), erasure.at);
         for address in &erasure.addresses {
@@ -124,7 +124,9 @@ impl People {
                 ..ListFilter::default()
             };
             self.visit_messages(filter, |record| {
-                newest = newest.max(record.chunk.created_at).max(record.stored_since());
+                newest = newest
+                    .max(record.chunk.created_at)
+                    .max(record.stored_since());
                 count += usize::from(!set.is_erased(address, record.stored_since()));
                 waiting.extend((!record.state.status.is_settled()).then(|| record.id()));
             })
@@ -138,11 +140,19 @@ impl People {
             PAGE,
         )
         .await?;
-        let contacts = self.directory.contacts_of(account, &erasure.addresses).await?;
-        let refused = self.batches.refused_since(account, &erasure.addresses, newest).await?;
+        let contacts = self
+            .directory
+            .contacts_of(account, &erasure.addresses)
+            .await?;
+        let refused = self
+            .batches
+            .refused_since(account, &erasure.addresses, newest)
+            .await?;
         let times = replies.iter().map(|record| record.received_at);
         let times = times.chain(contacts.iter().map(|contact| contact.created_at));
-        newest = times.chain(refused.iter().map(|(_, at, _)| *at)).fold(newest, Ord::max);
+        newest = times
+            .chain(refused.iter().map(|(_, at, _)| *at))
+            .fold(newest, Ord::max);
         if is_ahead(newest, erasure.at) {
             // Stored responses and events are a little younger than their messages.
             newest = newest + MAX_STEP;
@@ -169,8 +179,12 @@ impl People {
             barrier: entered.clone().unwrap_or_default(),
             ..Erased::default()
         };
-        let inbound = self.delete_inbound(account, erasure, &mut erased.inbound).await;
-        let contacts = self.delete_contacts(account, erasure, &mut erased.contacts).await;
+        let inbound = self
+            .delete_inbound(account, erasure, &mut erased.inbound)
+            .await;
+        let contacts = self
+            .delete_contacts(account, erasure, &mut erased.contacts)
+            .await;
         let mut is_complete = erased.note("outbound", entered)
             & erased.note("inbound", inbound)
             & erased.note("contacts", contacts);

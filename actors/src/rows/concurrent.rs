@@ -22,5 +22,7 @@ where
 pub(crate) fn run_all<F: Future<Output: Send> + Send>(
     changes: Vec<F>,
 ) -> impl Future<Output = Vec<F::Output>> + Send {
-    stream::iter(changes).buffered(MAX_CONCURRENT_READS).collect()
+    stream::iter(changes)
+        .buffered(MAX_CONCURRENT_READS)
+        .collect()
 }

@@ -6,9 +6,9 @@ use std::time::Duration;
 use crate::support::faulty_store::FaultyStore;
 use crate::support::people::{person, report, written};
 use crate::support::{World, per_second, phone, text};
+use zajil_actors::audit::{AuditFilter, AuditLine};
 use zajil_actors::directory::NewContact;
 use zajil_actors::people::Erased;
-use zajil_actors::audit::{AuditFilter, AuditLine};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowKey, RowWrite, Table};
 
@@ -119,17 +119,26 @@ async fn withdrawn_lines_leave_the_log_readable() {
 /// Stores a reply that links the number to a user id.
 async fn reply(world: &World, words: &str) {
     let message = written(&person(Some(SARA), Some("SA.7")), words, world.clock.now());
-    report(&world.engine, &world.instance, [message]).await.unwrap();
+    report(&world.engine, &world.instance, [message])
+        .await
+        .unwrap();
 }
 
 async fn erase(world: &World) -> Erased {
     let people = world.engine.people();
-    people.erase(world.account, &phone(SARA).into(), "api", None).await.unwrap()
+    people
+        .erase(world.account, &phone(SARA).into(), "api", None)
+        .await
+        .unwrap()
 }
 
 async fn addresses(world: &World) -> usize {
     let identity = world.engine.identity();
-    identity.addresses_of(world.account, &phone(SARA).into()).await.unwrap().len()
+    identity
+        .addresses_of(world.account, &phone(SARA).into())
+        .await
+        .unwrap()
+        .len()
 }
 
 #[tokio::test(start_paused = true)]
@@ -144,29 +153,41 @@ async fn erasure_counts_and_unlinks_although_a_cancel_fails() {
     let erased = erase(&world).await;
 
     assert_eq!(erased.barrier.missing, ["waiting messages"]);
-    assert_eq!((erased.outbound, erased.cancelled, erased.inbound), (1, 0, 1));
+    assert_eq!(
+        (erased.outbound, erased.cancelled, erased.inbound),
+        (1, 0, 1)
+    );
     assert_eq!(addresses(&world).await, 1);
 }
 
 #[tokio::test(start_paused = true)]
 async fn retention_deletes_links_only_for_an_unfinished_erasure() {
     let (world, store) = faulty_world().await;
-    let contact = NewContact { phone: phone(SARA), name: None, label: None, group_id: None };
-    world.engine.directory().create_contact(world.account, contact).await.unwrap();
+    let contact = NewContact {
+        phone: phone(SARA),
+        name: None,
+        label: None,
+        group_id: None,
+    };
+    world
+        .engine
+        .directory()
+        .create_contact(world.account, contact)
+        .await
+        .unwrap();
     reply(&world, "Hi").await;
-    let sweep = || world.engine.delete_old_events(world.clock.now(), YEAR);
     let counts_of_contacts = [&b"contacts"[..], &world.account.get().to_be_bytes()].concat();
 
     store.fail_reads_of_partition(counts_of_contacts);
     assert_eq!(erase(&world).await.barrier.missing, ["contacts"]);
     assert_eq!(addresses(&world).await, 2);
     store.fail_reads_of_partition(b"nothing".to_vec());
-    sweep().await.unwrap();
+    world.engine.finish_erasures().await.unwrap();
     assert_eq!(addresses(&world).await, 1);
 
     erase(&world).await;
     tokio::time::sleep(MINUTE).await;
     reply(&world, "Hi again").await;
-    sweep().await.unwrap();
+    world.engine.delete_old_events(world.clock.now(), YEAR).await.unwrap();
     assert_eq!(addresses(&world).await, 2);
 }

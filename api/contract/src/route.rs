@@ -39,7 +39,6 @@ pub trait JsonRoute: Route<Data: DeserializeOwned + Send> {}
 
 impl<R: Route<Data: DeserializeOwned + Send>> JsonRoute for R {}
 
-
 /// The `Data` of a route whose response has only a message.
 pub type Nothing = ();
 

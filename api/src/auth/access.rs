@@ -36,7 +36,9 @@ impl<R: Route> Operator<R> {
         account: AccountId,
     ) -> Result<Arc<Caller>, ApiError> {
         let caller = Arc::new(Caller::new(account, Identity::Operator, self.0));
-        self.1.begin(api, R::INFO, caller, account.to_string()).await
+        self.1
+            .begin(api, R::INFO, caller, account.to_string())
+            .await
     }
 }
 
@@ -47,7 +49,9 @@ impl<R: Route> Anybody<R> {
         api: &ApiState,
         caller: Caller,
     ) -> Result<Arc<Caller>, ApiError> {
-        self.0.begin(api, R::INFO, Arc::new(caller), String::new()).await
+        self.0
+            .begin(api, R::INFO, Arc::new(caller), String::new())
+            .await
     }
 }
 
@@ -94,7 +98,10 @@ impl<R: Route, S: Sync> FromRequestParts<S> for Anybody<R> {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, ApiError> {
         const { assert!(matches!(R::INFO.access, Access::Login | Access::Probe)) };
-        Ok(Self(parts.extensions.remove().unwrap_or_default(), PhantomData))
+        Ok(Self(
+            parts.extensions.remove().unwrap_or_default(),
+            PhantomData,
+        ))
     }
 }
 

@@ -120,7 +120,11 @@ impl Caller {
     /// Reports what is stored so far, whatever the response will be. Replaces earlier reports.
     pub(crate) fn changed(&self, subject: impl Display, detail: Option<String>) {
         self.edit(|entry| {
-            entry.stored = Some(vec![Change::new(entry.intent.action.clone(), subject, detail)]);
+            entry.stored = Some(vec![Change::new(
+                entry.intent.action.clone(),
+                subject,
+                detail,
+            )]);
         });
     }
 
@@ -202,8 +206,14 @@ impl Entry {
         };
         let (action, subject) = (&change.action, &change.subject);
         let detail = String::from_iter(change.detail.iter().map(|text| format!(" ({text})")));
-        let more = if self.is_doubtful { ", and perhaps more" } else { "" };
-        Some(format!("Stored before that: {action} {subject}{detail}{more}."))
+        let more = if self.is_doubtful {
+            ", and perhaps more"
+        } else {
+            ""
+        };
+        Some(format!(
+            "Stored before that: {action} {subject}{detail}{more}."
+        ))
     }
 }
 

@@ -39,7 +39,12 @@ pub(super) async fn create_batch(
         .run_once(&api, &caller, async {
             let last_attempt = Some(api.now() + MAX_BATCH_AGE);
             let (new, warnings) = complete_batch(body, &api, &caller, report, last_attempt).await?;
-            let view = api.engine.batches().create(caller.account, new).await.map_err(|error| caller.doubting(error))?;
+            let view = api
+                .engine
+                .batches()
+                .create(caller.account, new)
+                .await
+                .map_err(|error| caller.doubting(error))?;
             caller.changed(view.record.id, None);
             envelope::data(show_batch_detail(&api, &view, Vec::new()).await)
                 .status(StatusCode::CREATED)

@@ -48,7 +48,12 @@ pub(super) async fn update_batch(
         rules: rules.applied_to(old.rules, &mut report),
     };
     report.into_warnings()?;
-    let BatchUpdate { view, barrier } = api.engine.batches().change(&record, settings).await.map_err(|error| caller.doubting(error))?;
+    let BatchUpdate { view, barrier } = api
+        .engine
+        .batches()
+        .change(&record, settings)
+        .await
+        .map_err(|error| caller.doubting(error))?;
     let mut warnings = warnings::late(&view, api.now());
     warnings.extend(clocks::of_batch(&api, &view).await);
     let code = status(&barrier, StatusCode::OK);

@@ -92,7 +92,8 @@ pub(super) async fn apply(
         .engine
         .channel_templates()
         .change(instance, command, files)
-        .await.map_err(|error| caller.doubting(error))?;
+        .await
+        .map_err(|error| caller.doubting(error))?;
     caller.changed(name, Some(language));
     for button in buttons {
         stop_buttons::declare(api, caller, button).await?;

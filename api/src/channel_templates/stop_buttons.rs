@@ -9,8 +9,8 @@ use zajil_contract::channel_templates::{
     NewStopButton, RemoveStopButton, StopButton, StopButtonChoice,
 };
 use zajil_contract::route::Nothing;
-use zajil_contract::words::AuditAction;
 use zajil_contract::validate::typed::read_strictly;
+use zajil_contract::words::AuditAction;
 use zajil_model::channel_template::{ChannelTemplate, TemplateCategory, TemplateDraft};
 use zajil_model::opt_out::button::{ButtonRules, DeclaredButton, is_same_label};
 use zajil_model::suppression::OptOutScope;

@@ -90,7 +90,10 @@ async fn run(
             counts.other_group += u64::from(group.is_some() && row.group_id != group);
         }
         let outcomes = match mode {
-            Mode::Store => contacts.store(rows).await.inspect_err(|_| caller.may_have_changed())?,
+            Mode::Store => contacts
+                .store(rows)
+                .await
+                .inspect_err(|_| caller.may_have_changed())?,
             Mode::Preview => contacts.preview(rows).await?,
         };
         for outcome in outcomes {

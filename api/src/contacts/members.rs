@@ -48,7 +48,8 @@ pub(super) async fn clear_contact_group(
         .engine
         .directory()
         .clear_group(caller.account, group)
-        .await.inspect_err(|_| caller.may_have_changed())?;
+        .await
+        .inspect_err(|_| caller.may_have_changed())?;
     answer(&api, &caller, group, changed, Vec::new()).await
 }
 
@@ -75,7 +76,8 @@ async fn change(
     }
     let changed = directory
         .change_members(account, group, found, membership)
-        .await.inspect_err(|_| caller.may_have_changed())?;
+        .await
+        .inspect_err(|_| caller.may_have_changed())?;
     answer(api, caller, group, changed, not_found).await
 }
 

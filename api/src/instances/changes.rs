@@ -109,7 +109,11 @@ pub(super) async fn delete_instance(
     PathParam(named): PathParam,
 ) -> HandlerResult<Option<Unconfirmed>> {
     let instance = find(&api, &caller, &named).await?;
-    let batches = api.engine.batches().using(caller.account, instance.id).await?;
+    let batches = api
+        .engine
+        .batches()
+        .using(caller.account, instance.id)
+        .await?;
     let warnings = Vec::from_iter(batches.iter().map(|batch| {
         format!(
             "Batch {0} ({1}) uses this instance, whose unsent rows are cancelled. To send them \
@@ -124,13 +128,16 @@ pub(super) async fn delete_instance(
         .await?;
     caller.changed(deleted.instance.id, Some(deleted.instance.name.clone()));
     if deleted.barrier.is_confirmed() {
-        return envelope::message_only("Instance deleted successfully").warnings(warnings).answer();
+        return envelope::message_only("Instance deleted successfully")
+            .warnings(warnings)
+            .answer();
     }
     envelope::data(Some(Unconfirmed {
         missing: deleted.barrier.missing,
     }))
     .status(StatusCode::ACCEPTED)
-    .message("Instance deleted. Messages in flight may still be sent.").warnings(warnings)
+    .message("Instance deleted. Messages in flight may still be sent.")
+    .warnings(warnings)
     .answer()
 }
 
@@ -165,8 +172,13 @@ async fn set_desired_session(
     desired: DesiredSession,
 ) -> HandlerResult<InstanceDetail> {
     let instance = find(api, caller, named).await?;
-    let is_still_listed =
-        desired == DesiredSession::LoggedOut && !api.engine.instances().unlink(&instance).await.map_err(|error| caller.doubting(error))?;
+    let is_still_listed = desired == DesiredSession::LoggedOut
+        && !api
+            .engine
+            .instances()
+            .unlink(&instance)
+            .await
+            .map_err(|error| caller.doubting(error))?;
     let id = instance.id;
     let changing = api
         .engine

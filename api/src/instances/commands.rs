@@ -36,7 +36,11 @@ async fn set_paused(
     request: Request,
     paused: bool,
 ) -> HandlerResult<InstanceDetail> {
-    let message = if paused { "Instance paused" } else { "Instance resumed" };
+    let message = if paused {
+        "Instance paused"
+    } else {
+        "Instance resumed"
+    };
     let request = WriteRequest::empty(api, request).await?;
     let work = async {
         let id = find(api, caller, named).await?.id;
@@ -61,7 +65,8 @@ pub(super) async fn purge_instance(
     let request = WriteRequest::empty(&api, request).await?;
     let work = async {
         let instance = find(&api, &caller, &named).await?;
-        let barrier = api.engine.instances().purge(&instance).await?;
+        let purged = api.engine.instances().purge(&instance).await;
+        let barrier = purged.inspect_err(|_| caller.may_have_changed())?;
         let response = instance_response(&api, &instance, barrier).await;
         response.message("Unsent messages cancelled").answer()
     };

@@ -149,14 +149,19 @@ pub(super) async fn suspend(
         .id;
     let caller = operator.acting_for(api, id).await?;
     if !suspended {
-        caller.intends(api, Some(AuditAction::AccountResumed), id.to_string()).await?;
+        caller
+            .intends(api, Some(AuditAction::AccountResumed), id.to_string())
+            .await?;
     }
     let account = api
         .engine
         .directory()
         .change_account(id, |account| account.suspended = suspended)
         .await?;
-    caller.changed(id, Some("not for all instances: repeat the request".to_owned()));
+    caller.changed(
+        id,
+        Some("not for all instances: repeat the request".to_owned()),
+    );
     let barrier = api.engine.instances().hold_account(id, suspended).await?;
     caller.changed(id, None);
     warnings.extend(

@@ -21,7 +21,12 @@ pub(super) async fn erase_person(
         caller.account,
         named_person(&api, &caller, &address, &url).await?,
     );
-    let opt_outs = api.engine.opt_outs().list().entries(account, &address).await?;
+    let opt_outs = api
+        .engine
+        .opt_outs()
+        .list()
+        .entries(account, &address)
+        .await?;
     caller.intends(&api, None, address.masked()).await?;
     let erased = api
         .engine

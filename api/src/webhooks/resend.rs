@@ -63,11 +63,17 @@ pub(super) async fn resend_webhook_events(
         .run_once(&api, &caller, async {
             let message = match choice {
                 Choice::One(delivery) => {
-                    endpoints.resend(caller.account, id, delivery).await.map_err(|error| caller.doubting(error))?;
+                    endpoints
+                        .resend(caller.account, id, delivery)
+                        .await
+                        .map_err(|error| caller.doubting(error))?;
                     "The event is sent again"
                 }
                 Choice::Since(since) => {
-                    endpoints.resend_since(caller.account, id, since).await.map_err(|error| caller.doubting(error))?;
+                    endpoints
+                        .resend_since(caller.account, id, since)
+                        .await
+                        .map_err(|error| caller.doubting(error))?;
                     caller.changed(id, Some(format!("since {since}")));
                     "The events are sent again"
                 }

@@ -40,10 +40,17 @@ pub(super) async fn update_webhook(
     let warnings = report.into_warnings()?;
     check_events(&api, body.events.iter().flat_map(|events| &events.0))?;
     // The rest of a URL may be secret.
-    let host = body.url.as_ref().map(|url| format!("; host {}", url.0.host()));
+    let host = body
+        .url
+        .as_ref()
+        .map(|url| format!("; host {}", url.0.host()));
     let detail = Some(request.field_names().unwrap_or_default() + &host.unwrap_or_default());
     if let Some(enabled) = body.enabled {
-        let action = if enabled { AuditAction::WebhookEnabled } else { AuditAction::WebhookDisabled };
+        let action = if enabled {
+            AuditAction::WebhookEnabled
+        } else {
+            AuditAction::WebhookDisabled
+        };
         caller.intends(&api, Some(action), id.to_string()).await?;
     }
     let change = EndpointChange {

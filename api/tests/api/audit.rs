@@ -17,16 +17,27 @@ const SECOND: Duration = Duration::from_secs(1);
 
 /// Returns action, subject and detail of each entry, oldest first.
 async fn entries(server: &TestServer, query: &str) -> Vec<String> {
-    let page = server.dashboard("GET", &format!("/audit?{query}"), Value::Null).await.data();
+    let page = server
+        .dashboard("GET", &format!("/audit?{query}"), Value::Null)
+        .await
+        .data();
     let show = |line: &Value| {
         let words = ["action", "subject", "detail"].map(|field| line[field].as_str());
         Vec::from_iter(words.into_iter().flatten()).join(" ")
     };
-    page["lines"].as_array().unwrap().iter().rev().map(show).collect()
+    page["lines"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .rev()
+        .map(show)
+        .collect()
 }
 
 fn masked() -> String {
-    SARA.parse::<zajil_model::address::Address>().unwrap().masked()
+    SARA.parse::<zajil_model::address::Address>()
+        .unwrap()
+        .masked()
 }
 
 async fn post(server: &TestServer, path: &str, kind: &str, body: Body) -> TestResponse {
@@ -53,11 +64,20 @@ async fn erasure_has_its_entry_after_the_client_left() {
 async fn entry_is_stored_unconfirmed_before_the_change() {
     let server = TestServer::new().await;
     let id = server.get("/instances/my-instance").await.data()["id"].clone();
-    let late = Body::from_stream(sleep(SECOND * 2).map(|()| io::Result::Ok("{}")).into_stream());
+    let late = Body::from_stream(
+        sleep(SECOND * 2)
+            .map(|()| io::Result::Ok("{}"))
+            .into_stream(),
+    );
     let paused = || entries(&server, "action=instance.paused");
 
     let (_, meanwhile) = tokio::join!(
-        post(&server, "/instances/my-instance/pause", "application/json", late),
+        post(
+            &server,
+            "/instances/my-instance/pause",
+            "application/json",
+            late
+        ),
         sleep(SECOND).then(|()| paused()),
     );
 
@@ -69,7 +89,10 @@ async fn entry_is_stored_unconfirmed_before_the_change() {
 async fn refusals_and_replays_leave_no_entry() {
     let server = TestServer::new().await;
 
-    assert_eq!(server.delete(&format!("/suppressions/{SARA}")).await.status, 404);
+    assert_eq!(
+        server.delete(&format!("/suppressions/{SARA}")).await.status,
+        404
+    );
     assert_eq!(server.post("/suppressions", json!({})).await.status, 422);
     for _ in 0..2 {
         let request = request("POST", "/integration/v1/suppressions")
@@ -79,13 +102,18 @@ async fn refusals_and_replays_leave_no_entry() {
         assert_eq!(server.send(request.unwrap()).await.status, 201);
     }
 
-    assert_eq!(entries(&server, "").await, [format!("suppression.created {}", masked())]);
+    assert_eq!(
+        entries(&server, "").await,
+        [format!("suppression.created {}", masked())]
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn lifted_block_has_an_entry_despite_the_conflict() {
     let server = TestServer::new().await;
-    server.post("/suppressions", json!({ "phone_number": SARA })).await;
+    server
+        .post("/suppressions", json!({ "phone_number": SARA }))
+        .await;
     receive(&server, json!({ "phone": 966_501_234_567_u64 }), "STOP").await;
 
     let path = format!("/suppressions/{SARA}");
@@ -96,7 +124,10 @@ async fn lifted_block_has_an_entry_despite_the_conflict() {
     }
 
     let lifted = format!("suppression.deleted {} their own opt-out stays", masked());
-    assert_eq!(entries(&server, "action=suppression.deleted").await, [lifted]);
+    assert_eq!(
+        entries(&server, "action=suppression.deleted").await,
+        [lifted]
+    );
 }
 
 /// More rows than are stored together, then a pause and `rest`.
@@ -122,32 +153,60 @@ async fn broken_import_logs_and_says_what_it_stored() {
 #[tokio::test(start_paused = true)]
 async fn only_a_request_that_stored_nothing_is_unavailable() {
     let server = TestServer::new().await;
-    let import = || post(&server, "/suppressions/import", "text/csv", long_list(Ok(String::new())));
+    let import = || {
+        post(
+            &server,
+            "/suppressions/import",
+            "text/csv",
+            long_list(Ok(String::new())),
+        )
+    };
 
-    let (midway, _) = tokio::join!(import(), sleep(SECOND).then(|()| server.engine.close_store()));
+    let (midway, _) = tokio::join!(
+        import(),
+        sleep(SECOND).then(|()| server.engine.close_store())
+    );
 
-    assert_eq!((midway.status.as_u16(), &*midway.code()), (503, "outcome_unknown"));
+    assert_eq!(
+        (midway.status.as_u16(), &*midway.code()),
+        (503, "outcome_unknown")
+    );
     assert_eq!(
         midway.json()["message"],
         "Unavailable: the engine is stopping. Stored before that: suppression.created 5000 recipients."
     );
     assert_eq!(import().await.code(), "unavailable");
-    assert_eq!(entries(&server, "").await, ["suppression.created.unconfirmed "]);
+    assert_eq!(
+        entries(&server, "").await,
+        ["suppression.created.unconfirmed "]
+    );
 }
 
 #[tokio::test(start_paused = true)]
 async fn webhook_entries_name_the_new_host_and_resends() {
     let server = TestServer::new().await;
     server.start_posting();
-    let created = server.post("/webhooks", json!({ "url": "http://old.test/" })).await;
+    let created = server
+        .post("/webhooks", json!({ "url": "http://old.test/" }))
+        .await;
     let (id, since) = (&created.data()["id"], server.engine.clock().now());
     let path = format!("/webhooks/{id}");
 
-    server.call("PATCH", &path, json!({ "url": "http://new.test/secret" })).await;
-    server.post(&format!("{path}/resend"), json!({ "since": since.to_string() })).await;
+    server
+        .call("PATCH", &path, json!({ "url": "http://new.test/secret" }))
+        .await;
+    server
+        .post(
+            &format!("{path}/resend"),
+            json!({ "since": since.to_string() }),
+        )
+        .await;
 
     assert_eq!(
         entries(&server, "").await[1..],
-        [format!("webhook.updated {id} url; host new.test"), format!("webhook.resent {id} since {since}")]
+        [
+            format!("webhook.updated {id} url; host new.test"),
+            format!("webhook.resent {id} since {since}")
+        ]
     );
 }

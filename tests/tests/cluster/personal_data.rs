@@ -7,6 +7,7 @@ use zajil_tests::cloud_api::CloudCluster;
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::erasure;
 use zajil_tests::operator::{Operator, Pace};
+use zajil_tests::test_run::is_long;
 
 async fn assert_sessions_end(cluster: &Cluster) {
     let (operator, account) = (cluster.node(1).operator(), cluster.account.id);
@@ -60,5 +61,36 @@ async fn erased_people_and_removed_users_are_gone_on_every_node() -> Result<()> 
 
     erasure::assert_leaves_nothing(&nodes, &cloud.cloud_api, cluster.instances[0]).await?;
     assert_sessions_end(cluster).await;
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn erasure_after_the_owners_kill_has_true_counts() -> Result<()> {
+    if !is_long() {
+        return Ok(());
+    }
+    let Some(mut cluster) = ClusterBuilder::new().start("erasure and kill").await? else {
+        return Ok(());
+    };
+    let (account, instance) = (cluster.account.id, cluster.instances[0]);
+    let in_an_hour = zajil_tests::clock::wall_micros() + 3_600_000_000;
+    let message = json!({
+        "instance": instance, "recipient": "+966501234567", "content": "later",
+        "send_at": jiff::Timestamp::from_microsecond(in_an_hour)?.to_string(),
+    });
+    cluster.customer.post("/messages/send", &message).await.expect_status(201);
+    let owner = cluster.owner(instance).await;
+    cluster.kill(owner).await;
+    let operator = cluster.node(cluster.running()[0]).operator();
+
+    let erased = operator.dashboard(account, Method::DELETE, "/people/966501234567", None).await;
+
+    // Whether something is missing depends on the time of the takeover.
+    let data = erased.data();
+    let status = if data["missing"] == json!([]) { 200 } else { 202 };
+    assert_eq!((erased.status, &data["outbound"]), (status, &json!(1)), "{}", erased.text());
+    let log = operator.dashboard(account, Method::GET, "/audit?action=person", None).await.data();
+    let detail = log["lines"][0]["detail"].as_str().unwrap_or_default();
+    assert!(detail.starts_with("1 outbound, 0 inbound"), "{log}");
     Ok(())
 }

@@ -78,8 +78,8 @@ pub use record::{BatchRecord, BatchText, ChosenTemplate, Duplicates, Progress, R
 pub use remote_upload::Upload;
 pub use reports::BatchEvents;
 pub(crate) use reports::BatchReporter;
-pub use retry::{RetryPlan, RetryRequest};
 pub use restore::former_batches;
+pub use retry::{RetryPlan, RetryRequest};
 pub use row_conversion::{NewRow, RowErrors};
 
 pub use source::{RowSource, UploadRow};

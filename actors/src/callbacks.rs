@@ -286,7 +286,10 @@ impl Callbacks {
             }
         }
         if dispatched.unknown > 0 {
-            self.node.metrics.unrouted.increment(dispatched.unknown as u64);
+            self.node
+                .metrics
+                .unrouted
+                .increment(dispatched.unknown as u64);
         }
         if !dispatched.statements.is_empty() {
             Box::pin(self.add_latest_statements(&mut dispatched)).await?;

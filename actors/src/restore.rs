@@ -45,15 +45,18 @@ pub enum RestoreError {
 
 impl Restore {
     fn require_alone(&self) -> Result<(), RestoreError> {
-        self.instances.owns_every_shard().then_some(()).ok_or(RestoreError::NotAlone)
+        self.instances
+            .owns_every_shard()
+            .then_some(())
+            .ok_or(RestoreError::NotAlone)
     }
 
     /// Returns the instances that may have unsettled messages, also deleted ones.
-    async fn senders(&self) -> Result<BTreeSet<InstanceId>, StoreError> {
+    async fn senders(&self, includes_idle: bool) -> Result<BTreeSet<InstanceId>, StoreError> {
         let store = self.node.store.as_ref();
         let backlogs = store.backlogs().await?;
         let mut senders = BTreeSet::from_iter(backlogs.iter().map(|work| work.instance));
-        if !self.instances.owns_every_shard() {
+        if includes_idle || !self.instances.owns_every_shard() {
             for account in stored_accounts(store).await? {
                 let instances = stored_instances(store, account.id).await?;
                 senders.extend(instances.iter().map(|instance| instance.id));

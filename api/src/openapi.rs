@@ -13,7 +13,7 @@ mod examples;
 mod headers;
 mod operation;
 
-pub(crate) use documents::{DASHBOARD, INTEGRATION, ORIGIN, documents};
+pub(crate) use documents::{DASHBOARD, INTEGRATION, ORIGIN, PATHS, documents};
 
 /// Security scheme of the Integration API.
 const KEY: &str = "api_key";

@@ -158,7 +158,8 @@ async fn delete_user(
         .engine
         .directory()
         .remove_user(caller.account, id)
-        .await.map_err(|error| caller.doubting(error))?;
+        .await
+        .map_err(|error| caller.doubting(error))?;
     caller.changed(&user.email, None);
     envelope::message_only("User removed")
         .warnings(valid_keys(&api, &user).await?)

@@ -22,8 +22,8 @@ mod forecast;
 pub mod hours;
 mod prominence;
 pub mod rate;
-pub mod retry;
 mod restored;
+pub mod retry;
 mod rules;
 
 pub use distribution::pick_instance;

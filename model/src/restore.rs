@@ -62,7 +62,7 @@ pub struct Tally {
     pub repeated: u64,
 }
 
-/// A page of the unsettled messages that a carry-over looks up in the old store.
+/// A page of the messages that a carry-over looks up in the old store.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 pub struct WaitingPage {
     pub instance: InstanceId,
@@ -70,7 +70,7 @@ pub struct WaitingPage {
     pub before: Option<MessageId>,
 }
 
-/// Unsettled messages with their times of acceptance, and the pages that follow.
+/// Such messages with their times of acceptance, and the pages that follow.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Waiting {
     pub messages: Vec<(MessageId, Timestamp)>,
@@ -109,7 +109,11 @@ impl RestoreHold {
         let from = earlier.due.map(|(from, _)| from).or(from);
         let due = from.map(|from| (from, until));
         let is_imported = self.is_import && life.doubt.is_none_or(|doubt| doubt.is_imported);
-        Doubt { due, is_imported, ..earlier }
+        Doubt {
+            due,
+            is_imported,
+            ..earlier
+        }
     }
 
     /// After an import, `resend` states that nothing has happened since the export.
@@ -164,7 +168,12 @@ pub fn carried_outcomes(id: MessageId, old: &MessageState, now: Timestamp) -> Ve
         end.map(|event| (old.ended_at.unwrap_or(now), event)),
     ];
     let replied_at = old.results.replied_at().unwrap_or(now);
-    let results = old.results.all().map(|result| (replied_at, MessageEvent::Result(result)));
+    let results = old
+        .results
+        .all()
+        .map(|result| (replied_at, MessageEvent::Result(result)));
     let events = events.into_iter().flatten().chain(results);
-    events.map(|(at, event)| Outcome { id, at, event }).collect()
+    events
+        .map(|(at, event)| Outcome { id, at, event })
+        .collect()
 }

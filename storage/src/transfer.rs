@@ -122,8 +122,13 @@ fn is_exported(key: &RowKey) -> bool {
         Table::Meta => {
             let own = [EPOCH, CEILING, STORE].map(meta);
             let is_feed_shard = key.partition.starts_with(FEED_SHARDS.as_bytes());
-            let is_marker =
-                [held_row_key(), imported_at_row_key(), last_restore_row_key(), unfinished_row_key()].contains(key);
+            let is_marker = [
+                held_row_key(),
+                imported_at_row_key(),
+                last_restore_row_key(),
+                unfinished_row_key(),
+            ]
+            .contains(key);
             !is_marker && !is_feed_shard && !own.contains(key)
         }
         _ => true,

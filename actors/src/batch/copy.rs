@@ -81,9 +81,7 @@ pub(super) fn convert(
             progress.suppressed += 1;
         } else {
             progress.accepted += 1;
-            converted
-                .zones
-                .extend(row.zone.map(|zone| (number, zone)));
+            converted.zones.extend(row.zone.map(|zone| (number, zone)));
             let of_instance = converted.messages.entry(row.instance).or_default();
             of_instance.push((number, row.message));
         }

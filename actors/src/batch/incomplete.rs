@@ -29,16 +29,29 @@ pub struct MarkCopy {
 impl Batches {
     /// # Errors
     /// `NotPossible` if the copy of another audience is incomplete.
-    pub async fn begin_copy(&self, record: &BatchRecord, audience: &Audience) -> Result<BatchView, BatchError> {
+    pub async fn begin_copy(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+    ) -> Result<BatchView, BatchError> {
         self.mark_copy(record, audience, false).await
     }
 
     /// Also seals a retry.
-    pub async fn end_copy(&self, record: &BatchRecord, audience: &Audience) -> Result<BatchView, BatchError> {
+    pub async fn end_copy(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+    ) -> Result<BatchView, BatchError> {
         self.mark_copy(record, audience, true).await
     }
 
-    async fn mark_copy(&self, record: &BatchRecord, audience: &Audience, is_done: bool) -> Result<BatchView, BatchError> {
+    async fn mark_copy(
+        &self,
+        record: &BatchRecord,
+        audience: &Audience,
+        is_done: bool,
+    ) -> Result<BatchView, BatchError> {
         let request = MarkCopy {
             account: record.account,
             id: record.id,
@@ -84,7 +97,9 @@ impl OwnerRequest for MarkCopy {
         };
         notify::after_block(&shared).await;
         let job = |reply| BatchJob::MarkCopy(Box::new(self.clone()), reply);
-        batches.run_job((self.account, self.id), self.after, job).await
+        batches
+            .run_job((self.account, self.id), self.after, job)
+            .await
     }
 
     fn is_redirect(response: &Self::Response) -> bool {
@@ -94,14 +109,19 @@ impl OwnerRequest for MarkCopy {
 
 impl MarkCopy {
     pub(super) fn apply(&self, record: &mut BatchRecord) -> Result<CommandEffect, BatchError> {
-        match (self.is_done, record.copying.as_ref() == Some(&self.audience)) {
+        match (
+            self.is_done,
+            record.copying.as_ref() == Some(&self.audience),
+        ) {
             (true, false) | (false, true) => return Ok(CommandEffect::Unchanged),
             _ if !record.life.takes_rows() => return Err(BatchError::TakesNoRows),
             (true, true) => {
                 (record.copying, record.life.sealed) = (None, record.retry_of.is_some());
                 record.life.count_change();
             }
-            (false, false) if self.after != record.life.commands => return Err(BatchError::Outdated),
+            (false, false) if self.after != record.life.commands => {
+                return Err(BatchError::Outdated);
+            }
             (false, false) => {
                 record.check_complete()?;
                 record.copying = Some(self.audience.clone());

@@ -33,9 +33,13 @@ impl BatchJob {
     /// caller.
     pub(super) fn answer(self, answer: Result<Barrier, BatchError>) {
         match (self, answer) {
-            (Self::Command(_, _, reply) | Self::Change(_, reply) | Self::Restore(_, reply) | Self::MarkCopy(_, reply), answer) => {
-                drop(reply.send(answer))
-            }
+            (
+                Self::Command(_, _, reply)
+                | Self::Change(_, reply)
+                | Self::Restore(_, reply)
+                | Self::MarkCopy(_, reply),
+                answer,
+            ) => drop(reply.send(answer)),
             (Self::Start | Self::Tick(_) | Self::Pause(_) | Self::RetryNotify, Err(error)) => {
                 tracing::warn!(%error, "cannot update a batch");
             }
@@ -45,6 +49,9 @@ impl BatchJob {
 
     /// Whether the instances must be notified.
     pub(super) const fn notifies_instances(&self) -> bool {
-        !matches!(self, Self::Command(BatchCommand::Seal, _, _) | Self::MarkCopy(..))
+        !matches!(
+            self,
+            Self::Command(BatchCommand::Seal, _, _) | Self::MarkCopy(..)
+        )
     }
 }

@@ -71,7 +71,11 @@ impl Batches {
     }
 
     /// Returns the batches that name an instance and have not ended.
-    pub async fn using(&self, account: AccountId, id: InstanceId) -> Result<Vec<BatchRecord>, BatchError> {
+    pub async fn using(
+        &self,
+        account: AccountId,
+        id: InstanceId,
+    ) -> Result<Vec<BatchRecord>, BatchError> {
         let mut records = self.unfinished(account).await?;
         records.retain(|record| record.senders.iter().any(|sender| sender.instance == id));
         Ok(records)

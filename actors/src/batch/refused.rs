@@ -69,7 +69,10 @@ impl Batches {
     }
 
     /// Returns the instances of an account, and the deleted ones whose rows a retry can still copy.
-    pub(crate) async fn instances_with_rows(&self, account: AccountId) -> Result<Vec<InstanceId>, DirectoryError> {
+    pub(crate) async fn instances_with_rows(
+        &self,
+        account: AccountId,
+    ) -> Result<Vec<InstanceId>, DirectoryError> {
         let mut instances = self.0.ports.directory.instance_ids(account).await?;
         let mut scan = self.unexpired(account).await?;
         while let Some(batches) = scan.next(self.store(), SCAN_ROWS).await? {

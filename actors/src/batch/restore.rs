@@ -26,8 +26,13 @@ const MARKED: TypedTable<(), (), Timestamp> =
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum RestoreStep {
-    Adopt { former: Box<FormerBatch>, is_retried: bool },
-    Release { resend: bool },
+    Adopt {
+        former: Box<FormerBatch>,
+        is_retried: bool,
+    },
+    Release {
+        resend: bool,
+    },
     Confirm,
 }
 
@@ -39,15 +44,34 @@ pub struct RestoreBatch {
 }
 
 /// Reads the batches of an account from the store that a restore has replaced.
-pub async fn former_batches(old: &dyn RowStore, account: AccountId) -> Result<Vec<FormerBatch>, StoreError> {
+pub async fn former_batches(
+    old: &dyn RowStore,
+    account: AccountId,
+) -> Result<Vec<FormerBatch>, StoreError> {
     let (mut batches, mut retries) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
     for record in store::BATCHES.scan(account).all(old).await? {
-        let BatchRecord { id, name, life, start_at, rules, retry_of, .. } = record;
+        let BatchRecord {
+            id,
+            name,
+            life,
+            start_at,
+            rules,
+            retry_of,
+            ..
+        } = record;
         let rows = stored_rows(old, id).await?;
         if let Some(retry) = retry_of.filter(|_| life.started_at.is_some()) {
             retries.entry(retry.batch).or_default().push((id, rows));
         }
-        batches.push(FormerBatch { id, name, life, start_at, rules, rows, retries: Vec::new() });
+        batches.push(FormerBatch {
+            id,
+            name,
+            life,
+            start_at,
+            rules,
+            rows,
+            retries: Vec::new(),
+        });
     }
     for batch in &mut batches {
         batch.retries = retries.remove(&batch.id).unwrap_or_default();
@@ -56,12 +80,20 @@ pub async fn former_batches(old: &dyn RowStore, account: AccountId) -> Result<Ve
 }
 
 /// Marks the batches of a backup as unconfirmed, once for each hold. No actor may run yet.
-pub(crate) async fn mark_unconfirmed(rows: &dyn RowStore, hold: RestoreHold) -> Result<(), StoreError> {
+pub(crate) async fn mark_unconfirmed(
+    rows: &dyn RowStore,
+    hold: RestoreHold,
+) -> Result<(), StoreError> {
     if MARKED.row((), ()).get(rows).await? == Some(hold.restored_at) {
         return Ok(());
     }
     let since = hold.backup_at.unwrap_or(hold.restored_at);
-    let may_send = |record: &BatchRecord| record.life.ended_at.is_none_or(|at| at + MAX_BATCH_AGE > since);
+    let may_send = |record: &BatchRecord| {
+        record
+            .life
+            .ended_at
+            .is_none_or(|at| at + MAX_BATCH_AGE > since)
+    };
     for found in records_where(rows, may_send).await? {
         let row = store::BATCHES.row(found.account, found.id);
         if let (Some(mut record), version) = row.get_with_version(rows).await? {
@@ -82,11 +114,21 @@ impl Batches {
 
     /// Gives a batch the state that it has in the old store, whose outcomes must be stored already.
     /// Returns the number of its rows that the backup lacks.
-    pub async fn carry_over(&self, account: AccountId, mut former: FormerBatch) -> Result<u64, BatchError> {
-        let Some(record) = store::BATCHES.row(account, former.id).get(self.store()).await? else {
+    pub async fn carry_over(
+        &self,
+        account: AccountId,
+        mut former: FormerBatch,
+    ) -> Result<u64, BatchError> {
+        let Some(record) = store::BATCHES
+            .row(account, former.id)
+            .get(self.store())
+            .await?
+        else {
             return Ok(former.rows);
         };
-        let lost = former.rows.saturating_sub(stored_rows(self.store(), former.id).await?);
+        let lost = former
+            .rows
+            .saturating_sub(stored_rows(self.store(), former.id).await?);
         if lost > 0 {
             // They may be uploaded again only if none of them was sent.
             former.life.sealed = former.life.started_at.is_some();
@@ -96,18 +138,27 @@ impl Batches {
             is_retried |= stored_rows(self.store(), *retry).await? < *rows;
         }
         let former = Box::new(former);
-        self.restore(&record, RestoreStep::Adopt { former, is_retried }).await?;
+        self.restore(&record, RestoreStep::Adopt { former, is_retried })
+            .await?;
         Ok(lost)
     }
 
     pub(crate) async fn unconfirmed(&self) -> Result<Vec<BatchRecord>, StoreError> {
+        if MARKED.row((), ()).get(self.store()).await?.is_none() {
+            return Ok(Vec::new());
+        }
         records_where(self.store(), |record| record.life.doubt.is_some()).await
     }
 
-    pub(crate) async fn restore(&self, record: &BatchRecord, step: RestoreStep) -> Result<(), BatchError> {
+    pub(crate) async fn restore(
+        &self,
+        record: &BatchRecord,
+        step: RestoreStep,
+    ) -> Result<(), BatchError> {
         let (account, id) = (record.account, record.id);
         if record.life.doubt.is_some() {
-            self.ask_owner(id, RestoreBatch { account, id, step }).await?;
+            self.ask_owner(id, RestoreBatch { account, id, step })
+                .await?;
         }
         Ok(())
     }
@@ -161,29 +212,47 @@ impl BatchRecord {
     pub fn why_unconfirmed(&self) -> Option<String> {
         let (doubt, id) = (self.life.doubt?, self.id);
         let (since, remedy) = match (doubt.is_retried, self.life.state.is_ended()) {
-            (true, _) => ("was retried", "To allow repeats, the operator runs `zajil restore confirm --resend"),
-            (_, true) => ("may have been retried", "If not, the operator runs `zajil restore confirm"),
-            _ => ("may have been sent or cancelled", "If so, cancel it. If not, the operator runs `zajil restore confirm"),
+            (true, _) => (
+                "was retried",
+                "To allow repeats, the operator runs `zajil restore confirm --resend",
+            ),
+            (_, true) => (
+                "may have been retried",
+                "If not, the operator runs `zajil restore confirm",
+            ),
+            _ => (
+                "may have been sent or cancelled",
+                "If so, cancel it. If not, the operator runs `zajil restore confirm",
+            ),
         };
-        Some(format!("The batch comes from a backup, and {since} since. {remedy} {id}`."))
+        Some(format!(
+            "The batch comes from a backup, and {since} since. {remedy} {id}`."
+        ))
     }
 
     /// Whether the rows of a zone may have left by themselves since the backup.
     pub(crate) fn was_due(&self, zone: Option<Zone>) -> bool {
         let start = self.life.started_at.or(self.start_at).unwrap_or_default();
-        let hours = self.rules.hours.as_ref().map(|hours| LocalHours::new(hours, zone, start));
+        let hours = self
+            .rules
+            .hours
+            .as_ref()
+            .map(|hours| LocalHours::new(hours, zone, start));
         self.life.doubt.is_some_and(|doubt| doubt.was_due(hours))
     }
 
     pub(super) fn check_confirmed(&self) -> Result<(), BatchError> {
-        self.why_unconfirmed().map_or(Ok(()), |why| Err(BatchError::NotPossible(why)))
+        self.why_unconfirmed()
+            .map_or(Ok(()), |why| Err(BatchError::NotPossible(why)))
     }
 
     /// Refuses what would let an unconfirmed batch send, or hide which of its rows were due.
     pub(super) fn check_job(&self, job: &BatchJob) -> Result<(), BatchError> {
         let was_due = self.life.doubt.is_some_and(|doubt| doubt.due.is_some());
         match job {
-            BatchJob::Command(BatchCommand::Start | BatchCommand::Resume, ..) => self.check_confirmed(),
+            BatchJob::Command(BatchCommand::Start | BatchCommand::Resume, ..) => {
+                self.check_confirmed()
+            }
             BatchJob::Change(..) if was_due => self.check_confirmed(),
             _ => Ok(()),
         }
@@ -204,7 +273,11 @@ async fn records_where(
     for account in stored_accounts(rows).await? {
         let mut scan = store::BATCHES.scan(account.id);
         while let Some(page) = scan.next(rows, SCAN_ROWS).await? {
-            records.extend(page.iter().filter_map(|row| row.value().ok()).filter(&is_wanted));
+            records.extend(
+                page.iter()
+                    .filter_map(|row| row.value().ok())
+                    .filter(&is_wanted),
+            );
         }
     }
     Ok(records)

@@ -84,7 +84,10 @@ impl Callbacks {
             let is_first = !intakes.contains_key(&instance.id);
             let intake = intakes.entry(instance.id).or_default();
             if !intake.load.admit(replies.len(), !requests.is_empty()) {
-                self.node.metrics.refused_replies.increment(replies.len() as u64);
+                self.node
+                    .metrics
+                    .refused_replies
+                    .increment(replies.len() as u64);
                 return Err(EngineError::unavailable(
                     "too many replies wait to be stored",
                 ));

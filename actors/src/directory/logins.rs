@@ -164,11 +164,7 @@ impl Directory {
     }
 
     /// Whether a password matches a hash. Runs on a thread for blocking work.
-    async fn verify_password(
-        &self,
-        password: &str,
-        hash: String,
-    ) -> Result<bool, DirectoryError> {
+    async fn verify_password(&self, password: &str, hash: String) -> Result<bool, DirectoryError> {
         let password = password.to_owned();
         self.hashing(move || {
             let hash = PasswordHash::new(&hash)

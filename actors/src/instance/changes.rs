@@ -192,7 +192,10 @@ impl Instances {
                 .directory
                 .delete_instance(account, id)
                 .await?;
-            let barrier = instances.remove_instance(&instance).await.map_err(EngineError::midway)?;
+            let barrier = instances
+                .remove_instance(&instance)
+                .await
+                .map_err(EngineError::midway)?;
             Ok::<_, ChangeError>(ChangedInstance { instance, barrier })
         };
         self.node.run_to_end(delete).await?

@@ -69,7 +69,10 @@ impl Instances {
         }
         let is_carried_over = self.carried_over().await?.get(OUTCOMES_SOURCE) == Some(&true);
         let hold = read(self.node.store.as_ref()).await?;
-        Ok(hold.map(|hold| RestoreHold { is_carried_over, ..hold }))
+        Ok(hold.map(|hold| RestoreHold {
+            is_carried_over,
+            ..hold
+        }))
     }
 
     pub(crate) async fn end_hold(&self) -> Result<(), EngineError> {

@@ -19,13 +19,22 @@ pub(crate) struct Unsettled(Vec<ListRequest>);
 
 impl Unsettled {
     /// Messages move on from `scheduled` to `processing`, so none escapes in this order.
-    pub(crate) const STATUSES: [Status; 3] = [Status::Processing, Status::Pending, Status::Scheduled];
+    pub(crate) const STATUSES: [Status; 3] =
+        [Status::Processing, Status::Pending, Status::Scheduled];
 
     pub(crate) fn of(instance: InstanceId, batch: Option<BatchId>) -> Self {
-        Self(Self::STATUSES.map(|status| Self::list(instance, batch, status)).into())
+        Self(
+            Self::STATUSES
+                .map(|status| Self::list(instance, batch, status))
+                .into(),
+        )
     }
 
-    pub(crate) fn list(instance: InstanceId, batch: Option<BatchId>, status: Status) -> ListRequest {
+    pub(crate) fn list(
+        instance: InstanceId,
+        batch: Option<BatchId>,
+        status: Status,
+    ) -> ListRequest {
         let filter = ListFilter {
             instances: vec![instance],
             status: Some(status),
@@ -35,13 +44,17 @@ impl Unsettled {
         ListRequest::new(filter, None, PAGE)
     }
 
-    pub(crate) async fn next(&mut self, queries: &dyn MessageQueries) -> Result<Option<Vec<MessageRecord>>, StoreError> {
+    pub(crate) async fn next(
+        &mut self,
+        queries: &dyn MessageQueries,
+    ) -> Result<Option<Vec<MessageRecord>>, StoreError> {
         let Some(request) = self.0.pop() else {
             return Ok(None);
         };
         let page = queries.list(request.clone()).await?;
         let before = page.next;
-        self.0.extend(before.map(|_| ListRequest { before, ..request }));
+        self.0
+            .extend(before.map(|_| ListRequest { before, ..request }));
         Ok(Some(page.messages))
     }
 }
@@ -49,7 +62,10 @@ impl Unsettled {
 impl Instances {
     /// Settles all messages of a deleted instance. The transport may have sent those in flight, so
     /// their outcome is unknown.
-    pub(super) async fn settle_deleted_instance(&self, instance: InstanceId) -> Result<(), EngineError> {
+    pub(super) async fn settle_deleted_instance(
+        &self,
+        instance: InstanceId,
+    ) -> Result<(), EngineError> {
         self.settle_doubtful(instance).await?;
         let end = |record: &MessageRecord| match record.state.status {
             Status::Processing => Some(MessageEvent::Unknown),
@@ -74,7 +90,8 @@ impl Instances {
         }
         if let Some(hold) = self.restore_hold().await? {
             let end = move |record: &MessageRecord| {
-                hold.was_due(&record.chunk, record.message()).then_some(MessageEvent::Unknown)
+                hold.was_due(&record.chunk, record.message())
+                    .then_some(MessageEvent::Unknown)
             };
             self.settle_all(instance, None, end).await?;
         }
@@ -82,8 +99,13 @@ impl Instances {
     }
 
     /// Settles the rows of an unconfirmed batch.
-    pub(super) async fn give_up_part(&self, instance: InstanceId, batch: BatchId) -> Result<usize, EngineError> {
-        self.settle_all(instance, Some(batch), |_| Some(MessageEvent::Unknown)).await
+    pub(super) async fn give_up_part(
+        &self,
+        instance: InstanceId,
+        batch: BatchId,
+    ) -> Result<usize, EngineError> {
+        self.settle_all(instance, Some(batch), |_| Some(MessageEvent::Unknown))
+            .await
     }
 
     /// Stores the final events that `end` chooses for messages of one instance, and counts them.
@@ -95,7 +117,11 @@ impl Instances {
     ) -> Result<usize, EngineError> {
         let (at, mut outcomes) = (self.node.clock.now(), Vec::new());
         for record in records {
-            outcomes.extend(end(record).map(|event| Outcome { id: record.id(), at, event }));
+            outcomes.extend(end(record).map(|event| Outcome {
+                id: record.id(),
+                at,
+                event,
+            }));
         }
         let settled = outcomes.len();
         if settled > 0 {
@@ -104,7 +130,11 @@ impl Instances {
         Ok(settled)
     }
 
-    pub(crate) async fn append(&self, instance: InstanceId, entry: Entry) -> Result<(), EngineError> {
+    pub(crate) async fn append(
+        &self,
+        instance: InstanceId,
+        entry: Entry,
+    ) -> Result<(), EngineError> {
         let epoch = self.node.open_epoch(instance.shard()).await?;
         self.node.append(instance.shard(), epoch, vec![entry]).await
     }

@@ -1,15 +1,18 @@
-//! Gives the waiting messages of a backup the outcomes that they have in the old store.
+//! Gives the messages of a backup the later outcomes that they have in the old store.
 //!
 //! Only the command can open that store. It asks for the messages page by page.
 
 use zajil_model::id::{InstanceId, MessageId};
-use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome};
+use zajil_model::lifecycle::{MessageEvent, MessageState, Outcome, Status};
 use zajil_model::restore::{RestoreHold, Waiting, WaitingPage, carried_outcomes};
 use zajil_model::time::Timestamp;
 use zajil_storage::Entry;
 
 use super::{Restore, RestoreError};
 use crate::instance::settle::Unsettled;
+
+/// Final statuses of which a later report changes whether the person has the message.
+const REFINABLE: [Status; 3] = [Status::Sent, Status::Failed, Status::Unknown];
 
 const NOT_HELD: &str = "The hold has ended, so only opt-outs and erasures can be carried over.";
 
@@ -19,9 +22,14 @@ impl Restore {
         self.hold_to_carry_over().await?;
         let mut waiting = Waiting::default();
         let Some(page) = page else {
-            for instance in self.senders().await? {
-                let first = |status| WaitingPage { instance, status, before: None };
+            for instance in self.senders(true).await? {
+                let first = |status| WaitingPage {
+                    instance,
+                    status,
+                    before: None,
+                };
                 waiting.next.extend(Unsettled::STATUSES.map(first));
+                waiting.next.extend(REFINABLE.map(first));
             }
             return Ok(waiting);
         };
@@ -29,12 +37,16 @@ impl Restore {
         request.before = page.before;
         let read = self.node.store.list(request).await?;
         let (records, before) = (read.messages.iter(), read.next);
-        waiting.messages.extend(records.map(|record| (record.id(), record.chunk.created_at)));
-        waiting.next.extend(before.map(|_| WaitingPage { before, ..page }));
+        waiting
+            .messages
+            .extend(records.map(|record| (record.id(), record.chunk.created_at)));
+        waiting
+            .next
+            .extend(before.map(|_| WaitingPage { before, ..page }));
         Ok(waiting)
     }
 
-    /// Stores the states that messages have in the old store. Returns how many that has settled.
+    /// Stores the states that messages have in the old store. Returns how many that has changed.
     pub async fn carry_over(
         &self,
         instance: InstanceId,
@@ -42,17 +54,29 @@ impl Restore {
     ) -> Result<usize, RestoreError> {
         let (hold, at) = (self.hold_to_carry_over().await?, self.node.clock.now());
         let mut outcomes = Vec::new();
-        for &(id, created_at, state) in states {
+        let ids = Vec::from_iter(states.iter().map(|(id, ..)| *id));
+        let records = self.node.store.messages(&ids).await?;
+        for (&(id, created_at, state), record) in states.iter().zip(records) {
+            let Some(status) = record.map(|record| record.state.status) else {
+                continue;
+            };
             match state {
+                _ if status.is_settled() && state.is_none_or(|old| old.status == status) => {}
                 Some(state) => outcomes.extend(carried_outcomes(id, &state, at)),
                 None if created_at >= hold.lost_until() => {}
                 // Retention has deleted it there, so it had ended.
-                None => outcomes.push(Outcome { id, at, event: MessageEvent::Unknown }),
+                None => outcomes.push(Outcome {
+                    id,
+                    at,
+                    event: MessageEvent::Unknown,
+                }),
             }
         }
         let settled = outcomes.chunk_by(|one, next| one.id == next.id).count();
         if settled > 0 {
-            self.instances.append(instance, Entry::Outcomes(outcomes)).await?;
+            self.instances
+                .append(instance, Entry::Outcomes(outcomes))
+                .await?;
         }
         Ok(settled)
     }

@@ -8,6 +8,7 @@ use zajil_model::id::{BatchId, InstanceId};
 use zajil_model::lifecycle::{MessageEvent, MessageState, Status};
 use zajil_model::message::{Purpose, Queue};
 use zajil_model::restore::{Fate, RestoreHold, Tally};
+use zajil_model::time::Timestamp;
 use zajil_storage::{Entry, MessageRecord};
 
 use super::{Restore, RestoreError};
@@ -19,6 +20,9 @@ use crate::runtime::EngineError;
 
 const WAS_DUE: &str = "The batch was sending after the backup. Run `zajil restore release` first, \
     which settles these rows as unknown, or send them again with `resend` (`--resend`).";
+
+const WAS_STARTED: &str = "WhatsApp has reported rows of this draft, so it was started after the \
+    backup. Cancel it, or send its other rows, perhaps twice, with `resend` (`--resend`).";
 
 const WAS_RETRIED: &str = "The batch was retried after the backup, so another retry would repeat \
     these rows. Allow that with `resend` (`--resend`).";
@@ -36,6 +40,7 @@ pub struct ReleasePlan {
     /// Whether the rows of a queue were due. Sending hours are too slow to ask for each row.
     due: FxHashMap<Queue, bool>,
     resend: bool,
+    now: Timestamp,
 }
 
 #[derive(Debug)]
@@ -72,7 +77,18 @@ impl Restore {
     pub async fn confirm(&self, record: &BatchRecord, resend: bool) -> Result<(), RestoreError> {
         let doubt = record.life.doubt.unwrap_or_default();
         if !resend && (doubt.is_retried || doubt.due.is_some()) {
-            return Err(RestoreError::Refused(if doubt.is_retried { WAS_RETRIED } else { WAS_DUE }));
+            return Err(RestoreError::Refused(if doubt.is_retried {
+                WAS_RETRIED
+            } else {
+                WAS_DUE
+            }));
+        }
+        // The channel repeats the callbacks that nobody took during the outage.
+        let counts = self.batches.counts(record).await?;
+        let reported = [Status::Sent, Status::Delivered, Status::Read];
+        let has_receipts = reported.iter().any(|status| counts[*status as usize] > 0);
+        if !resend && has_receipts && record.life.started_at.is_none() {
+            return Err(RestoreError::Refused(WAS_STARTED));
         }
         if doubt.due.is_some() {
             self.require_alone()?;
@@ -87,13 +103,24 @@ impl Restore {
     }
 
     async fn run(&self, resend: bool, is_real: bool) -> Result<ReleasePlan, RestoreError> {
-        let mut plan = ReleasePlan { resend, ..ReleasePlan::default() };
+        let mut plan = ReleasePlan {
+            resend,
+            now: self.node.clock.now(),
+            ..ReleasePlan::default()
+        };
         for record in self.batches.unconfirmed().await? {
             let kept = self.rows_left(&record).await?;
-            plan.batches.insert(record.id, UnconfirmedBatch { record, due: 0, kept });
+            plan.batches.insert(
+                record.id,
+                UnconfirmedBatch {
+                    record,
+                    due: 0,
+                    kept,
+                },
+            );
         }
         if let Some(hold) = self.instances.restore_hold().await? {
-            for instance in self.senders().await? {
+            for instance in self.senders(false).await? {
                 self.review(instance, hold, &mut plan, is_real).await?;
             }
             if is_real {
@@ -129,10 +156,16 @@ impl Restore {
         let mut unsettled = Unsettled::of(instance, None);
         while let Some(mut page) = unsettled.next(&*self.node.queries).await? {
             let Some(first) = page.first() else { continue };
-            let opt_outs = self.opt_outs.list().suppressions(first.chunk.account).await?;
+            let opt_outs = self
+                .opt_outs
+                .list()
+                .suppressions(first.chunk.account)
+                .await?;
             page.retain(|record| plan.add(hold, record, &opt_outs) != Fate::Keep);
             if is_real && !plan.resend {
-                self.instances.settle(instance, &page, |_| Some(MessageEvent::Unknown)).await?;
+                self.instances
+                    .settle(instance, &page, |_| Some(MessageEvent::Unknown))
+                    .await?;
             } else if is_real && self.node.ownership.owns(instance.shard()) {
                 self.repeat(instance, &page).await?;
             }
@@ -141,13 +174,25 @@ impl Restore {
     }
 
     /// Marks messages as doubtful: if they do not leave again, they end as `unknown`.
-    async fn repeat(&self, instance: InstanceId, records: &[MessageRecord]) -> Result<(), EngineError> {
+    async fn repeat(
+        &self,
+        instance: InstanceId,
+        records: &[MessageRecord],
+    ) -> Result<(), EngineError> {
         let mut states = Vec::new();
         for record in records {
-            states.push((record.id(), MessageState { doubtful: true, ..record.state }));
+            states.push((
+                record.id(),
+                MessageState {
+                    doubtful: true,
+                    ..record.state
+                },
+            ));
         }
         if !states.is_empty() {
-            self.instances.append(instance, Entry::ImportedStates(states)).await?;
+            self.instances
+                .append(instance, Entry::ImportedStates(states))
+                .await?;
         }
         Ok(())
     }
@@ -159,8 +204,15 @@ impl Restore {
             return Err(EngineError::OutcomeUnknown.into());
         }
         for batch in plan.batches.values() {
-            if batch.record.life.doubt.is_some_and(|doubt| doubt.due.is_some() || doubt.is_imported) {
-            self.batches.restore(&batch.record, RestoreStep::Release { resend }).await?;
+            if batch
+                .record
+                .life
+                .doubt
+                .is_some_and(|doubt| doubt.due.is_some() || doubt.is_imported)
+            {
+                self.batches
+                    .restore(&batch.record, RestoreStep::Release { resend })
+                    .await?;
             }
         }
         Ok(self.instances.end_hold().await?)
@@ -174,11 +226,19 @@ impl ReleasePlan {
     }
 
     /// Decides about a message, and counts it.
-    fn add(&mut self, hold: RestoreHold, record: &MessageRecord, opt_outs: &SuppressionSet) -> Fate {
+    fn add(
+        &mut self,
+        hold: RestoreHold,
+        record: &MessageRecord,
+        opt_outs: &SuppressionSet,
+    ) -> Fate {
         let (message, queue) = (record.message(), record.chunk.queue);
         let batch = queue.batch().and_then(|id| self.batches.get_mut(&id));
         let was_due = match &batch {
-            Some(batch) => *self.due.entry(queue).or_insert_with(|| batch.record.was_due(queue.zone())),
+            Some(batch) => *self
+                .due
+                .entry(queue)
+                .or_insert_with(|| batch.record.was_due(queue.zone())),
             None => hold.was_due(&record.chunk, message),
         };
         let fate = hold.fate(was_due, self.resend);
@@ -190,7 +250,11 @@ impl ReleasePlan {
             batch.kept = batch.kept.saturating_sub(u64::from(!leaves));
             leaves &= !batch.outlasts(self.resend);
         }
-        let (to, purpose) = (&message.recipient, message.purpose.unwrap_or(Purpose::default_for(queue)));
+        leaves &= queue.batch().is_some() || message.expires_at(record.chunk.created_at) > self.now;
+        let (to, purpose) = (
+            &message.recipient,
+            message.purpose.unwrap_or(Purpose::default_for(queue)),
+        );
         if !opt_outs.suppresses(to, purpose) && !opt_outs.is_erased(to, record.stored_since()) {
             self.waiting += 1;
             self.tally.to_send += u64::from(leaves);
@@ -203,6 +267,9 @@ impl ReleasePlan {
 
 impl UnconfirmedBatch {
     fn outlasts(&self, resend: bool) -> bool {
-        self.record.life.doubt.is_some_and(|doubt| doubt.outlasts(resend))
+        self.record
+            .life
+            .doubt
+            .is_some_and(|doubt| doubt.outlasts(resend))
     }
 }

@@ -188,6 +188,10 @@ async fn retention_deletes_links_only_for_an_unfinished_erasure() {
     erase(&world).await;
     tokio::time::sleep(MINUTE).await;
     reply(&world, "Hi again").await;
-    world.engine.delete_old_events(world.clock.now(), YEAR).await.unwrap();
+    world
+        .engine
+        .delete_old_events(world.clock.now(), YEAR)
+        .await
+        .unwrap();
     assert_eq!(addresses(&world).await, 2);
 }

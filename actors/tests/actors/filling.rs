@@ -477,11 +477,16 @@ async fn repeated_audience_does_not_double_an_uncounted_block() {
     let owner = cluster.owner(&instance);
     let (id, _) = create_batch_with_100_rows(&cluster, account, &instance, owner).await;
     let (engine, batches) = (cluster.engine(owner), cluster.engine(owner).batches());
-    let audience = Audience { groups: vec![1], batches: Vec::new() };
+    let audience = Audience {
+        groups: vec![1],
+        batches: Vec::new(),
+    };
     let record = batches.record(account, id).await.unwrap();
     batches.begin_copy(&record, &audience).await.unwrap();
     let uncounted = block(account, id, &instance, 100..200);
-    send_request(engine, instance.id.shard(), uncounted).await.unwrap();
+    send_request(engine, instance.id.shard(), uncounted)
+        .await
+        .unwrap();
     // Long enough for the cached recipients to be dropped.
     tokio::time::sleep(Duration::from_secs(200)).await;
 
@@ -489,7 +494,13 @@ async fn repeated_audience_does_not_double_an_uncounted_block() {
     upload.append_rows(rows(0, 100)).await.unwrap();
     let added = upload.append_rows(rows(100, 250)).await.unwrap();
 
-    assert_eq!((added.progress.accepted, message_count(engine, account, id).await), (250, 250));
+    assert_eq!(
+        (
+            added.progress.accepted,
+            message_count(engine, account, id).await
+        ),
+        (250, 250)
+    );
 }
 
 #[tokio::test(start_paused = true)]
@@ -500,15 +511,23 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
     let instance = cluster.instance(account, "shop", per_second(1.0)).await;
     let (id, _) = create_batch_with_100_rows(&cluster, account, &instance, 1).await;
     let batches = cluster.engine(1).batches();
-    batches.command(account, id, BatchCommand::Cancel).await.unwrap();
-    let request = RetryRequest { endings: vec![Ending::Cancelled], ..RetryRequest::default() };
+    batches
+        .command(account, id, BatchCommand::Cancel)
+        .await
+        .unwrap();
+    let request = RetryRequest {
+        endings: vec![Ending::Cancelled],
+        ..RetryRequest::default()
+    };
     let mut plan = batches.plan_retry((account, id), request).await.unwrap();
     let retry = batches.begin_retry(&plan).await.unwrap();
     let owner = cluster.engine(cluster.owner_of(retry.id.shard()));
     // The block reaches its part, and is not counted.
     faults.pause_appends();
     let copying = owner.batches().fill_retry(&plan, &retry);
-    tokio::time::timeout(Duration::from_millis(500), copying).await.unwrap_err();
+    tokio::time::timeout(Duration::from_millis(500), copying)
+        .await
+        .unwrap_err();
     faults.resume_appends();
     tokio::time::sleep(Duration::from_secs(1)).await;
     assert_eq!(message_count(owner, account, retry.id).await, 100);
@@ -517,5 +536,8 @@ async fn retry_that_continues_with_other_rows_doubles_none() {
     let other = cluster.engine(3 - cluster.owner_of(retry.id.shard()));
     let view = other.batches().fill_retry(&plan, &retry).await.unwrap();
 
-    assert_eq!((view.counts.iter().sum::<u64>(), view.record.life.sealed), (100, true));
+    assert_eq!(
+        (view.counts.iter().sum::<u64>(), view.record.life.sealed),
+        (100, true)
+    );
 }

@@ -116,7 +116,10 @@ async fn copy(
     let (batches, is_marked) = (api.engine.batches(), api.engine.is_upgraded());
     let taken = upload.progress().progress.accepted;
     if is_marked {
-        batches.begin_copy(record, &audience).await.map_err(|error| caller.doubting(error))?;
+        batches
+            .begin_copy(record, &audience)
+            .await
+            .map_err(|error| caller.doubting(error))?;
     }
     while let Some(block) = next {
         let (read, stored) = join(rows.next_block(), upload.append_rows(block)).await;

@@ -8,8 +8,8 @@ use zajil_contract::time::{ApiTime, optional_time};
 use zajil_contract::validate::typed::FromObject;
 
 use super::create::find_senders;
-use super::{find, may_use};
 use super::view::show_batch_detail;
+use super::{find, may_use};
 use crate::auth::{Authorized, Caller};
 use crate::envelope::{self, HandlerResult};
 use crate::error::ApiError;
@@ -25,8 +25,13 @@ pub(super) async fn retry_batch(
     let request = WriteRequest::empty(&api, request).await?;
     request
         .run_once(&api, &caller, async {
-            let (batches, plan) = (api.engine.batches(), Box::pin(plan(&api, &caller, &id, &request)).await?);
-            let retry = Box::pin(batches.begin_retry(&plan)).await.map_err(|error| caller.doubting(error))?;
+            let (batches, plan) = (
+                api.engine.batches(),
+                Box::pin(plan(&api, &caller, &id, &request)).await?,
+            );
+            let retry = Box::pin(batches.begin_retry(&plan))
+                .await
+                .map_err(|error| caller.doubting(error))?;
             caller.changed(retry.id, Some(id.clone()));
             let view = Box::pin(batches.fill_retry(&plan, &retry)).await?;
             envelope::data(show_batch_detail(&api, &view, Vec::new()).await)
@@ -53,11 +58,18 @@ pub(super) async fn preview_batch_retry(
         waiting_rows: waiting_rows.unwrap_or(0),
         waiting_until: optional_time(waiting_until),
     };
-    envelope::data(preview).warnings(warnings(&api, &plan, &id)).answer()
+    envelope::data(preview)
+        .warnings(warnings(&api, &plan, &id))
+        .answer()
 }
 
 /// The body may be left out. An ignored field would send other rows than were meant.
-async fn plan(api: &ApiState, caller: &Caller, id: &str, request: &WriteRequest) -> Result<RetryPlan, ApiError> {
+async fn plan(
+    api: &ApiState,
+    caller: &Caller,
+    id: &str,
+    request: &WriteRequest,
+) -> Result<RetryPlan, ApiError> {
     let mut wanted = RetryRequest::default();
     if !request.body.is_empty() {
         let (body, mut report) = request.read(|form| {
@@ -82,7 +94,10 @@ async fn plan(api: &ApiState, caller: &Caller, id: &str, request: &WriteRequest)
 
 fn warnings(api: &ApiState, plan: &RetryPlan, source: &str) -> Vec<String> {
     let continued = plan.interrupted.as_ref().map(|retry| {
-        format!("This continues the incomplete retry {}, with its reasons, start and instances.", retry.id)
+        format!(
+            "This continues the incomplete retry {}, with its reasons, start and instances.",
+            retry.id
+        )
     });
     let start = ApiTime(plan.not_before);
     let start = (plan.not_before > api.now())

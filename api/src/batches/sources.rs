@@ -82,6 +82,13 @@ impl SourceLookup<'_> {
         let button = button
             .transpose()
             .map_err(|error| wrong("button", &error))?;
+        match record.why_unconfirmed() {
+            // Taking these rows is a retry by another way.
+            Some(why) if rows.outcome == RowOutcome::Cancelled => {
+                return Err(ApiError::WrongState(why.into()));
+            }
+            why => self.warnings.extend(why),
+        }
         if rows.outcome != RowOutcome::All {
             self.warn_of_other_outcomes(&record).await?;
         }

@@ -27,7 +27,16 @@ pub(crate) fn show_batch_pause(
         channel_code: failure.and_then(channel_code),
         count: counted.map(|cause| cause.count),
         of: counted.map(|cause| cause.of),
-        message: cause.map(sentence).or_else(|| record.why_unconfirmed()).unwrap_or_else(|| "A client has paused the batch.".to_owned()),
+        message: cause
+            .map(sentence)
+            .or_else(|| {
+                record
+                    .life
+                    .doubt
+                    .filter(|doubt| doubt.resumes)
+                    .and_then(|_| record.why_unconfirmed())
+            })
+            .unwrap_or_else(|| "A client has paused the batch.".to_owned()),
         remedy: failure
             .map(|failure| advice(failure).remedy)
             .map(str::to_owned),

@@ -90,7 +90,7 @@ pub(super) async fn show_batch_detail(
         by_status: counts(&view.counts),
         per_instance: view.by_instance.iter().map(of_instance).collect(),
         rate_now: view.rate,
-        eta: optional_time(view.eta),
+        eta: optional_time(view.eta.filter(|_| view.record.life.doubt.is_none())),
         expires_at: optional_time(
             view.record
                 .rows_expire_at(api.now())
@@ -114,7 +114,11 @@ pub(super) async fn show_batch_detail(
 /// Empty after a failed read: the request may have had its effect.
 pub(super) async fn deleted_instances(api: &ApiState, record: &BatchRecord) -> Vec<String> {
     let deleted = api.engine.batches().deleted_senders(record).await;
-    deleted.into_iter().flatten().map(|sender| sender.name).collect()
+    deleted
+        .into_iter()
+        .flatten()
+        .map(|sender| sender.name)
+        .collect()
 }
 
 pub(super) fn show_time_zone_rows(rows: &ZoneRows) -> TimeZoneRows {

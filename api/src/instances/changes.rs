@@ -116,8 +116,8 @@ pub(super) async fn delete_instance(
         .await?;
     let warnings = Vec::from_iter(batches.iter().map(|batch| {
         format!(
-            "Batch {0} ({1}) uses this instance, whose unsent rows are cancelled. To send them \
-             after the end of the batch: zajil batch retry --reason cancelled {0}",
+            "Batch {0} ({1}) uses this instance, whose unsent rows are cancelled. For the \
+             command that sends them: zajil batch show {0}",
             batch.id, batch.name
         )
     }));

@@ -41,7 +41,9 @@ pub(super) async fn start_pairing(
         .map(|text| field::read_phone(&text.0, country));
     let phone = report.check("phone_number", phone.transpose()).flatten();
     let mut warnings = report.into_warnings()?;
-    let view = ask(&api, &instance, PairingAction::Start(phone)).await.map_err(|error| caller.doubting(error))?;
+    let view = ask(&api, &instance, PairingAction::Start(phone))
+        .await
+        .map_err(|error| caller.doubting(error))?;
     let mut response = envelope::data(show_pairing(view.pairing));
     if view.is_new {
         response = response.status(StatusCode::CREATED);
@@ -68,7 +70,9 @@ pub(super) async fn cancel_pairing(
     PathParam(named): PathParam,
 ) -> HandlerResult<PairingShown> {
     let instance = find(&api, &caller, &named).await?;
-    let view = ask(&api, &instance, PairingAction::Cancel).await.map_err(|error| caller.doubting(error))?;
+    let view = ask(&api, &instance, PairingAction::Cancel)
+        .await
+        .map_err(|error| caller.doubting(error))?;
     envelope::data(show_pairing(view.pairing)).answer()
 }
 

@@ -23,6 +23,8 @@ pub(crate) const INTEGRATION: &str = "/openapi/integration.json";
 
 pub(crate) const DASHBOARD: &str = "/openapi/dashboard.json";
 
+pub(crate) const PATHS: [&str; 3] = [RELEASED, INTEGRATION, DASHBOARD];
+
 /// Placeholder for the address of the node, which is only known when a request arrives.
 pub(crate) const ORIGIN: &str = "https://origin.invalid";
 
@@ -62,18 +64,14 @@ const NAMES: &[(&str, &str)] = &[
     ("WholeMessage", "MessageDetail"),
 ];
 
-/// Returns the documents by path, as JSON in which [`ORIGIN`] must be replaced.
-pub(crate) fn documents(routes: &[&RouteInfo]) -> [(&'static str, String); 3] {
+/// Returns the documents of [`PATHS`], as JSON in which [`ORIGIN`] must be replaced.
+pub(crate) fn documents(routes: &[&RouteInfo]) -> [String; 3] {
     let mut both = super::describe(routes);
     inline_texts(&mut both);
     let one = |title, base, security| one_api(both.clone(), title, base, security);
     let integration = one("Zajil Integration API", route::INTEGRATION, KEY);
     let dashboard = one("Zajil Dashboard API", route::DASHBOARD, SESSION);
-    [
-        (RELEASED, released(both).to_string()),
-        (INTEGRATION, integration),
-        (DASHBOARD, dashboard),
-    ]
+    [released(both).to_string(), integration, dashboard]
 }
 
 /// Replaces each reference to the schema of a time or an enum by a string with its `format`, as

@@ -58,7 +58,11 @@ pub(super) async fn release(
         // Tells auditors why the log has a gap.
         let detail = optional_time(hold.backup_at).map(|at| format!("backup of {at}"));
         for account in api.engine.directory().accounts().await? {
-            callers.push((operator.acting_for(api, account.id).await?, account.id, detail.clone()));
+            callers.push((
+                operator.acting_for(api, account.id).await?,
+                account.id,
+                detail.clone(),
+            ));
         }
     }
     let plan = show_plan(&api.engine.restore().release(resend).await?);
@@ -66,10 +70,14 @@ pub(super) async fn release(
         caller.changed(account, detail);
     }
     let (settled, plan) = (plan.tally.unknown, Some(plan));
-    envelope::data(Released { settled, resend, plan })
-        .message("Released")
-        .warnings(warnings)
-        .answer()
+    envelope::data(Released {
+        settled,
+        resend,
+        plan,
+    })
+    .message("Released")
+    .warnings(warnings)
+    .answer()
 }
 
 pub(super) async fn preview(
@@ -81,7 +89,10 @@ pub(super) async fn preview(
     let (body, report) = request.parse_or_default::<Release>()?;
     let (engine, warnings) = (&ops.api.engine, report.into_warnings()?);
     let hold = engine.instances().restore_hold().await?;
-    let plan = engine.restore().preview(body.resend.unwrap_or_default()).await?;
+    let plan = engine
+        .restore()
+        .preview(body.resend.unwrap_or_default())
+        .await?;
     let (messages, people) = (plan.waiting, plan.waiting_people());
     envelope::data(RestorePreview {
         held: hold.is_some(),
@@ -130,9 +141,17 @@ pub(super) async fn carry_over(
     operator: Operator<CarryOver>,
     request: Request,
 ) -> HandlerResult<CarriedOver> {
-    let CarryOverRequests { account_id, requests, batches, paused } = plain_body(&ops, request).await?;
+    let CarryOverRequests {
+        account_id,
+        requests,
+        batches,
+        paused,
+    } = plain_body(&ops, request).await?;
     let (engine, directory) = (&ops.api.engine, ops.api.engine.directory());
-    directory.account(account_id).await?.ok_or(ApiError::NotFound)?;
+    directory
+        .account(account_id)
+        .await?
+        .ok_or(ApiError::NotFound)?;
     let caller = operator.acting_for(&ops.api, account_id).await?;
     let carried = engine.people().carry_over(account_id, requests).await;
     let carried = carried.inspect_err(|_| caller.may_have_changed())?;
@@ -140,7 +159,11 @@ pub(super) async fn carry_over(
     let detail = if batches.is_empty() && paused.is_empty() {
         format!("{opt_outs} opt-outs, {opt_ins} opt-ins, {erasures} erasures")
     } else {
-        format!("{} batches, {} paused instances", batches.len(), paused.len())
+        format!(
+            "{} batches, {} paused instances",
+            batches.len(),
+            paused.len()
+        )
     };
     if opt_outs + opt_ins + erasures + batches.len() + paused.len() > 0 {
         caller.changed(account_id, Some(detail));
@@ -149,14 +172,24 @@ pub(super) async fn carry_over(
     }
     for id in paused {
         if directory.instance_of(account_id, id).await?.is_some() {
-            engine.instances().change_instance(account_id, id, |instance| instance.paused = true).await?;
+            engine
+                .instances()
+                .change_instance(account_id, id, |instance| instance.paused = true)
+                .await?;
         }
     }
     let mut lost_rows = Vec::new();
     for former in batches {
         lost_rows.push(engine.batches().carry_over(account_id, former).await?);
     }
-    envelope::data(CarriedOver { opt_outs, opt_ins, erasures, outcomes: 0, lost_rows }).answer()
+    envelope::data(CarriedOver {
+        opt_outs,
+        opt_ins,
+        erasures,
+        outcomes: 0,
+        lost_rows,
+    })
+    .answer()
 }
 
 pub(super) async fn waiting(
@@ -174,8 +207,17 @@ pub(super) async fn carry_over_outcomes(
     request: Request,
 ) -> HandlerResult<CarriedOver> {
     let body: FormerStates = plain_body(&ops, request).await?;
-    let outcomes = ops.api.engine.restore().carry_over(body.instance_id, &body.states).await?;
-    envelope::data(CarriedOver { outcomes, ..CarriedOver::default() }).answer()
+    let outcomes = ops
+        .api
+        .engine
+        .restore()
+        .carry_over(body.instance_id, &body.states)
+        .await?;
+    envelope::data(CarriedOver {
+        outcomes,
+        ..CarriedOver::default()
+    })
+    .answer()
 }
 
 impl From<RestoreError> for ApiError {
@@ -199,15 +241,20 @@ async fn plain_body<T: DeserializeOwned>(ops: &OpsState, request: Request) -> Re
 }
 
 fn show_plan(plan: &restore::ReleasePlan) -> ReleasePlan {
-    let show = |restore::UnconfirmedBatch { record, due, kept }: &restore::UnconfirmedBatch| UnconfirmedBatch {
-        id: record.id,
-        account_id: record.account,
-        name: record.name.clone(),
-        state: record.life.state.into(),
-        start_at: optional_time(record.life.started_at.or(record.start_at)),
-        due: *due,
-        kept: *kept,
-        retried: record.life.doubt.is_some_and(|doubt| doubt.is_retried),
+    let show = |restore::UnconfirmedBatch { record, due, kept }: &restore::UnconfirmedBatch| {
+        UnconfirmedBatch {
+            id: record.id,
+            account_id: record.account,
+            name: record.name.clone(),
+            state: record.life.state.into(),
+            start_at: optional_time(record.life.started_at.or(record.start_at)),
+            due: *due,
+            kept: *kept,
+            retried: record.life.doubt.is_some_and(|doubt| doubt.is_retried),
+        }
     };
-    ReleasePlan { tally: plan.tally, batches: plan.batches.values().map(show).collect() }
+    ReleasePlan {
+        tally: plan.tally,
+        batches: plan.batches.values().map(show).collect(),
+    }
 }

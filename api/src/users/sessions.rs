@@ -46,7 +46,10 @@ pub(super) async fn login(
     };
     let identity = Identity::User(user, login.token.clone());
     let caller = Caller::new(login.user.account, identity, address);
-    anybody.signed_in(&api, caller).await?.changed(&login.user.email, None);
+    anybody
+        .signed_in(&api, caller)
+        .await?
+        .changed(&login.user.email, None);
     envelope::data(show_session(login))
         .message("Signed in")
         .warnings(warnings)

@@ -401,18 +401,35 @@ async fn interrupted_audience_blocks_the_start_until_it_is_repeated() {
     let server = TestServer::new().await;
     let source = filled(&server, batch("Hi"), GUESTS).await;
     let (id, batches) = (create(&server, batch("Hi")).await, server.engine.batches());
-    let rows = EarlierRows { batch: source, outcome: RowOutcome::All, button: None };
-    let audience = Audience { groups: Vec::new(), batches: vec![rows] };
+    let rows = EarlierRows {
+        batch: source,
+        outcome: RowOutcome::All,
+        button: None,
+    };
+    let audience = Audience {
+        groups: Vec::new(),
+        batches: vec![rows],
+    };
     let record = batches.record(server.account, id).await.unwrap();
     batches.begin_copy(&record, &audience).await.unwrap();
-    let start = async || server.post(&format!("/batches/{id}/start"), json!({})).await;
+    let start = async || {
+        server
+            .post(&format!("/batches/{id}/start"), json!({}))
+            .await
+    };
 
     let shown = server.get(&format!("/batches/{id}")).await.data();
     assert_eq!(shown["incomplete"], true);
-    assert_eq!(shown["incomplete_audience"]["batches"][0]["batch_id"], source.get());
+    assert_eq!(
+        shown["incomplete_audience"]["batches"][0]["batch_id"],
+        source.get()
+    );
     assert_eq!(start().await.status, 409);
     assert_eq!(take(&server, id, rows_of(source, "read")).await.status, 409);
 
-    assert_eq!(take(&server, id, rows_of(source, "all")).await.data()["taken"], 7);
+    assert_eq!(
+        take(&server, id, rows_of(source, "all")).await.data()["taken"],
+        7
+    );
     assert_eq!(start().await.data()["incomplete"], false);
 }

@@ -7,12 +7,16 @@ use crate::batches::upload;
 use crate::support::TestServer;
 
 fn list(from: u32) -> String {
-    (from..from + 40).fold("phone\n".to_owned(), |list, n| list + &format!("+96650{n:07}\n"))
+    (from..from + 40).fold("phone\n".to_owned(), |list, n| {
+        list + &format!("+96650{n:07}\n")
+    })
 }
 
 async fn with_second_instance() -> TestServer {
     let server = TestServer::new().await;
-    server.dashboard("POST", "/instances", json!({ "instance_name": "second" })).await;
+    server
+        .dashboard("POST", "/instances", json!({ "instance_name": "second" }))
+        .await;
     server
 }
 
@@ -23,11 +27,23 @@ async fn rows_of_a_deleted_instance_move_to_the_others() {
     let id = filled(&server, new, &list(0)).await;
     let show = async |id| server.get(&format!("/batches/{id}")).await.data();
 
-    let deleted = server.dashboard("DELETE", "/instances/second", Value::Null).await;
+    let deleted = server
+        .dashboard("DELETE", "/instances/second", Value::Null)
+        .await;
     let pending = show(id).await["by_status"]["pending"].as_u64().unwrap();
-    upload(&server, &format!("/batches/{id}/recipients?from_row=40"), "text/csv", &list(40)).await;
+    upload(
+        &server,
+        &format!("/batches/{id}/recipients?from_row=40"),
+        "text/csv",
+        &list(40),
+    )
+    .await;
 
-    assert!(deleted.text.contains(&format!("Batch {id} (Eid) uses")), "{}", deleted.text);
+    assert!(
+        deleted.text.contains(&format!("Batch {id} (Eid) uses")),
+        "{}",
+        deleted.text
+    );
     let draft = show(id).await;
     assert_eq!(draft["deleted_instances"], json!(["second"]));
     assert_eq!(draft["by_status"]["pending"], pending + 40);
@@ -40,16 +56,29 @@ async fn rows_of_a_deleted_instance_move_to_the_others() {
 async fn retry_needs_an_instance_when_none_is_left() {
     let server = with_second_instance().await;
     let id = filled(&server, batch("Hi"), &list(0)).await;
-    server.dashboard("DELETE", "/instances/my-instance", Value::Null).await;
+    server
+        .dashboard("DELETE", "/instances/my-instance", Value::Null)
+        .await;
     let post = async |verb: &str, body| server.post(&format!("/batches/{id}/{verb}"), body).await;
 
     let started = post("start", json!({})).await;
     post("cancel", json!({})).await;
     let refused = post("retry", json!({ "reasons": ["cancelled"] })).await;
-    let retry = post("retry", json!({ "reasons": ["cancelled"], "instances": ["second"] })).await;
+    let retry = post(
+        "retry",
+        json!({ "reasons": ["cancelled"], "instances": ["second"] }),
+    )
+    .await;
 
-    assert_eq!(started.json()["warnings"][0], "The instance my-instance was deleted.");
-    assert!(started.text.contains("cancelled already: 40."), "{}", started.text);
+    assert_eq!(
+        started.json()["warnings"][0],
+        "The instance my-instance was deleted."
+    );
+    assert!(
+        started.text.contains("cancelled already: 40."),
+        "{}",
+        started.text
+    );
     assert_eq!(refused.invalid_fields(), ["instances"]);
     assert_eq!(retry.data()["by_status"]["pending"], 40);
 }

@@ -354,7 +354,10 @@ async fn new_instance_of_a_suspended_account_waits_too() {
     let new = json!({ "instance_name": "late", "transport": "simulator" });
     let mut body = text("Hi");
     body["instance"] = json!("late");
-    assert_eq!(server.dashboard("POST", "/instances", new).await.status, 201);
+    assert_eq!(
+        server.dashboard("POST", "/instances", new).await.status,
+        201
+    );
     let sent = server.dashboard("POST", "/messages/send", body).await;
     let message = format!("/messages/{}", sent.data()["message_id"]);
 
@@ -400,7 +403,9 @@ async fn easy_passwords_get_a_warning_and_long_ones_work() {
     assert_eq!(reset(&format!("{longest}x")).await.status, 422);
     let token = server.sign_in("nadia@bakery", &longest).await.unwrap();
     let body = json!({ "current_password": longest, "password": "password" });
-    assert!(warns(&server.call_as(&token, "POST", "/auth/password", body).await));
+    assert!(warns(
+        &server.call_as(&token, "POST", "/auth/password", body).await
+    ));
 }
 
 #[tokio::test(start_paused = true)]

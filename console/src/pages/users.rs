@@ -2,7 +2,8 @@
 
 use askama::Template;
 use zajil_contract::users::{
-    AccountUser, CreateUser, DeleteUser, ListUsers, NewUser, UpdateUser, UserChange, is_easy_to_guess,
+    AccountUser, CreateUser, DeleteUser, ListUsers, NewUser, UpdateUser, UserChange,
+    is_easy_to_guess,
 };
 
 use crate::failure::{Failure, Outcome};

@@ -71,7 +71,7 @@ mod tests {
 
     #[test]
     fn phrases_and_random_passwords_pass() {
-        let good = "a long password|correct horse|kT9vq2Lx|nadia bakes on fridays|\
+        let good = "a long password|purple ladder|kT9vq2Lx|nadia bakes on fridays|\
             8305719264058831|admin-7305-9126-4418|حمامة فوق السطح";
         for password in good.split('|') {
             assert!(!is_easy_to_guess(password, EMAIL), "{password}");

@@ -46,7 +46,10 @@ impl Batch {
                 ..former.clone()
             };
         }
-        let retried = Doubt { is_retried, ..Doubt::default() };
+        let retried = Doubt {
+            is_retried,
+            ..Doubt::default()
+        };
         self.doubt = is_retried.then_some(retried).or(former.doubt);
     }
 }

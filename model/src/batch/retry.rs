@@ -114,7 +114,9 @@ impl Selection {
                     _ if !is_default && !is_named => return None,
                     Resend::OnRequest if is_named => AT_ONCE,
                     Resend::Yes => AT_ONCE,
-                    Resend::After(wait) if self.generation <= MAX_LIMITED_GENERATION => ended_at + wait,
+                    Resend::After(wait) if self.generation <= MAX_LIMITED_GENERATION => {
+                        ended_at + wait
+                    }
                     Resend::Never | Resend::OnRequest | Resend::After(_) => return None,
                 }
             }

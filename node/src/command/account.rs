@@ -177,13 +177,13 @@ pub async fn run(settings: &Settings, args: OperatorArgs<AccountAction>) -> Resu
             let stops_marketing = possible_opt_outs_stop.map(|what| what == "marketing");
             let change = AccountChange::fields()
                 .on_ambiguous(on_ambiguous)
-            .stop_words(stop_words.as_deref().map(split_words))
-            .max_rate_limit(max_key_limit)
-            .ambiguous_words_stop(ambiguous_words_stop)
-            .possible_opt_outs_stop_marketing(stops_marketing)
-            .opt_out_confirmation(opt_out_confirmation)
-            .country(country)
-            .without_nulls();
+                .stop_words(stop_words.as_deref().map(split_words))
+                .max_rate_limit(max_key_limit)
+                .ambiguous_words_stop(ambiguous_words_stop)
+                .possible_opt_outs_stop_marketing(stops_marketing)
+                .opt_out_confirmation(opt_out_confirmation)
+                .country(country)
+                .without_nulls();
             let has_others = !change.is_empty();
             let change = ChangeAccount::call(change.account_id(&account));
             if campaigns.are_given() {

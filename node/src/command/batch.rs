@@ -26,7 +26,7 @@ mod progress;
 mod results;
 mod retry;
 pub(super) mod rules;
-mod screen;
+pub mod screen;
 mod send;
 mod set;
 mod test_send;
@@ -43,6 +43,9 @@ const LIST_COLUMNS: &[Column<Listed>] = &[
     ("name", |row| shown(&row.batch.name)),
     ("state", |row| {
         match (&row.batch.state, row.batch.start_at) {
+            (state, _) if row.batch.unconfirmed.is_some() => {
+                format!("{}, unconfirmed", shown(state))
+            }
             (BatchState::Draft, Some(at)) => format!("draft, starts {}", shown_time(at)),
             (state, _) => shown(state),
         }

@@ -206,11 +206,21 @@ pub async fn run(settings: &Settings, args: InstanceArgs) -> Result<()> {
             let body = InstanceChange::fields().pacing(pacing);
             show(client, UpdateInstance::call(instance, body), json).await
         }
-        InstanceAction::Pause(named) => show(client, PauseInstance::call(named.instance), json).await,
-        InstanceAction::Resume(named) => show(client, ResumeInstance::call(named.instance), json).await,
-        InstanceAction::Connect(named) => show(client, ConnectInstance::call(named.instance), json).await,
-        InstanceAction::Disconnect(named) => show(client, DisconnectInstance::call(named.instance), json).await,
-        InstanceAction::Purge(named) => show(client, PurgeInstance::call(named.instance), json).await,
+        InstanceAction::Pause(named) => {
+            show(client, PauseInstance::call(named.instance), json).await
+        }
+        InstanceAction::Resume(named) => {
+            show(client, ResumeInstance::call(named.instance), json).await
+        }
+        InstanceAction::Connect(named) => {
+            show(client, ConnectInstance::call(named.instance), json).await
+        }
+        InstanceAction::Disconnect(named) => {
+            show(client, DisconnectInstance::call(named.instance), json).await
+        }
+        InstanceAction::Purge(named) => {
+            show(client, PurgeInstance::call(named.instance), json).await
+        }
         InstanceAction::Delete { instance } => {
             output::warnings(&client.call(DeleteInstance::call(&instance)).await?);
             let done = format!("instance {instance} is deleted");

@@ -17,5 +17,6 @@ mod offline;
 mod process;
 mod remote;
 mod scripts;
+mod simulation;
 mod two_nodes;
 mod webhooks;

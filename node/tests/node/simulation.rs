@@ -82,8 +82,6 @@ fn operations_in_any_order_do_no_harm() {
     assert!(missing.is_empty(), "no run reached {missing:?}");
 }
 
-
-
 #[test]
 fn every_route_that_changes_state_is_simulated_or_excused() {
     let routes = zajil_contract::ROUTES.iter().copied().flatten();
@@ -111,7 +109,7 @@ fn simulated() -> impl Iterator<Item = &'static str> {
 fn seeds() -> Range<u64> {
     let chosen = std::env::var("ZAJIL_TEST_SEED").ok();
     let chosen = chosen.map(|seed| seed.parse().expect("ZAJIL_TEST_SEED is a number"));
-    
+
     if std::env::var("ZAJIL_TEST_LONG").is_ok_and(|value| value != "0") {
         let first = chosen.unwrap_or_else(|| rand::random::<u32>().into());
         return first..first + SEEDS_LONG;

@@ -98,7 +98,12 @@ fn build(file: &Path, part: &Path) -> Result<u64, RestoreError> {
     }
     let log = part.join(LOG);
     fs::create_dir(&log).map_err(failed("create", &log))?;
-    let kv = FjallKv::open(&part.join(PROJECTION), STEP_WRITES, Failpoints::default(), None)?;
+    let kv = FjallKv::open(
+        &part.join(PROJECTION),
+        STEP_WRITES,
+        Failpoints::default(),
+        None,
+    )?;
     let mut segments = Segments {
         dir: &log,
         size: 0,

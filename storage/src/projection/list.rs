@@ -114,11 +114,18 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             self.keep_those_with(status, &mut queues)?;
         }
         for (queue, head) in queues {
-            let is_unsettled = request.filter.status.is_some_and(|status| !status.is_settled());
+            let is_unsettled = request
+                .filter
+                .status
+                .is_some_and(|status| !status.is_settled());
             let below = before.get().checked_sub(1).and_then(MessageId::new);
             walks.extend(below.map(|below| QueueWalk {
                 at: below.min(head.last),
-                low: if is_unsettled { head.low } else { key::lowest() },
+                low: if is_unsettled {
+                    head.low
+                } else {
+                    key::lowest()
+                },
                 queue,
                 block: (before > head.last).then_some(head.open),
                 cancels: self.pending_cancels_of(queue.instance),

@@ -15,8 +15,8 @@ use super::check::VerifiedExport;
 use super::format::{ExportItem, ExportedChanges, ExportedChunk, ExportedRow};
 use super::frames::ExportFrameReader;
 use super::{
-    ImportError, Progress, TransferCounts, imported_at_row_key, restore_marks, shard_of, unfinished_row_key,
-    wa_key_row_key,
+    ImportError, Progress, TransferCounts, imported_at_row_key, restore_marks, shard_of,
+    unfinished_row_key, wa_key_row_key,
 };
 use crate::idempotency::imported_row_key;
 use crate::projection::feed::FeedEntry;

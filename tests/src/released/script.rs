@@ -71,6 +71,16 @@ impl ScriptRunner<'_> {
             }
             let request = block.lines().next().unwrap_or_default();
             let (status, content) = self.run_step(&block).await.context(request.to_owned())?;
+            // The release of a restore lists batches that wait. Versions before 0.4 have sent them.
+            for batch in content["plan"]["batches"].as_array().into_iter().flatten() {
+                let body = json!({ "batch_id": batch["id"] });
+                let confirmed = self
+                    .node
+                    .operator()
+                    .operations("/restore/confirm", body)
+                    .await;
+                confirmed.expect_status(200);
+            }
             responses.push(json!({ "request": request, "status": status, "content": content }));
         }
         Ok(responses)

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use http::Method;
+use serde_json::json;
 use zajil_model::lifecycle::Status;
 use zajil_tests::checker::{self, Evidence};
 use zajil_tests::cluster::ClusterConfig;
@@ -15,6 +16,7 @@ use zajil_tests::load::phone_number;
 use zajil_tests::node::{Node, NodeOptions};
 use zajil_tests::program;
 use zajil_tests::scenario::{Scenario, ScenarioBuilder};
+use zajil_tests::test_run::is_long;
 use zajil_tests::wait::seconds;
 
 /// Number of shards in a cluster. It never changes.
@@ -128,6 +130,67 @@ async fn assert_processed_once(single_node: &SingleNode, customer: &Customer) ->
         .call(Method::POST, "/messages/send", options)
         .await?;
     assert_eq!(&ids(&again.expect_status(201)), known);
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restored_database_sends_only_the_confirmed_plan() -> Result<()> {
+    if !is_long() {
+        return Ok(());
+    }
+    let Some(cql) = Cql::shared("restored_database_sends_only_the_confirmed_plan").await else {
+        return Ok(());
+    };
+    let mut old = SingleNode::new().await?;
+    old.scenario.node.start_again().await?;
+    let (customer, paused) = (old.scenario.customer.clone(), old.scenario.instances[1]);
+    let new = json!({ "name": "offer", "instances": [paused.to_string()], "content": "Hello" });
+    let [running, draft] = [
+        customer.create_batch(&new).await,
+        customer.create_batch(&new).await,
+    ];
+    for batch in [&running, &draft] {
+        customer
+            .upload(batch, "phone\n+966500000101\n+966500000102\n")
+            .await;
+    }
+    customer.must_post(&format!("{running}/start")).await;
+    old.scenario.node.stop(seconds(30)).await?;
+    let config = ClusterConfig::new(cql, "restored database");
+    let (shared, file) = (config.node_options(1), old.file("snapshot"));
+    let export = [
+        "export",
+        "--out",
+        text(&file),
+        "--data-dir",
+        text(old.scenario.node.folder()),
+    ];
+    old.run(&NodeOptions::new(), &export).await?;
+    old.run(&shared, &["import", text(&file)]).await?;
+    let frames = old.scenario.whatsapp.frames().len();
+
+    old.run(&shared, &["restore", "hold"]).await?;
+    let node = first_node(&old, shared).await?;
+    let (customer, operator) = (customer.pinned_to(node.addresses()), node.operator());
+    customer.resume(paused).await;
+    let released = operator.operations("/restore/release", json!({})).await;
+
+    assert_eq!(
+        released.expect_status(200).data()["settled"],
+        old.waiting.len() + 2
+    );
+    assert_eq!(customer.must_get(&running).await["state"], "paused");
+    let start = format!("{draft}/start");
+    customer.post(&start, &json!({})).await.expect_status(409);
+    let confirm = json!({ "batch_id": customer.must_get(&draft).await["id"] });
+    operator
+        .operations("/restore/confirm", confirm)
+        .await
+        .expect_status(200);
+    customer.must_post(&start).await;
+    let read = async || customer.must_get(&draft).await["by_status"]["read"].take();
+    zajil_tests::eventually(seconds(60), json!(2), read).await;
+    assert_eq!(old.scenario.whatsapp.frames().len(), frames + 2);
     Ok(())
 }
 

@@ -78,18 +78,36 @@ async fn erasure_after_the_owners_kill_has_true_counts() -> Result<()> {
         "instance": instance, "recipient": "+966501234567", "content": "later",
         "send_at": jiff::Timestamp::from_microsecond(in_an_hour)?.to_string(),
     });
-    cluster.customer.post("/messages/send", &message).await.expect_status(201);
+    cluster
+        .customer
+        .post("/messages/send", &message)
+        .await
+        .expect_status(201);
     let owner = cluster.owner(instance).await;
     cluster.kill(owner).await;
     let operator = cluster.node(cluster.running()[0]).operator();
 
-    let erased = operator.dashboard(account, Method::DELETE, "/people/966501234567", None).await;
+    let erased = operator
+        .dashboard(account, Method::DELETE, "/people/966501234567", None)
+        .await;
 
     // Whether something is missing depends on the time of the takeover.
     let data = erased.data();
-    let status = if data["missing"] == json!([]) { 200 } else { 202 };
-    assert_eq!((erased.status, &data["outbound"]), (status, &json!(1)), "{}", erased.text());
-    let log = operator.dashboard(account, Method::GET, "/audit?action=person", None).await.data();
+    let status = if data["missing"] == json!([]) {
+        200
+    } else {
+        202
+    };
+    assert_eq!(
+        (erased.status, &data["outbound"]),
+        (status, &json!(1)),
+        "{}",
+        erased.text()
+    );
+    let log = operator
+        .dashboard(account, Method::GET, "/audit?action=person", None)
+        .await
+        .data();
     let detail = log["lines"][0]["detail"].as_str().unwrap_or_default();
     assert!(detail.starts_with("1 outbound, 0 inbound"), "{log}");
     Ok(())

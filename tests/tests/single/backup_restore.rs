@@ -205,7 +205,9 @@ async fn backup_and_restore_overwrite_nothing() -> Result<()> {
 }
 
 async fn run_json(scenario: &CloudScenario, words: &str) -> Result<Value> {
-    Ok(serde_json::from_str(&scenario.run_command(words, &["--json"]).await?)?)
+    Ok(serde_json::from_str(
+        &scenario.run_command(words, &["--json"]).await?,
+    )?)
 }
 
 /// Runs a command on a batch of two rows, and waits until both are read.
@@ -223,7 +225,10 @@ async fn day_of_campaigns() -> Result<(CloudScenario, [Value; 4])> {
     let mut scenario = CloudScenario::start_default().await?;
     let (folder, mut ids) = (scenario.folder.path().to_owned(), <[Value; 4]>::default());
     for (n, id) in ids.iter_mut().enumerate() {
-        std::fs::write(folder.join("list.csv"), format!("phone\n+9665000001{n}1\n+9665000001{n}2\n"))?;
+        std::fs::write(
+            folder.join("list.csv"),
+            format!("phone\n+9665000001{n}1\n+9665000001{n}2\n"),
+        )?;
         let draft = "batch send list.csv --draft --instance cloud-0 --channel-template appointment \
                      --parameter=1=Noura --parameter=2=Monday";
         *id = run_json(&scenario, draft).await?["id"].take();
@@ -231,7 +236,10 @@ async fn day_of_campaigns() -> Result<(CloudScenario, [Value; 4])> {
     scenario.run_command("backup saved", &[]).await?;
     deliver(&scenario, &format!("batch start {}", ids[0]), &ids[0]).await?;
     for id in &ids[1..3] {
-        scenario.customer.must_post(&format!("/batches/{id}/cancel")).await;
+        scenario
+            .customer
+            .must_post(&format!("/batches/{id}/cancel"))
+            .await;
     }
     let retry = retry(&scenario, &ids[2]).await.expect_status(201).data()["id"].take();
     deliver(&scenario, &format!("batch start {retry}"), &retry).await?;
@@ -239,14 +247,20 @@ async fn day_of_campaigns() -> Result<(CloudScenario, [Value; 4])> {
 
     std::fs::rename(folder.join("data"), folder.join("old"))?;
     scenario.run_command("restore saved", &[]).await?;
-    std::fs::copy(folder.join("old/secrets.key"), folder.join("data/secrets.key"))?;
+    std::fs::copy(
+        folder.join("old/secrets.key"),
+        folder.join("data/secrets.key"),
+    )?;
     scenario.node.start_again().await?;
     Ok((scenario, ids))
 }
 
 async fn retry(scenario: &CloudScenario, batch: &Value) -> Response {
     let body = json!({ "reasons": ["cancelled"] });
-    scenario.customer.post(&format!("/batches/{batch}/retry"), &body).await
+    scenario
+        .customer
+        .post(&format!("/batches/{batch}/retry"), &body)
+        .await
 }
 
 /// Returns the ids of the unconfirmed batches.
@@ -262,7 +276,10 @@ async fn old_folder_tells_what_was_sent_cancelled_and_retried() -> Result<()> {
     let (scenario, [sent, cancelled, retried, stays]) = day_of_campaigns().await?;
 
     for outcomes in [6, 0] {
-        assert_eq!(run_json(&scenario, "restore carry-over old").await?["outcomes"], outcomes);
+        assert_eq!(
+            run_json(&scenario, "restore carry-over old").await?["outcomes"],
+            outcomes
+        );
     }
 
     assert_eq!(release(&scenario).await?, std::slice::from_ref(&retried));
@@ -270,6 +287,14 @@ async fn old_folder_tells_what_was_sent_cancelled_and_retried() -> Result<()> {
     assert_eq!(shown(&sent).await["by_status"]["read"], 2);
     assert_eq!(shown(&cancelled).await["state"], "cancelled");
     retry(&scenario, &retried).await.expect_status(409);
+    let audience = json!({ "batches": [{ "batch_id": retried, "outcome": "cancelled" }] });
+    let new = json!({ "name": "again", "instances": ["cloud-0"], "content": "Hello" });
+    let path = format!("{}/audience", scenario.customer.create_batch(&new).await);
+    scenario
+        .customer
+        .post(&path, &audience)
+        .await
+        .expect_status(409);
     retry(&scenario, &cancelled).await.expect_status(201);
     deliver(&scenario, &format!("batch start {stays}"), &stays).await?;
     assert_eq!(scenario.cloud_api.frames().len(), 6);
@@ -283,10 +308,18 @@ async fn without_the_folder_only_confirmed_batches_start() -> Result<()> {
 
     assert_eq!(release(&scenario).await?, ids);
 
-    let refused = scenario.run_command(&format!("batch start {sent}"), &[]).await.unwrap_err();
+    let refused = scenario
+        .run_command(&format!("batch start {sent}"), &[])
+        .await
+        .unwrap_err();
     assert!(format!("{refused:#}").contains(&format!("zajil restore confirm {sent}")));
-    assert_eq!(run_json(&scenario, &format!("batch cancel {sent}")).await?["by_status"]["unknown"], 2);
-    scenario.run_command(&format!("restore confirm {stays}"), &[]).await?;
+    assert_eq!(
+        run_json(&scenario, &format!("batch cancel {sent}")).await?["by_status"]["unknown"],
+        2
+    );
+    scenario
+        .run_command(&format!("restore confirm {stays}"), &[])
+        .await?;
     deliver(&scenario, &format!("batch start {stays}"), stays).await?;
     assert_eq!(scenario.cloud_api.frames().len(), 6);
     Ok(())

@@ -9,7 +9,7 @@ use zajil_tests::cloud_api::{CloudScenario, CloudScenarioBuilder};
 use zajil_tests::customer::{TextMessage, ids};
 use zajil_tests::load::{Load, phone_number};
 use zajil_tests::test_run::{seeded_rng, short_or_long, skip_in_short_run};
-use zajil_tests::wait::seconds;
+use zajil_tests::wait::{seconds, until};
 
 /// Returns a script without limits, so that a test can send any number of texts.
 fn without_limits(faults: &Value) -> Value {
@@ -170,6 +170,11 @@ async fn load_with_all_faults_is_never_sent_twice() -> Result<()> {
     load.await_successes(short_or_long(100, 2_000), seconds(600))
         .await;
     load.stop().await;
+    // A message counts as settled when it is `sent`, but Meta may still report that it failed.
+    scenario.customer.await_settled(seconds(600)).await;
+    let is_told = async || (scenario.cloud_api.counter("updates_waiting").await == 0).then_some(());
+    until("Meta has posted all statuses", seconds(600), is_told).await;
+    scenario.customer.await_stable_statuses().await;
 
     let evidence = scenario.evidence().await;
     let report = zajil_tests::checker::check(&evidence, &scenario.rules);

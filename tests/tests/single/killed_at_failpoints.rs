@@ -134,7 +134,8 @@ async fn failed_step_of_the_store_ends_the_node_without_losses() -> Result<()> {
     let mut scenario = scenario().await?;
     let mut faults = Vec::new();
     for _ in 0..short_or_long(1, 8) {
-        for step in Failpoints::ALL {
+        // Each step costs two starts, so the short form leaves the full list to the test above.
+        for step in Failpoints::ALL.into_iter().step_by(short_or_long(3, 1)) {
             faults.push(fault(step, FaultEffect::Fail, &mut rng));
         }
     }

@@ -52,14 +52,13 @@ async fn pacing_and_order_survive_kills() -> Result<()> {
         .paces(&[(40.0, 4)])
         .start()
         .await?;
-    for some in TextMessage::many("message", 200, 9).chunks(50) {
+    // Each kill has a backlog of its own, however long the start before it took.
+    for some in TextMessage::many("message", short_or_long(200, 1_000), 9).chunks(50) {
+        let seen = scenario.whatsapp.frames().len();
         scenario
             .customer
             .must_send_bulk(scenario.instance(), some)
             .await;
-    }
-    for _ in 0..short_or_long(3, 20) {
-        let seen = scenario.whatsapp.frames().len();
         let more = async || (scenario.whatsapp.frames().len() > seen + 5).then_some(());
         zajil_tests::until("some frames more", seconds(30), more).await;
         scenario.kill_and_start_again().await?;

@@ -16,7 +16,6 @@ use zajil_tests::program::Program;
 use zajil_tests::released::data::StoredData;
 use zajil_tests::released::data_folder;
 use zajil_tests::test_run::temp_folder;
-use zajil_tests::wait::seconds;
 
 /// First and last of the read messages of 0.1.
 const READ: [u64; 2] = [124_489_952_448_900, 124_489_952_784_772];
@@ -76,7 +75,7 @@ async fn check(customer: &Customer) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn backup_of_0_1_is_restored_and_its_batch_finishes() -> Result<()> {
+async fn backup_of_0_1_is_restored_and_its_draft_keeps_its_rows() -> Result<()> {
     let home = temp_folder()?;
     let backup = stored("backup");
     let command = ["restore", backup.to_str().context("the path is no text")?];
@@ -86,17 +85,12 @@ async fn backup_of_0_1_is_restored_and_its_batch_finishes() -> Result<()> {
     let operator = node.operator();
     let release = operator.operations("/restore/release", json!({}));
     release.await.expect_status(200);
-    let confirm = operator.operations("/restore/confirm", json!({ "batch_id": BATCH }));
-    confirm.await.expect_status(200);
-    for action in ["start", "seal"] {
-        let path = format!("/batches/{BATCH}/{action}");
-        customer.must_post(&path).await;
-    }
-    let state = async || {
-        let path = format!("/batches/{BATCH}");
-        customer.get(&path).await.data()["state"].take()
-    };
-    zajil_tests::eventually(seconds(20), json!("finished"), state).await;
+    let kept = customer.must_get(&format!("/batches/{BATCH}")).await;
+    assert_eq!(kept["by_status"]["pending"], 2);
+    let cancelled = customer
+        .must_post(&format!("/batches/{BATCH}/cancel"))
+        .await;
+    assert_eq!(cancelled["by_status"]["unknown"], 2);
     Ok(())
 }
 

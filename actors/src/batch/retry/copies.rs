@@ -30,7 +30,11 @@ impl Copies {
 
 impl Batches {
     /// Also tells the plan which retries still count, and which is interrupted.
-    pub(super) async fn read_copies(&self, plan: &mut RetryPlan, retries: Vec<Retry>) -> Result<Copies, BatchError> {
+    pub(super) async fn read_copies(
+        &self,
+        plan: &mut RetryPlan,
+        retries: Vec<Retry>,
+    ) -> Result<Copies, BatchError> {
         let (account, mut copies) = (plan.source.account, Copies::default());
         for retry in retries {
             let record = self.record(account, retry.batch).await?;
@@ -84,13 +88,19 @@ impl Batches {
     }
 
     /// Adds the rows that a retry holds. Returns whether it counts as an earlier retry.
-    async fn add_taken(&self, retry: &BatchRecord, taken: &mut Vec<RowIdentity>) -> Result<bool, BatchError> {
+    async fn add_taken(
+        &self,
+        retry: &BatchRecord,
+        taken: &mut Vec<RowIdentity>,
+    ) -> Result<bool, BatchError> {
         let (ports, life) = (&self.0.ports, &retry.life);
         if retry.copying.is_some() && retry.is_incomplete() {
             // Its parts recognize their copies, and the progress must count those of a half block.
             return Ok(false);
         }
-        let must_wait = retry.retry_of.is_some_and(|of| of.not_before > ports.clock.now());
+        let must_wait = retry
+            .retry_of
+            .is_some_and(|of| of.not_before > ports.clock.now());
         // A node of version 0.3 expects that only the last retry is a draft.
         let lets_others_pass = must_wait && ports.upgraded.load(Ordering::Acquire);
         if life.state == BatchState::Draft && life.sealed && !lets_others_pass {

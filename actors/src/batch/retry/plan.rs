@@ -50,7 +50,11 @@ impl Batches {
         let source = Box::new(self.record(account, id).await?);
         check_source(&source, now)?;
         let (retries, version) = RETRIES.row(id, ()).get_with_version(self.store()).await?;
-        let mut senders: Vec<_> = request.instances.iter().map(|named| Sender::of(named)).collect();
+        let mut senders: Vec<_> = request
+            .instances
+            .iter()
+            .map(|named| Sender::of(named))
+            .collect();
         if senders.is_empty() {
             senders.clone_from(&source.senders);
             let deleted = self.deleted_senders(&source).await?;
@@ -64,7 +68,9 @@ impl Batches {
             selection: Selection {
                 endings: request.endings,
                 ended_by: now,
-                generation: source.retry_of.map_or(1, |retry| retry.generation.saturating_add(1)),
+                generation: source
+                    .retry_of
+                    .map_or(1, |retry| retry.generation.saturating_add(1)),
             },
             source,
             senders,
@@ -86,16 +92,27 @@ impl Batches {
     }
 
     /// Takes the rows that are due at the start. If there are none, takes those that must wait.
-    async fn choose_rows(&self, plan: &mut RetryPlan, copies: &Copies, now: Timestamp) -> Result<(), BatchError> {
+    async fn choose_rows(
+        &self,
+        plan: &mut RetryPlan,
+        copies: &Copies,
+        now: Timestamp,
+    ) -> Result<(), BatchError> {
         let (ports, purpose) = (&self.0.ports, plan.source.text.purpose());
         let opt_outs = ports.opt_outs.suppressions(plan.source.account).await?;
         let resumed = plan.interrupted.as_ref().and_then(|retry| retry.retry_of);
-        let start = resumed.map(|retry| retry.not_before).or(plan.start_at).map_or(now, |at| at.max(now));
+        let start = resumed
+            .map(|retry| retry.not_before)
+            .or(plan.start_at)
+            .map_or(now, |at| at.max(now));
         let (mut due, mut waiting) = ((Vec::new(), AT_ONCE), (Vec::new(), AT_ONCE));
         let (mut ended_by, mut lacks_sender) = (plan.selection.ended_by, false);
         let statuses = plan.selection.statuses().map(Some).collect();
         let choose = |record: &MessageRecord| {
-            let (to, ended_at) = (&record.message().recipient, record.state.ended_at.unwrap_or(now));
+            let (to, ended_at) = (
+                &record.message().recipient,
+                record.state.ended_at.unwrap_or(now),
+            );
             let is_left_out = !copies.allow(record.message())
                 || opt_outs.is_erased(to, record.stored_since())
                 || (!plan.earlier.is_empty() && opt_outs.suppresses(to, purpose))
@@ -140,7 +157,9 @@ impl Batches {
         let (directory, sent) = (&self.0.ports.directory, &chosen.template);
         let slots = TemplateSlots::of(sent);
         for sender in &plan.senders {
-            let stored = directory.channel_templates(sender.instance, Some(&sent.name)).await?;
+            let stored = directory
+                .channel_templates(sender.instance, Some(&sent.name))
+                .await?;
             let current = stored.iter().find(|now| now.language == sent.language);
             if current.is_some_and(|now| !slots.has_same_variables(&TemplateSlots::of(now))) {
                 let why = "The template has other variables now. Send the rows as a new batch: the \
@@ -160,7 +179,10 @@ impl RetryPlan {
             return Some(own.instance);
         }
         let channel = self.source.senders.iter().find(is_own)?.transport;
-        let others = self.senders.iter().filter(|other| other.transport == channel);
+        let others = self
+            .senders
+            .iter()
+            .filter(|other| other.transport == channel);
         let others: Vec<_> = others.map(|other| (other.instance, other.weight)).collect();
         pick_instance(&record.message().recipient, &others)
     }

@@ -77,7 +77,9 @@ impl InstanceState {
         }
         let ready_for = now.since(prepared.ready.not_before.max(due));
         if !self.part_rates.applies_to(prepared.ready.queue) {
-            waits.excess.record(self.outbox.allowed_duration(mono).min(ready_for));
+            waits
+                .excess
+                .record(self.outbox.allowed_duration(mono).min(ready_for));
         }
     }
 
@@ -102,7 +104,8 @@ impl InstanceState {
             .context
             .node
             .metrics
-            .submitted.increment((count - refused.len()) as u64);
+            .submitted
+            .increment((count - refused.len()) as u64);
         if !refused.is_empty() {
             self.outbox.take_back(&refused, mono);
         }

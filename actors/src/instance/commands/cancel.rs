@@ -12,9 +12,6 @@ use crate::instance::{Instances, call_actor};
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
-const NOT_CONFIRMED: EngineError =
-    EngineError::unavailable("the owner of the instance did not respond in time");
-
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error, Serialize, Deserialize)]
 pub enum CancelError {
     #[error("no such message")]
@@ -49,16 +46,25 @@ impl OwnerRequest for CancelMessage {
         if record.state.status.is_settled() || record.state.status == Status::Processing {
             return Err(CancelError::TooLate(record.state.status));
         }
-        if instances.may_have_left(&record).await.map_err(EngineError::from)? {
+        if instances
+            .may_have_left(&record)
+            .await
+            .map_err(EngineError::from)?
+        {
             let instance = record.chunk.instance;
-            instances.settle(instance, &[record], |_| Some(MessageEvent::Unknown)).await?;
+            instances
+                .settle(instance, &[record], |_| Some(MessageEvent::Unknown))
+                .await?;
             return Err(CancelError::TooLate(Status::Unknown));
         }
         let instance = instances.instance(record.chunk.instance).await?;
         let instance = instance.ok_or(CancelError::NotFound)?;
         let guard = instances.registry.acquire(&instance);
         let cancelled = call_actor(&guard, |reply| InstanceMsg::Cancel(id, reply)).await;
-        match cancelled.ok_or(NOT_CONFIRMED)?.map_err(EngineError::from)? {
+        match cancelled
+            .ok_or(EngineError::OutcomeUnknown)?
+            .map_err(EngineError::midway)?
+        {
             Status::Cancelled => {}
             other => return Err(CancelError::TooLate(other)),
         }
@@ -66,7 +72,7 @@ impl OwnerRequest for CancelMessage {
             return Err(EngineError::OutcomeUnknown.into());
         }
         let after = instances.node.queries.message(id).await;
-        let after = after.map_err(EngineError::from)?;
+        let after = after.map_err(EngineError::midway)?;
         let after = after.ok_or(CancelError::NotFound)?;
         if after.state.status == Status::Cancelled {
             Ok(after)

@@ -9,11 +9,12 @@ use zajil_actors::restore::RestoreError;
 use zajil_model::batch::hours::{SendingHours, Window};
 use zajil_model::batch::{BatchCommand, BatchState, MAX_BATCH_AGE};
 use zajil_model::id::{BatchId, MessageId};
-use zajil_model::lifecycle::Status;
+use zajil_model::lifecycle::{MessageEvent, Status};
 use zajil_model::restore::Tally;
 use zajil_model::zone::Zone;
 use zajil_storage::RowWrite;
 use zajil_storage::transfer::{imported_at_row_key, restore_marks};
+use zajil_transport::TransportEvent;
 
 use super::seconds;
 use crate::support::batches::{new_batch, rows};
@@ -33,7 +34,10 @@ async fn before_the_backup() -> World {
 
 impl World {
     async fn planned(&self, start_in: Option<u64>, change: impl FnOnce(&mut NewBatch)) -> BatchId {
-        let (batches, mut new) = (self.engine.batches(), new_batch(std::slice::from_ref(&self.instance)));
+        let (batches, mut new) = (
+            self.engine.batches(),
+            new_batch(std::slice::from_ref(&self.instance)),
+        );
         new.start_at = start_in.map(|wait| self.clock.now() + Duration::from_secs(wait));
         change(&mut new);
         let id = batches.create(self.account, new).await.unwrap().record.id;
@@ -60,17 +64,29 @@ impl World {
         self.store.write(marks).await.unwrap();
         self.crash_and_restart().await;
         self.change(|instance| instance.paused = false).await;
-        self.engine.instances().connect(&self.instance).await.unwrap();
+        self.engine
+            .instances()
+            .connect(&self.instance)
+            .await
+            .unwrap();
         seconds(70).await;
     }
 
     /// Also checks that the dry run says the same.
     async fn release(&self, resend: bool) -> (Tally, Vec<(BatchId, u64, u64)>) {
         let restore = self.engine.restore();
-        let [dry, real] = [restore.preview(resend).await, restore.release(resend).await].map(|plan| {
-            let plan = plan.unwrap();
-            (plan.tally, Vec::from_iter(plan.batches.iter().map(|(id, batch)| (*id, batch.due, batch.kept))))
-        });
+        let [dry, real] =
+            [restore.preview(resend).await, restore.release(resend).await].map(|plan| {
+                let plan = plan.unwrap();
+                (
+                    plan.tally,
+                    Vec::from_iter(
+                        plan.batches
+                            .iter()
+                            .map(|(id, batch)| (*id, batch.due, batch.kept)),
+                    ),
+                )
+            });
         assert_eq!(dry, real);
         seconds(5).await;
         real
@@ -85,7 +101,12 @@ impl World {
 
     async fn assert_rows(&self, id: BatchId, state: BatchState, status: Status) {
         let view = self.batch(id).await;
-        assert_eq!((view.record.life.state, view.counts[status as usize]), (state, ROWS), "{:?}", view.counts);
+        assert_eq!(
+            (view.record.life.state, view.counts[status as usize]),
+            (state, ROWS),
+            "{:?}",
+            view.counts
+        );
     }
 }
 
@@ -93,25 +114,55 @@ impl World {
 async fn release_settles_what_was_due_and_keeps_the_plans() {
     let mut world = before_the_backup().await;
     let end_at = Some(world.clock.now() + Duration::from_secs(300));
-    let running = world.planned(Some(0), |new| new.rules.end_at = end_at).await;
+    let running = world
+        .planned(Some(0), |new| new.rules.end_at = end_at)
+        .await;
     let passed = world.planned(Some(100), |_| {}).await;
     let in_the_hold = world.planned(Some(LOST + 30), |_| {}).await;
     let later = world.planned(Some(LOST + 200), |_| {}).await;
-    let singles = [world.single(0).await, world.single(LOST + 30).await, world.single(LOST + 200).await];
+    let singles = [
+        world.single(0).await,
+        world.single(LOST + 30).await,
+        world.single(LOST + 200).await,
+    ];
     world.restore_later(false).await;
     assert_eq!(world.state(singles[0]).await.status, Status::Pending);
 
     let (tally, listed) = world.release(false).await;
 
-    assert_eq!(tally, Tally { unknown: 2 * ROWS + 1, to_send: 2, people: 1, repeated: 0 });
-    assert_eq!(listed, [(running, ROWS, 0), (passed, ROWS, 0), (in_the_hold, 0, ROWS), (later, 0, ROWS)]);
-    world.assert_rows(running, BatchState::Finished, Status::Unknown).await;
-    world.assert_rows(passed, BatchState::Finished, Status::Unknown).await;
+    assert_eq!(
+        tally,
+        Tally {
+            unknown: 2 * ROWS + 1,
+            to_send: 2,
+            people: 1,
+            repeated: 0
+        }
+    );
+    assert_eq!(
+        listed,
+        [
+            (running, ROWS, 0),
+            (passed, ROWS, 0),
+            (in_the_hold, 0, ROWS),
+            (later, 0, ROWS)
+        ]
+    );
+    world
+        .assert_rows(running, BatchState::Finished, Status::Unknown)
+        .await;
+    world
+        .assert_rows(passed, BatchState::Finished, Status::Unknown)
+        .await;
     world.confirm_batch(later, false).await.unwrap();
     assert_eq!(world.whatsapp.frames().len(), 1);
     seconds(200).await;
-    world.assert_rows(later, BatchState::Finished, Status::Sent).await;
-    world.assert_rows(in_the_hold, BatchState::Draft, Status::Pending).await;
+    world
+        .assert_rows(later, BatchState::Finished, Status::Sent)
+        .await;
+    world
+        .assert_rows(in_the_hold, BatchState::Draft, Status::Pending)
+        .await;
     assert_eq!(world.state(singles[2]).await.status, Status::Sent);
 }
 
@@ -119,16 +170,29 @@ async fn release_settles_what_was_due_and_keeps_the_plans() {
 async fn resend_pauses_batches_and_never_reports_expiry() {
     let mut world = before_the_backup().await;
     let end_at = Some(world.clock.now() + Duration::from_secs(300));
-    let over = world.planned(Some(0), |new| new.rules.end_at = end_at).await;
+    let over = world
+        .planned(Some(0), |new| new.rules.end_at = end_at)
+        .await;
     let (running, single) = (world.planned(Some(0), |_| {}).await, world.single(0).await);
     world.restore_later(false).await;
-    assert!(matches!(world.confirm_batch(running, false).await, Err(RestoreError::Refused(_))));
+    assert!(matches!(
+        world.confirm_batch(running, false).await,
+        Err(RestoreError::Refused(_))
+    ));
 
     assert_eq!(world.release(true).await.0.repeated, 2 * ROWS + 1);
 
-    world.assert_rows(running, BatchState::Paused, Status::Pending).await;
-    let resumed = world.engine.batches().command(world.account, running, BatchCommand::Resume).await;
-    assert!(matches!(resumed, Err(BatchError::NotPossible(why)) if why.contains("restore confirm")));
+    world
+        .assert_rows(running, BatchState::Paused, Status::Pending)
+        .await;
+    let resumed = world
+        .engine
+        .batches()
+        .command(world.account, running, BatchCommand::Resume)
+        .await;
+    assert!(
+        matches!(resumed, Err(BatchError::NotPossible(why)) if why.contains("restore confirm"))
+    );
     for (id, status) in [(running, Status::Sent), (over, Status::Unknown)] {
         world.confirm_batch(id, false).await.unwrap();
         world.assert_rows(id, BatchState::Finished, status).await;
@@ -140,22 +204,36 @@ async fn resend_pauses_batches_and_never_reports_expiry() {
 async fn cancel_purge_and_deletion_leave_doubtful_messages_unknown() {
     for deletes in [false, true] {
         let mut world = before_the_backup().await;
-        let (cancelled, purged) = (world.planned(None, |_| {}).await, world.planned(None, |_| {}).await);
-        let singles = [world.single(0).await, world.single(100).await, world.single(2 * LOST).await];
+        let (cancelled, purged) = (
+            world.planned(None, |_| {}).await,
+            world.planned(None, |_| {}).await,
+        );
+        let singles = [
+            world.single(0).await,
+            world.single(100).await,
+            world.single(2 * LOST).await,
+        ];
         world.restore_later(false).await;
         let instances = world.engine.instances();
 
         world.command(cancelled, BatchCommand::Cancel).await;
-        world.assert_rows(cancelled, BatchState::Cancelled, Status::Unknown).await;
+        world
+            .assert_rows(cancelled, BatchState::Cancelled, Status::Unknown)
+            .await;
         let late = instances.cancel(world.account, singles[0]).await;
         if deletes {
-            instances.delete_instance(world.account, world.instance.id).await.unwrap();
+            instances
+                .delete_instance(world.account, world.instance.id)
+                .await
+                .unwrap();
         } else {
             instances.purge(&world.instance).await.unwrap();
         }
 
         assert_eq!(late.unwrap_err(), CancelError::TooLate(Status::Unknown));
-        world.assert_rows(purged, BatchState::Draft, Status::Unknown).await;
+        world
+            .assert_rows(purged, BatchState::Draft, Status::Unknown)
+            .await;
         assert_eq!(world.state(singles[1]).await.status, Status::Unknown);
         assert_eq!(world.state(singles[2]).await.status, Status::Cancelled);
     }
@@ -173,7 +251,9 @@ async fn unconfirmed_batch_that_becomes_too_old_ends_unknown() {
     world.crash_and_restart().await;
     seconds(40).await;
 
-    world.assert_rows(draft, BatchState::Cancelled, Status::Unknown).await;
+    world
+        .assert_rows(draft, BatchState::Cancelled, Status::Unknown)
+        .await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -185,19 +265,32 @@ async fn rows_whose_hours_stayed_closed_are_kept() {
         Some(Arc::new(SendingHours {
             by_recipient: false,
             zone: Zone::utc(),
-            windows: vec![Window { days: [true; 7], from, to }],
+            windows: vec![Window {
+                days: [true; 7],
+                from,
+                to,
+            }],
             closed_dates: Default::default(),
         }))
     };
-    let opened = world.planned(Some(0), |new| new.rules.hours = open_in(3)).await;
-    let closed = world.planned(Some(0), |new| new.rules.hours = open_in(14)).await;
+    let opened = world
+        .planned(Some(0), |new| new.rules.hours = open_in(3))
+        .await;
+    let closed = world
+        .planned(Some(0), |new| new.rules.hours = open_in(14))
+        .await;
     world.restore_later(false).await;
 
-    assert_eq!(world.release(false).await.1, [(opened, ROWS, 0), (closed, 0, ROWS)]);
+    assert_eq!(
+        world.release(false).await.1,
+        [(opened, ROWS, 0), (closed, 0, ROWS)]
+    );
 
     world.confirm_batch(closed, false).await.unwrap();
     seconds(240).await;
-    world.assert_rows(closed, BatchState::Finished, Status::Sent).await;
+    world
+        .assert_rows(closed, BatchState::Finished, Status::Sent)
+        .await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -223,6 +316,46 @@ async fn import_goes_on_after_a_release_with_resend() {
 
     assert_eq!(world.release(true).await.1, []);
 
-    world.assert_rows(running, BatchState::Finished, Status::Sent).await;
+    world
+        .assert_rows(running, BatchState::Finished, Status::Sent)
+        .await;
     assert_eq!(world.state(single).await.status, Status::Expired);
+}
+
+#[tokio::test(start_paused = true)]
+async fn carry_over_takes_later_reports_of_sent_messages() {
+    let mut world = World::new(per_second(80.0)).await;
+    let id = world.single(0).await;
+    world.wait_for_status(id, Status::Sent).await;
+    world.restore_later(false).await;
+    let (restore, mut old, mut states) =
+        (world.engine.restore(), world.state(id).await, Vec::new());
+    old.apply(MessageEvent::Delivered, world.clock.now());
+
+    for page in restore.waiting(None).await.unwrap().next {
+        let listed = restore.waiting(Some(page)).await.unwrap().messages;
+        states.extend(listed.into_iter().map(|(id, at)| (id, at, Some(old))));
+    }
+
+    for changed in [1, 0] {
+        assert_eq!(
+            restore.carry_over(world.instance.id, &states).await,
+            Ok(changed)
+        );
+    }
+    assert_eq!(world.state(id).await, old);
+}
+
+#[tokio::test(start_paused = true)]
+async fn draft_with_a_receipt_is_not_confirmed() {
+    let mut world = before_the_backup().await;
+    let draft = world.planned(None, |_| {}).await;
+    world.restore_later(false).await;
+    let listed = world.store.recipients(world.instance.id, draft, None, 1).await.unwrap();
+    let (wa_id, at) = (world.engine.wa_id(listed[0].0), world.clock.now());
+
+    world.callback(vec![TransportEvent::Received { wa_id, at }]).await;
+
+    let refused = world.confirm_batch(draft, false).await;
+    assert!(matches!(refused, Err(RestoreError::Refused(why)) if why.contains("was started")));
 }

@@ -20,19 +20,38 @@ use crate::support::whatsapp::PERSON_LIMITED;
 use crate::support::{World, opt_out, per_second};
 
 impl World {
-    pub(super) async fn retry(&self, id: BatchId, endings: &[Ending]) -> Result<BatchView, BatchError> {
+    pub(super) async fn retry(
+        &self,
+        id: BatchId,
+        endings: &[Ending],
+    ) -> Result<BatchView, BatchError> {
         let (batches, plan) = (self.engine.batches(), self.plan(id, endings, None).await?);
-        batches.fill_retry(&plan, &batches.begin_retry(&plan).await?).await
+        batches
+            .fill_retry(&plan, &batches.begin_retry(&plan).await?)
+            .await
     }
 
-    async fn plan(&self, id: BatchId, endings: &[Ending], start_at: Option<Timestamp>) -> Result<RetryPlan, BatchError> {
-        let request = RetryRequest { endings: endings.to_vec(), start_at, instances: Vec::new() };
-        self.engine.batches().plan_retry((self.account, id), request).await
+    async fn plan(
+        &self,
+        id: BatchId,
+        endings: &[Ending],
+        start_at: Option<Timestamp>,
+    ) -> Result<RetryPlan, BatchError> {
+        let request = RetryRequest {
+            endings: endings.to_vec(),
+            start_at,
+            instances: Vec::new(),
+        };
+        self.engine
+            .batches()
+            .plan_retry((self.account, id), request)
+            .await
     }
 
     /// Retries a batch, and returns who gets the retry.
     async fn resent(&self, id: BatchId, endings: &[Ending]) -> Vec<u64> {
-        self.recipients_of(&self.retry(id, endings).await.unwrap()).await
+        self.recipients_of(&self.retry(id, endings).await.unwrap())
+            .await
     }
 
     async fn fail(&self, row: usize, reason: Reason, code: u32) {
@@ -186,7 +205,12 @@ async fn interrupted_retry_continues_without_doubling_a_row() {
 #[tokio::test(start_paused = true)]
 async fn clock_that_is_set_back_hides_no_failure() {
     let clock = Arc::new(WrongClock::new());
-    let world = World::at(Arc::new(MemoryStore::new()), clock.clone(), per_second(80.0)).await;
+    let world = World::at(
+        Arc::new(MemoryStore::new()),
+        clock.clone(),
+        per_second(80.0),
+    )
+    .await;
     let id = world.start_batch(world.offer_batch(), 4).await;
     seconds(3).await;
     world.fail(1, Reason::Dropped, 35).await;
@@ -206,7 +230,10 @@ async fn wait_of_limited_people_delays_no_other_row() {
     world.fail(2, Reason::Dropped, 35).await;
     let (waiting, until) = world.plan(id, &[], None).await.unwrap().waiting.unwrap();
     let tomorrow = world.plan(id, &[], Some(until)).await.unwrap();
-    assert_eq!((waiting, tomorrow.rows.len(), tomorrow.not_before), (1, 2, until));
+    assert_eq!(
+        (waiting, tomorrow.rows.len(), tomorrow.not_before),
+        (1, 2, until)
+    );
 
     assert_eq!(world.resent(id, &[]).await, [2]);
     let limited = world.retry(id, &[]).await.unwrap().record;
@@ -233,7 +260,9 @@ async fn late_delivery_of_the_original_ends_further_retries() {
     }
 
     let (wa_id, at) = (world.whatsapp.frames()[0].wa_id, world.clock.now());
-    world.callback(vec![TransportEvent::Received { wa_id, at }]).await;
+    world
+        .callback(vec![TransportEvent::Received { wa_id, at }])
+        .await;
 
     assert_eq!(world.resent(id, &[]).await, [1]);
 }
@@ -248,8 +277,16 @@ async fn incomplete_retry_starts_neither_by_command_nor_by_time() {
     assert_eq!(batches.begin_retry(&plan).await, Err(BatchError::Outdated));
 
     for command in [BatchCommand::Start, BatchCommand::Seal] {
-        let refused = batches.command(world.account, retry, command).await.unwrap_err();
-        assert!(refused.to_string().ends_with(&format!("zajil batch retry {id}")), "{refused}");
+        let refused = batches
+            .command(world.account, retry, command)
+            .await
+            .unwrap_err();
+        assert!(
+            refused
+                .to_string()
+                .ends_with(&format!("zajil batch retry {id}")),
+            "{refused}"
+        );
     }
     seconds(5).await;
     assert_eq!(world.batch(retry).await.record.life.started_at, None);
@@ -269,7 +306,12 @@ async fn rows_that_a_retry_never_copied_are_offered_again() {
     let mut plan = world.plan(id, &[], None).await.unwrap();
     plan.rows.truncate(1);
     let retry = world.engine.batches().begin_retry(&plan).await.unwrap();
-    world.engine.batches().fill_retry(&plan, &retry).await.unwrap();
+    world
+        .engine
+        .batches()
+        .fill_retry(&plan, &retry)
+        .await
+        .unwrap();
     world.change(|instance| instance.paused = true).await;
     world.command(retry.id, BatchCommand::Start).await;
     world.command(retry.id, BatchCommand::Cancel).await;

@@ -93,7 +93,10 @@ async fn both_secrets_of_a_rotated_key_work_during_the_overlap() {
         .await
         .unwrap();
 
-    let (rotated, second) = directory.rotate_key(account.id, key.id, 60, None).await.unwrap();
+    let (rotated, second) = directory
+        .rotate_key(account.id, key.id, 60, None)
+        .await
+        .unwrap();
 
     assert_eq!(rotated.id, key.id);
     for text in [&first, &second] {
@@ -234,7 +237,10 @@ async fn one_of_two_concurrent_first_starts_creates_the_account() {
 async fn rotation_without_overlap_ends_older_secrets_on_any_clock() {
     let node = Node::new();
     let (account, directory) = (node.account("acme").await.id, &node.directory);
-    let (key, first) = directory.create_key(account, new_key("shop")).await.unwrap();
+    let (key, first) = directory
+        .create_key(account, new_key("shop"))
+        .await
+        .unwrap();
     let rotate = |overlap| directory.rotate_key(account, key.id, overlap, None);
 
     let (second, third) = (rotate(60).await.unwrap().1, rotate(0).await.unwrap().1);

@@ -14,7 +14,11 @@ pub fn text_examples(example: &Value) -> impl Iterator<Item = (String, String)> 
     (1_usize..)
         .map(|position| position.to_string())
         .zip(numbered)
-        .chain(named.flatten().map(move |pair| (name(pair), &pair["example"])))
+        .chain(
+            named
+                .flatten()
+                .map(move |pair| (name(pair), &pair["example"])),
+        )
         .chain(header.map(|value| ("header".to_owned(), value)))
         .filter_map(|(name, value)| Some((name, value.as_str()?.to_owned())))
 }

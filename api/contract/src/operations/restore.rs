@@ -79,7 +79,7 @@ pub struct CarriedOver {
     pub opt_outs: usize,
     pub opt_ins: usize,
     pub erasures: usize,
-    /// Waiting messages that were settled.
+    /// Messages that got a later outcome.
     pub outcomes: usize,
     /// For each batch of the request, the number of rows that the backup lacks.
     #[serde(skip_serializing_if = "Vec::is_empty")]

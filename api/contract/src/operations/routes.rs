@@ -2,10 +2,10 @@
 
 use zajil_model::restore::Waiting;
 
-use super::{BatchConfirmation, FormerStates, WaitingQuery,
-    AccountChange, AccountDetail, Backup, CarriedOver, CarryOverRequests, ClusterReport, LogLevel,
-    NewAccount, NewAccountUser, NewBackup, NewLevel, Noted, Readiness, Release, Released,
-    RestorePreview, Source, Suspension,
+use super::{
+    AccountChange, AccountDetail, Backup, BatchConfirmation, CarriedOver, CarryOverRequests,
+    ClusterReport, FormerStates, LogLevel, NewAccount, NewAccountUser, NewBackup, NewLevel, Noted,
+    Readiness, Release, Released, RestorePreview, Source, Suspension, WaitingQuery,
 };
 use crate::route::Access::{Operator, Probe};
 use crate::route::{File, Nothing, routes};

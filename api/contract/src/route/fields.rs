@@ -23,7 +23,10 @@ impl<T> Fields<T> {
     where
         T: Serialize,
     {
-        Self(serde_json::from_value(to_value(body)).unwrap_or_default(), PhantomData)
+        Self(
+            serde_json::from_value(to_value(body)).unwrap_or_default(),
+            PhantomData,
+        )
     }
 
     pub(crate) fn with(mut self, name: &str, value: impl Serialize) -> Self {

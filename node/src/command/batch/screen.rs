@@ -68,8 +68,8 @@ pub fn text(detail: &BatchDetail) -> String {
     }
     if let rows @ 1.. = detail.by_status.of(&Status::Unknown) {
         paragraphs.push(format!(
-            "{rows} rows are unknown: WhatsApp's response was lost. They may have arrived, so no \
-             retry takes them.\n  To list them: zajil batch report {}\n",
+            "{rows} rows are unknown: WhatsApp's response was lost, or they come from a backup. \
+             They may have arrived, so no retry takes them.\n  To list them: zajil batch report {}\n",
             batch.id
         ));
     }

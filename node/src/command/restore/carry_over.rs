@@ -68,7 +68,10 @@ pub(super) async fn run(settings: &Settings, args: CarryOverArgs) -> Result<()> 
     }
     if let Some(data_dir) = args.folder {
         let last_backup = last_backup_time(&data_dir);
-        let config = Config { data_dir, ..settings.read()? };
+        let config = Config {
+            data_dir,
+            ..settings.read()?
+        };
         let old = open_folder(&config, Arc::new(SystemClock::new()))?;
         let total = old_store::carry_over(&client, Arc::new(old), last_backup).await?;
         output::print_either(&json!(total), &output::record(&total, COLUMNS), json)?;

@@ -37,38 +37,57 @@ pub async fn carry_over(
     old: Arc<dyn Store>,
     last_backup: Option<Timestamp>,
 ) -> Result<CarriedOver> {
-    let state = client.call(PreviewRestore::call(Release::fields())).await?.data;
     note(client, "folder", false).await?;
+    let state = client
+        .call(PreviewRestore::call(Release::fields()))
+        .await?
+        .data;
     let accounts = common_accounts(client, &*old).await?;
-    let mut total = requests(client, OptOutList::new(old.clone()), &accounts).await?;
+    let mut changed = 0;
     let times = last_backup.zip(state.backup_at);
     let obstacle = if !state.held || state.plan.is_none() {
         Some("the hold has ended, or the node has an earlier version")
     } else if times.is_some_and(|(last, backup)| last.as_seconds() < backup.0.as_seconds()) {
         Some("the folder is older than the backup")
     } else {
-        old.row(&held_row_key()).await?.map(|_| "the folder is itself a restore that was not released")
+        old.row(&held_row_key())
+            .await?
+            .map(|_| "the folder is itself a restore that was not released")
     };
     if let Some(why) = obstacle {
-        output::warning(&format!("{why}: only opt-outs and erasures are carried over"));
+        output::warning(&format!(
+            "{why}: only opt-outs and erasures are carried over"
+        ));
     } else {
         // Outcomes come first, because a batch that is carried over may send its waiting rows.
-        total.outcomes = outcomes(client, &*old).await.context(INTERRUPTED)?;
-        for account in accounts {
+        changed = outcomes(client, &*old).await.context(INTERRUPTED)?;
+        for &account in &accounts {
             batches_and_pauses(client, &*old, account).await?;
         }
         note(client, OUTCOMES_SOURCE, true).await?;
     }
+    // An erasure before the outcomes would make the waiting messages of its person `unknown`.
+    let total = requests(client, OptOutList::new(old), &accounts).await?;
     note(client, "folder", true).await?;
-    Ok(total)
+    Ok(CarriedOver {
+        outcomes: changed,
+        ..total
+    })
 }
 
-pub(super) async fn note(client: &impl Client<Error: Error + Sync + 'static>, name: &str, complete: bool) -> Result<()> {
+pub(super) async fn note(
+    client: &impl Client<Error: Error + Sync + 'static>,
+    name: &str,
+    complete: bool,
+) -> Result<()> {
     let source = Source::fields().name(name).complete(complete);
     Ok(client.call(NoteSource::call(source)).await.map(drop)?)
 }
 
-async fn common_accounts(client: &impl Client<Error: Error + Sync + 'static>, old: &dyn Store) -> Result<Vec<AccountId>> {
+async fn common_accounts(
+    client: &impl Client<Error: Error + Sync + 'static>,
+    old: &dyn Store,
+) -> Result<Vec<AccountId>> {
     let (restored, mut common) = (client.call(ListAccounts::call()).await?.data, Vec::new());
     for account in stored_accounts(old).await? {
         if restored.iter().any(|kept| kept.id == account.id.get()) {
@@ -94,7 +113,8 @@ async fn requests(
     let mut progress = Progress::new(None, "requests compared");
     for account in accounts {
         let requests = Mutex::new(Vec::new());
-        list.visit_stored(*account, &|request| requests.lock().push(request)).await?;
+        list.visit_stored(*account, &|request| requests.lock().push(request))
+            .await?;
         for some in requests.into_inner().chunks(REQUESTS_AT_ONCE) {
             let counts = send(client, *account, |body| body.requests = some.to_vec()).await?;
             total.opt_outs += counts.opt_outs;
@@ -108,13 +128,19 @@ async fn requests(
     Ok(total)
 }
 
-async fn outcomes(client: &impl Client<Error: Error + Sync + 'static>, old: &dyn Store) -> Result<usize> {
+async fn outcomes(
+    client: &impl Client<Error: Error + Sync + 'static>,
+    old: &dyn Store,
+) -> Result<usize> {
     let list = |page| ListWaiting::call(Fields::of_body(&WaitingQuery { page }));
     let mut pages = client.call(list(None)).await?.data.next;
     let (mut settled, mut progress) = (0, Progress::new(None, "outcomes"));
     while let Some(page) = pages.pop() {
         let waiting = client.call(list(Some(page))).await?.data;
         pages.extend(waiting.next);
+        if waiting.messages.is_empty() {
+            continue;
+        }
         let ids = Vec::from_iter(waiting.messages.iter().map(|(id, _)| *id));
         let (records, mut states) = (old.messages(&ids).await?, Vec::new());
         for ((id, at), record) in waiting.messages.into_iter().zip(records) {
@@ -122,8 +148,15 @@ async fn outcomes(client: &impl Client<Error: Error + Sync + 'static>, old: &dyn
             let same = record.filter(|record| record.chunk.created_at == at);
             states.push((id, at, same.map(|record| record.state)));
         }
-        let body = Fields::of_body(&FormerStates { instance_id: page.instance, states });
-        settled += client.call(CarryOverOutcomes::call(body)).await?.data.outcomes;
+        let body = Fields::of_body(&FormerStates {
+            instance_id: page.instance,
+            states,
+        });
+        settled += client
+            .call(CarryOverOutcomes::call(body))
+            .await?
+            .data
+            .outcomes;
         progress.set(settled as u64, "");
     }
     progress.finish();
@@ -136,13 +169,23 @@ async fn batches_and_pauses(
     account: AccountId,
 ) -> Result<()> {
     let instances = stored_instances(old, account).await?.into_iter();
-    let paused = Vec::from_iter(instances.filter(|instance| instance.paused).map(|instance| instance.id));
+    let paused = Vec::from_iter(
+        instances
+            .filter(|instance| instance.paused)
+            .map(|instance| instance.id),
+    );
     send(client, account, |body| body.paused = paused).await?;
     for some in former_batches(old, account).await?.chunks(BATCHES_AT_ONCE) {
         let carried = send(client, account, |body| body.batches = some.to_vec()).await?;
-        for (batch, rows) in some.iter().zip(carried.lost_rows).filter(|(_, rows)| *rows > 0) {
+        for (batch, rows) in some
+            .iter()
+            .zip(carried.lost_rows)
+            .filter(|(_, rows)| *rows > 0)
+        {
             let (id, name, state) = (batch.id, shown(&batch.name), batch.life.state);
-            output::warning(&format!("the backup lacks {rows} rows of the {state} batch {id}, {name}"));
+            output::warning(&format!(
+                "the backup lacks {rows} rows of the {state} batch {id}, {name}"
+            ));
         }
     }
     Ok(())
@@ -153,7 +196,12 @@ async fn send(
     account_id: AccountId,
     fill: impl FnOnce(&mut CarryOverRequests),
 ) -> Result<CarriedOver> {
-    let mut body = CarryOverRequests { account_id, requests: Vec::new(), batches: Vec::new(), paused: Vec::new() };
+    let mut body = CarryOverRequests {
+        account_id,
+        requests: Vec::new(),
+        batches: Vec::new(),
+        paused: Vec::new(),
+    };
     fill(&mut body);
     let reply = client.call(CarryOver::call(Fields::of_body(&body))).await;
     Ok(reply.context(INTERRUPTED)?.data)

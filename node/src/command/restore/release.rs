@@ -25,13 +25,18 @@ const COLUMNS: &[Column<UnconfirmedBatch>] = &[
     ("start", |batch| shown_time(batch.start_at)),
     ("may have left", |batch| shown(&batch.due)),
     ("kept", |batch| shown(&batch.kept)),
-    ("note", |batch| shown(&batch.retried.then_some("was retried"))),
+    ("note", |batch| {
+        shown(&batch.retried.then_some("was retried"))
+    }),
 ];
 
 const UNCONFIRMED: &str = "These batches send nothing, and cannot be retried, until you confirm them.\n\
     Was one started, resumed, cancelled or retried after the backup? After the release:\n  \
-    no:  zajil restore confirm ID...\n  \
+    no:  zajil restore confirm ID..., after you have repeated later changes and pauses\n  \
     yes: zajil batch cancel ID, unless it has ended. Its rows become unknown.\n";
+
+const BEFORE_RELEASE: &str = "If the start of a plan fell into the outage, keep its rows BEFORE the release:\n  \
+    zajil restore confirm ID --resend\n";
 
 #[derive(Args, Debug)]
 pub struct ReleaseArgs {
@@ -63,8 +68,16 @@ pub struct ConfirmArgs {
 }
 
 pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
-    let ReleaseArgs { target, resend, dry_run, yes } = args;
-    let (client, body) = (connect(settings, &target)?, Release::fields().resend(resend));
+    let ReleaseArgs {
+        target,
+        resend,
+        dry_run,
+        yes,
+    } = args;
+    let (client, body) = (
+        connect(settings, &target)?,
+        Release::fields().resend(resend),
+    );
     let preview = client.call(PreviewRestore::call(body.clone())).await?;
     let (state, is_held) = (&preview.data, preview.data.held);
     let [complete, incomplete] = [true, false].map(|wanted| {
@@ -87,13 +100,22 @@ pub(super) async fn run(settings: &Settings, args: ReleaseArgs) -> Result<()> {
         let repeated = plan.map_or(state.waiting.messages as u64, |plan| plan.tally.repeated);
         let is_asked = resend && !yes && !target.json && repeated > 0 && input::has_person();
         let question = format!("Keep {repeated} messages that people may have already?");
-        ensure!(!is_asked || input::confirm(&question)?, "nothing was released");
+        ensure!(
+            !is_asked || input::confirm(&question)?,
+            "nothing was released"
+        );
         let released = client.call(ReleaseRestore::call(body)).await?;
         let now = json!({ "held": false, "waiting": resend.then_some(&state.waiting) });
         result = output::merged(output::merged(result, released.json()), now);
         plan = released.data.plan;
     }
-    let text = describe(plan.as_ref(), is_held && dry_run);
+    let mut text = describe(plan.as_ref(), is_held && dry_run);
+    if let Some(plan) = plan.filter(|_| dry_run) {
+        result["settled"] = plan.tally.unknown.into();
+        if !resend && plan.batches.iter().any(|batch| batch.due > 0) {
+            text.push_str(BEFORE_RELEASE);
+        }
+    }
     Ok(output::print_either(&result, &text, target.json)?)
 }
 
@@ -101,11 +123,19 @@ pub(super) async fn confirm(settings: &Settings, args: ConfirmArgs) -> Result<()
     let (client, resend) = (connect(settings, &args.target)?, args.resend);
     for id in &args.batches {
         let stopped = || format!("stopped at batch {id}; those before it are confirmed");
-        let batch_id = BatchId::new(*id).context("no such batch").with_context(stopped)?;
+        let batch_id = BatchId::new(*id)
+            .context("no such batch")
+            .with_context(stopped)?;
         let body = Fields::of_body(&BatchConfirmation { batch_id, resend });
-        client.call(ConfirmRestoredBatch::call(body)).await.with_context(stopped)?;
+        client
+            .call(ConfirmRestoredBatch::call(body))
+            .await
+            .with_context(stopped)?;
     }
-    Ok(output::print_done(&format!("confirmed {}", shown(&args.batches)), args.target.json)?)
+    Ok(output::print_done(
+        &format!("confirmed {}", shown(&args.batches)),
+        args.target.json,
+    )?)
 }
 
 /// A node of version 0.3 returns no plan.
@@ -119,7 +149,10 @@ fn describe(plan: Option<&ReleasePlan>, is_held: bool) -> String {
         ("on hold", shown(&is_held)),
     ]);
     match plan.filter(|plan| !plan.batches.is_empty()) {
-        Some(plan) => format!("{figures}\n{}\n{UNCONFIRMED}", output::table(&plan.batches, COLUMNS)),
+        Some(plan) => format!(
+            "{figures}\n{}\n{UNCONFIRMED}",
+            output::table(&plan.batches, COLUMNS)
+        ),
         None => figures,
     }
 }

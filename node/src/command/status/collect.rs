@@ -6,9 +6,11 @@ use std::collections::BTreeMap;
 
 use zajil_contract::batches::ListBatches;
 use zajil_contract::instances::{GetInstance, ListInstances};
-use zajil_contract::operations::{AccountDetail, GetClusterReport, ListAccounts};
+use zajil_contract::operations::{
+    AccountDetail, GetClusterReport, ListAccounts, PreviewRestore, Release,
+};
 use zajil_contract::stats::{GetStats, InstanceStats, Stats};
-use zajil_contract::words::{ConnectionStatus, Status};
+use zajil_contract::words::{BatchState, ConnectionStatus, Status};
 
 use super::{Counts, InstanceLine, Overview, problems};
 use crate::client::{Client, NodeClient, RequestError};
@@ -70,6 +72,16 @@ async fn node(client: &NodeClient) -> Result<Overview, RequestError> {
     if readiness.is_held() {
         let problem = "nothing is sent after a restore: run `zajil restore carry-over`, then `zajil restore release`";
         overview.problems.push(problem.to_owned());
+    } else if let Ok(preview) = client.call(PreviewRestore::call(Release::fields())).await {
+        let batches = preview.data.plan.into_iter().flat_map(|plan| plan.batches);
+        let open = batches
+            .filter(|batch| !matches!(batch.state, BatchState::Finished | BatchState::Cancelled));
+        overview.problems.extend(open.map(|batch| {
+            format!(
+                "batch {} sends nothing after a restore: run `zajil restore release --dry-run`",
+                batch.id
+            )
+        }));
     }
     overview.problems.extend(cluster::notes(&cluster));
     for node in &cluster.nodes {

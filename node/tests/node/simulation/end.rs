@@ -82,6 +82,14 @@ impl World {
     fn finish(&mut self, batch: &serde_json::Value) {
         let id = text(&batch["id"]);
         let choices = &mut Choices::from([("batch", id.clone())]);
+        // A retry cannot be completed from a batch that the operator must not confirm.
+        let source = text(&batch["retry_of"]);
+        if batch["incomplete"] == true
+            && self.commanded.contains(&source)
+            && self.unconfirmed().contains(&source)
+        {
+            self.call("cancel_batch", choices);
+        }
         // Only the operator knows that no more rows follow.
         if !self.follow_advice(&id)
             && batch["sealed"] == false

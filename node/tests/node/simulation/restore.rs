@@ -112,6 +112,8 @@ impl World {
 
     /// Compares a release with its dry run. Returns whether it has succeeded.
     fn release_as_shown(&mut self, resend: bool) -> bool {
+        // Outcomes of the previous command may still wait for their append.
+        self.wait(SECOND / 10);
         let (node, body) = (self.node(), format!(r#"{{"resend":{resend}}}"#));
         let preview = node
             .run(node.api.ask(&Method::POST, "/restore/preview", &body))
@@ -157,8 +159,6 @@ impl World {
         });
         messages.iter().map(MessageRecord::id).collect()
     }
-
-    
 
     fn restore(&mut self) {
         if self.dice.random() {

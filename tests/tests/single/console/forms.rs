@@ -197,7 +197,10 @@ async fn every_form_refuses_an_easy_password() -> Result<()> {
     let scenario = Scenario::start_default().await?;
     let admin = Browser::signed_in(&scenario, scenario.account.id, "admin").await;
     let user = json!({ "email": "nadia@bakery", "password": "long-enough" });
-    let user = format!("users/{}", api(&scenario, "POST", "/users", user).await["id"]);
+    let user = format!(
+        "users/{}",
+        api(&scenario, "POST", "/users", user).await["id"]
+    );
 
     for (page, form) in [
         ("users", "email=a@b&password=12345678"),
@@ -217,12 +220,17 @@ async fn downloads_have_no_live_formulas() -> Result<()> {
     let user = Browser::signed_in(&scenario, scenario.account.id, "sender").await;
     let form = "key=1&name=Autumn&instance=number-0&content=Hi\nphone\n+966501110000\n=1+1\n";
     let review = user.post("/console/campaigns/new", form).await.text();
-    let link = review.split('"').find_map(|link| link.strip_suffix("refused.csv"));
+    let link = review
+        .split('"')
+        .find_map(|link| link.strip_suffix("refused.csv"));
     let campaign = link.expect("a link to the refused rows");
 
     for (file, cell) in [("report", "'+966501110000"), ("refused", "'=1+1")] {
         let rows = user.get(&format!("{campaign}{file}.csv")).await.text();
-        assert!(rows.starts_with("\u{feff}\"") && rows.contains(cell), "{rows}");
+        assert!(
+            rows.starts_with("\u{feff}\"") && rows.contains(cell),
+            "{rows}"
+        );
     }
     Ok(())
 }

@@ -10,8 +10,12 @@ pub(super) fn text(detail: &BatchDetail) -> String {
     if let Some(why) = &batch.unconfirmed {
         return format!("{}\n", shown(why));
     }
-    if let (Some(source), BatchState::Cancelled, None) = (batch.retry_of, &batch.state, batch.started_at) {
-        return format!("It never started, so its rows have gone back: zajil batch show {source}\n");
+    if let (Some(source), BatchState::Cancelled, None) =
+        (batch.retry_of, &batch.state, batch.started_at)
+    {
+        return format!(
+            "It never started, so its rows have gone back: zajil batch show {source}\n"
+        );
     }
     let first = [complete(batch), start(batch)].into_iter().flatten();
     first.chain(retries(detail)).collect()
@@ -46,7 +50,10 @@ fn start(batch: &BatchSummary) -> Option<String> {
     let (when, verb) = match (&batch.state, batch.not_before) {
         (BatchState::Paused, _) => ("When the cause is gone".to_owned(), "resume"),
         (BatchState::Draft, _) if !batch.sealed || batch.start_at.is_some() => return None,
-        (BatchState::Draft, Some(time)) => (format!("To send it, not before {}", shown_time(time)), "start"),
+        (BatchState::Draft, Some(time)) => (
+            format!("To send it, not before {}", shown_time(time)),
+            "start",
+        ),
         (BatchState::Draft, None) => ("To send it".to_owned(), "start"),
         _ => return None,
     };
@@ -56,7 +63,11 @@ fn start(batch: &BatchSummary) -> Option<String> {
 fn retries(detail: &BatchDetail) -> Vec<String> {
     let (batch, deleted) = (&detail.batch, detail.deleted_instances.len());
     let needs_instance = deleted > 0 && deleted == batch.instances.len();
-    let instance = if needs_instance { " --instance NAME" } else { "" };
+    let instance = if needs_instance {
+        " --instance NAME"
+    } else {
+        ""
+    };
     let to_send = match batch.state {
         _ if !detail.retries.is_empty() => "It was retried. To send what is left of",
         BatchState::Finished | BatchState::Cancelled => "To send",
@@ -68,12 +79,30 @@ fn retries(detail: &BatchDetail) -> Vec<String> {
     };
     let retryable = detail.failures.iter().filter(|rows| rows.retryable);
     let failed: u64 = retryable.map(|rows| rows.count).sum();
-    let mut steps = Vec::from_iter(step(failed + detail.by_status.of(&Status::Expired), "rows again", ""));
-    for rows in detail.failures.iter().filter(|rows| rows.retryable_on_request) {
-        let reason = rows.channel_code.map_or(shown(&rows.reason), |code| code.to_string());
-        steps.extend(step(rows.count, "rows when their cause is gone", &format!(" --reason {reason}")));
+    let mut steps = Vec::from_iter(step(
+        failed + detail.by_status.of(&Status::Expired),
+        "rows again",
+        "",
+    ));
+    for rows in detail
+        .failures
+        .iter()
+        .filter(|rows| rows.retryable_on_request)
+    {
+        let reason = rows
+            .channel_code
+            .map_or(shown(&rows.reason), |code| code.to_string());
+        steps.extend(step(
+            rows.count,
+            "rows when their cause is gone",
+            &format!(" --reason {reason}"),
+        ));
     }
     let which = "cancelled rows, if they are still wanted";
-    steps.extend(step(detail.by_status.of(&Status::Cancelled), which, " --reason cancelled"));
+    steps.extend(step(
+        detail.by_status.of(&Status::Cancelled),
+        which,
+        " --reason cancelled",
+    ));
     steps
 }

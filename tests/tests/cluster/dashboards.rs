@@ -14,7 +14,7 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::load::Load;
 use zajil_tests::prometheus::Prometheus;
 use zajil_tests::scenario::ScenarioBuilder;
-use zajil_tests::test_run::{seeded_rng, temp_folder};
+use zajil_tests::test_run::{seeded_rng, skip_in_short_run, temp_folder};
 use zajil_tests::wait::{await_with_progress, seconds};
 use zajil_tests::{Scenario, program};
 
@@ -121,6 +121,9 @@ async fn panels_of_a_single_node_have_values() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn panels_of_a_cluster_have_values() -> Result<()> {
+    if skip_in_short_run("panels_of_a_cluster_have_values", "it takes about a minute") {
+        return Ok(());
+    }
     let mut rng = seeded_rng("dashboards of a cluster");
     let home = temp_folder()?;
     let keys = program::create_keys(home.path()).await?;

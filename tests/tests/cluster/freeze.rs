@@ -3,11 +3,17 @@
 use anyhow::Result;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::load::Load;
-use zajil_tests::test_run::{seeded_rng, short_or_long};
+use zajil_tests::test_run::{seeded_rng, short_or_long, skip_in_short_run};
 use zajil_tests::wait::seconds;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn node_frozen_past_its_lease_sends_nothing_and_rejoins() -> Result<()> {
+    if skip_in_short_run(
+        "node_frozen_past_its_lease_sends_nothing_and_rejoins",
+        "it takes about a minute",
+    ) {
+        return Ok(());
+    }
     let mut rng = seeded_rng("cluster_freeze");
     let Some(mut cluster) = ClusterBuilder::new().start("cluster freeze").await? else {
         return Ok(());

@@ -5,11 +5,17 @@
 use anyhow::Result;
 use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::load::Load;
-use zajil_tests::test_run::{seeded_rng, short_or_long};
+use zajil_tests::test_run::{seeded_rng, short_or_long, skip_in_short_run};
 use zajil_tests::wait::seconds;
 
 #[tokio::test(flavor = "multi_thread")]
 async fn killed_owners_lose_and_repeat_nothing() -> Result<()> {
+    if skip_in_short_run(
+        "killed_owners_lose_and_repeat_nothing",
+        "it takes about a minute",
+    ) {
+        return Ok(());
+    }
     let mut rng = seeded_rng("cluster_kills");
     let Some(mut cluster) = ClusterBuilder::new().start("cluster kills").await? else {
         return Ok(());

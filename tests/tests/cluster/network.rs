@@ -17,7 +17,7 @@ use zajil_tests::cluster::ClusterBuilder;
 use zajil_tests::cql::Cql;
 use zajil_tests::load::{self, Load};
 use zajil_tests::network::{Cut, Network};
-use zajil_tests::test_run::{seeded_rng, short_or_long};
+use zajil_tests::test_run::{seeded_rng, short_or_long, skip_in_short_run};
 use zajil_tests::wait::{millis, seconds, until};
 
 const NODES: [u8; 3] = [1, 2, 3];
@@ -158,6 +158,12 @@ async fn check_guarantees(cluster: &Cluster) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn nodes_with_database_access_keep_their_shards_despite_cuts() -> Result<()> {
+    if skip_in_short_run(
+        "nodes_with_database_access_keep_their_shards_despite_cuts",
+        "it takes about a minute",
+    ) {
+        return Ok(());
+    }
     let mut rng = seeded_rng("cluster_network, between nodes");
     let Some((network, cluster)) = on_a_network("network between nodes").await? else {
         return Ok(());
@@ -232,6 +238,12 @@ async fn rejected_datagrams(cluster: &Cluster) -> u64 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn late_and_repeated_gossip_changes_nothing() -> Result<()> {
+    if skip_in_short_run(
+        "late_and_repeated_gossip_changes_nothing",
+        "it takes about a minute",
+    ) {
+        return Ok(());
+    }
     let mut rng = seeded_rng("cluster_network, disturbed gossip");
     let Some((network, cluster)) = on_a_network("network gossip").await? else {
         return Ok(());

@@ -147,7 +147,7 @@ fn operator_requests(account_id: &Value, backup: &Path) -> [(Method, &'static st
     });
     let user = json!({
         "account_id": "cafe", "email": "sara@example.com",
-        "name": "Sara", "password": "correct horse", "role": "sender",
+        "name": "Sara", "password": "purple ladder", "role": "sender",
     });
     let suspension = json!({ "account_id": "cafe", "suspended": true });
     let carried_over = json!({ "account_id": account_id, "requests": [] });

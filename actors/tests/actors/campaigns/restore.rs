@@ -351,10 +351,16 @@ async fn draft_with_a_receipt_is_not_confirmed() {
     let mut world = before_the_backup().await;
     let draft = world.planned(None, |_| {}).await;
     world.restore_later(false).await;
-    let listed = world.store.recipients(world.instance.id, draft, None, 1).await.unwrap();
+    let listed = world
+        .store
+        .recipients(world.instance.id, draft, None, 1)
+        .await
+        .unwrap();
     let (wa_id, at) = (world.engine.wa_id(listed[0].0), world.clock.now());
 
-    world.callback(vec![TransportEvent::Received { wa_id, at }]).await;
+    world
+        .callback(vec![TransportEvent::Received { wa_id, at }])
+        .await;
 
     let refused = world.confirm_batch(draft, false).await;
     assert!(matches!(refused, Err(RestoreError::Refused(why)) if why.contains("was started")));

@@ -13,6 +13,7 @@ use zajil_contract::operations::{
     ListWaiting, NoteSource, PreviewRestore, Release, Source, WaitingQuery,
 };
 use zajil_contract::route::Fields;
+use zajil_contract::time::ApiTime;
 use zajil_model::id::AccountId;
 use zajil_model::restore::OUTCOMES_SOURCE;
 use zajil_model::time::Timestamp;
@@ -20,7 +21,7 @@ use zajil_storage::Store;
 use zajil_storage::transfer::held_row_key;
 
 use crate::client::Client;
-use crate::output::{self, shown};
+use crate::output::{self, shown, shown_time};
 use crate::progress::Progress;
 
 /// Requests in one call. With the longest reasons, they stay below the limit of 1 MiB for a body.
@@ -135,6 +136,7 @@ async fn outcomes(
     let list = |page| ListWaiting::call(Fields::of_body(&WaitingQuery { page }));
     let mut pages = client.call(list(None)).await?.data.next;
     let (mut settled, mut progress) = (0, Progress::new(None, "outcomes"));
+    let (mut last_attempt, mut unsent) = (None, 0_u64);
     while let Some(page) = pages.pop() {
         let waiting = client.call(list(Some(page))).await?.data;
         pages.extend(waiting.next);
@@ -146,6 +148,10 @@ async fn outcomes(
         for ((id, at), record) in waiting.messages.into_iter().zip(records) {
             // Both stores may have given the same id to different messages after the backup.
             let same = record.filter(|record| record.chunk.created_at == at);
+            if let Some(record) = &same {
+                last_attempt = last_attempt.max(record.state.first_attempt_at);
+                unsent += u64::from(!record.state.status.is_settled());
+            }
             states.push((id, at, same.map(|record| record.state)));
         }
         let body = Fields::of_body(&FormerStates {
@@ -160,6 +166,14 @@ async fn outcomes(
         progress.set(settled as u64, "");
     }
     progress.finish();
+    // Only the operator can tell an earlier copy from the folder on which the node ran last.
+    if let Some(at) = last_attempt.filter(|_| unsent > 0) {
+        output::warning(&format!(
+            "in this folder, {unsent} messages of the backup still wait, and the last one left at {}; \
+             if it is an earlier copy, restore again without it, or they may arrive twice",
+            shown_time(ApiTime(at))
+        ));
+    }
     Ok(settled)
 }
 

@@ -131,6 +131,15 @@ export interface Batch {
      */
     id: number;
     /**
+     * Whether the rows of a retry or of an audience are not all copied. The batch then cannot be
+     * started or sealed. If the request was interrupted, repeat it.
+     */
+    incomplete?: boolean;
+    /**
+     * The audience that is not wholly copied. To add it again, leave out a list that is empty.
+     */
+    incomplete_audience?: Exclusion | null;
+    /**
      * Instances that send the messages.
      */
     instances: Array<InstanceName>;
@@ -187,6 +196,10 @@ export interface Batch {
      * Time to live of each message in seconds.
      */
     ttl: number;
+    /**
+     * After a restore: why the batch can neither send nor be retried, and what to do.
+     */
+    unconfirmed?: string | null;
 }
 
 
@@ -268,6 +281,15 @@ export interface BatchDetail {
      */
     id: number;
     /**
+     * Whether the rows of a retry or of an audience are not all copied. The batch then cannot be
+     * started or sealed. If the request was interrupted, repeat it.
+     */
+    incomplete?: boolean;
+    /**
+     * The audience that is not wholly copied. To add it again, leave out a list that is empty.
+     */
+    incomplete_audience?: Exclusion | null;
+    /**
      * Instances that send the messages.
      */
     instances: Array<InstanceName>;
@@ -325,6 +347,10 @@ export interface BatchDetail {
      */
     ttl: number;
     /**
+     * After a restore: why the batch can neither send nor be retried, and what to do.
+     */
+    unconfirmed?: string | null;
+    /**
      * Rows by the first button that their recipient tapped.
      */
     button_taps?: Array<ButtonTaps>;
@@ -336,6 +362,10 @@ export interface BatchDetail {
      * What Meta charges for the rows that are delivered so far.
      */
     cost?: Cost | null;
+    /**
+     * Names of its instances that were deleted. Their unsent rows are `cancelled`.
+     */
+    deleted_instances?: Array<string>;
     /**
      * Rows that were skipped because their recipient has an earlier row.
      */
@@ -656,7 +686,8 @@ export interface BatchWait {
      */
     remedy?: string | null;
     /**
-     * Whether messages are due and Zajil knows no reason why it has sent none for a minute.
+     * Whether the node itself sends nothing: its disk is full, or messages have been due for a
+     * minute and it knows no reason.
      */
     stalled: boolean;
     /**
@@ -2022,7 +2053,8 @@ export interface Erasure {
      */
     inbound: number;
     /**
-     * With status 202: the instances and nodes that have not confirmed the erasure yet.
+     * With status 202: the instances and nodes that have not confirmed the erasure yet, and the
+     * steps that have failed, such as `contacts`.
      */
     missing: Array<string>;
     /**
@@ -2122,7 +2154,7 @@ export const EventType = {
 export type EventType = typeof EventType[keyof typeof EventType];
 
 /**
- * Rows of an earlier batch whose people are skipped.
+ * Rows of an earlier batch in such an audience.
  * @export
  * @interface ExcludedRows
  */
@@ -2143,7 +2175,7 @@ export interface ExcludedRows {
 
 
 /**
- * The people whose rows a batch skips.
+ * The people whom a batch skips, or has not wholly copied.
  * @export
  * @interface Exclusion
  */
@@ -2191,6 +2223,10 @@ export interface FailedRows {
      * Whether a retry without `reasons` takes such rows.
      */
     retryable: boolean;
+    /**
+     * Whether a retry takes such rows only if `reasons` names them.
+     */
+    retryable_on_request?: boolean;
     /**
      * The id of that row's request, which the channel's support asks for.
      */
@@ -4084,6 +4120,11 @@ export interface NewContact {
  */
 export interface NewRetry {
     /**
+     * Ids or names of 1 to 100 instances of the same channel. Default: those of the batch that
+     * still exist.
+     */
+    instances?: Array<string> | null;
+    /**
      * Take only rows that ended in one of these ways: a `reason` or `channel_code` of
      * `failures`, `expired` or `cancelled`. Default: expired rows and retryable failures.
      */
@@ -5146,6 +5187,14 @@ export interface RetryPreview {
      * Number of rows. Those whose recipient has opted out are left out later.
      */
     rows: number;
+    /**
+     * Rows that are left to another retry, because WhatsApp asks for a wait.
+     */
+    waiting_rows?: number;
+    /**
+     * When the last of them may be sent.
+     */
+    waiting_until?: string | null;
 }
 /**
  * A successful response.
@@ -6927,7 +6976,8 @@ export interface Wait {
      */
     remedy?: string | null;
     /**
-     * Whether messages are due and Zajil knows no reason why it has sent none for a minute.
+     * Whether the node itself sends nothing: its disk is full, or messages have been due for a
+     * minute and it knows no reason.
      */
     stalled: boolean;
     /**

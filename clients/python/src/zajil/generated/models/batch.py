@@ -37,6 +37,8 @@ class Batch(BaseModel):
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
     exclude: Optional[Exclusion] = Field(default=None, description="People whose rows are skipped.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
+    incomplete: Optional[StrictBool] = Field(default=None, description="Whether the rows of a retry or of an audience are not all copied. The batch then cannot be started or sealed. If the request was interrupted, repeat it.")
+    incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied. To add it again, leave out a list that is empty.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
     name: StrictStr = Field(description="Name of the batch.")
@@ -51,8 +53,9 @@ class Batch(BaseModel):
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
+    unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -102,6 +105,9 @@ class Batch(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of exclude
         if self.exclude:
             _dict['exclude'] = self.exclude.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of incomplete_audience
+        if self.incomplete_audience:
+            _dict['incomplete_audience'] = self.incomplete_audience.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in instances (list)
         _items = []
         if self.instances:
@@ -149,6 +155,11 @@ class Batch(BaseModel):
         if self.exclude is None and "exclude" in self.model_fields_set:
             _dict['exclude'] = None
 
+        # set to None if incomplete_audience (nullable) is None
+        # and model_fields_set contains the field
+        if self.incomplete_audience is None and "incomplete_audience" in self.model_fields_set:
+            _dict['incomplete_audience'] = None
+
         # set to None if list_language (nullable) is None
         # and model_fields_set contains the field
         if self.list_language is None and "list_language" in self.model_fields_set:
@@ -189,6 +200,11 @@ class Batch(BaseModel):
         if self.started_at is None and "started_at" in self.model_fields_set:
             _dict['started_at'] = None
 
+        # set to None if unconfirmed (nullable) is None
+        # and model_fields_set contains the field
+        if self.unconfirmed is None and "unconfirmed" in self.model_fields_set:
+            _dict['unconfirmed'] = None
+
         return _dict
 
     @classmethod
@@ -210,6 +226,8 @@ class Batch(BaseModel):
             "ended_at": obj.get("ended_at"),
             "exclude": Exclusion.from_dict(obj["exclude"]) if obj.get("exclude") is not None else None,
             "id": obj.get("id"),
+            "incomplete": obj.get("incomplete"),
+            "incomplete_audience": Exclusion.from_dict(obj["incomplete_audience"]) if obj.get("incomplete_audience") is not None else None,
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "list_language": obj.get("list_language"),
             "name": obj.get("name"),
@@ -223,7 +241,8 @@ class Batch(BaseModel):
             "start_at": obj.get("start_at"),
             "started_at": obj.get("started_at"),
             "state": obj.get("state"),
-            "ttl": obj.get("ttl")
+            "ttl": obj.get("ttl"),
+            "unconfirmed": obj.get("unconfirmed")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

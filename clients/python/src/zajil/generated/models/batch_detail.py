@@ -44,6 +44,8 @@ class BatchDetail(BaseModel):
     ended_at: Optional[datetime] = Field(default=None, description="Time at which the batch was finished or cancelled.")
     exclude: Optional[Exclusion] = Field(default=None, description="People whose rows are skipped.")
     id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
+    incomplete: Optional[StrictBool] = Field(default=None, description="Whether the rows of a retry or of an audience are not all copied. The batch then cannot be started or sealed. If the request was interrupted, repeat it.")
+    incomplete_audience: Optional[Exclusion] = Field(default=None, description="The audience that is not wholly copied. To add it again, leave out a list that is empty.")
     instances: List[InstanceName] = Field(description="Instances that send the messages.")
     list_language: Optional[StrictStr] = Field(default=None, description="Language of amounts and dates in workbooks whose formats name none.")
     name: StrictStr = Field(description="Name of the batch.")
@@ -58,9 +60,11 @@ class BatchDetail(BaseModel):
     started_at: Optional[datetime] = Field(default=None, description="Time at which the batch was started.")
     state: BatchState = Field(description="`draft`, `running`, `paused`, `finished` or `cancelled`.")
     ttl: Annotated[int, Field(strict=True, ge=0)] = Field(description="Time to live of each message in seconds.")
+    unconfirmed: Optional[StrictStr] = Field(default=None, description="After a restore: why the batch can neither send nor be retried, and what to do.")
     button_taps: Optional[List[ButtonTaps]] = Field(default=None, description="Rows by the first button that their recipient tapped.")
     by_status: Dict[str, Annotated[int, Field(strict=True, ge=0)]] = Field(description="Number of messages with each status.")
     cost: Optional[Cost] = Field(default=None, description="What Meta charges for the rows that are delivered so far.")
+    deleted_instances: Optional[List[StrictStr]] = Field(default=None, description="Names of its instances that were deleted. Their unsent rows are `cancelled`.")
     duplicate_rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Rows that were skipped because their recipient has an earlier row.")
     eta: Optional[datetime] = Field(default=None, description="Estimated completion time. `null` while the batch is paused, or rows wait for something whose end is not known.")
     excluded: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows whose recipient the batch excludes.")
@@ -81,7 +85,7 @@ class BatchDetail(BaseModel):
     time_zones: Optional[List[TimeZoneRows]] = Field(default=None, description="Unsettled rows by time zone, if the batch has sending hours.")
     waiting: Optional[List[BatchWait]] = Field(default=None, description="What the unsettled rows of each instance wait for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "button_taps", "by_status", "cost", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
+    __properties: ClassVar[List[str]] = ["auto_pause", "country", "created_at", "deadline", "duplicates", "end_at", "ended_at", "exclude", "id", "incomplete", "incomplete_audience", "instances", "list_language", "name", "not_before", "on_ambiguous", "rate", "recipient_column", "retry_of", "sealed", "sending_hours", "start_at", "started_at", "state", "ttl", "unconfirmed", "button_taps", "by_status", "cost", "deleted_instances", "duplicate_rows", "eta", "excluded", "expires_at", "failures", "held_back", "missing", "opt_outs", "pause", "per_instance", "rate_now", "refused", "replies", "retries", "rows_received", "suppressed", "taken", "time_zones", "waiting"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -131,6 +135,9 @@ class BatchDetail(BaseModel):
         # override the default output from pydantic by calling `to_dict()` of exclude
         if self.exclude:
             _dict['exclude'] = self.exclude.to_dict()
+        # override the default output from pydantic by calling `to_dict()` of incomplete_audience
+        if self.incomplete_audience:
+            _dict['incomplete_audience'] = self.incomplete_audience.to_dict()
         # override the default output from pydantic by calling `to_dict()` of each item in instances (list)
         _items = []
         if self.instances:
@@ -214,6 +221,11 @@ class BatchDetail(BaseModel):
         if self.exclude is None and "exclude" in self.model_fields_set:
             _dict['exclude'] = None
 
+        # set to None if incomplete_audience (nullable) is None
+        # and model_fields_set contains the field
+        if self.incomplete_audience is None and "incomplete_audience" in self.model_fields_set:
+            _dict['incomplete_audience'] = None
+
         # set to None if list_language (nullable) is None
         # and model_fields_set contains the field
         if self.list_language is None and "list_language" in self.model_fields_set:
@@ -253,6 +265,11 @@ class BatchDetail(BaseModel):
         # and model_fields_set contains the field
         if self.started_at is None and "started_at" in self.model_fields_set:
             _dict['started_at'] = None
+
+        # set to None if unconfirmed (nullable) is None
+        # and model_fields_set contains the field
+        if self.unconfirmed is None and "unconfirmed" in self.model_fields_set:
+            _dict['unconfirmed'] = None
 
         # set to None if cost (nullable) is None
         # and model_fields_set contains the field
@@ -295,6 +312,8 @@ class BatchDetail(BaseModel):
             "ended_at": obj.get("ended_at"),
             "exclude": Exclusion.from_dict(obj["exclude"]) if obj.get("exclude") is not None else None,
             "id": obj.get("id"),
+            "incomplete": obj.get("incomplete"),
+            "incomplete_audience": Exclusion.from_dict(obj["incomplete_audience"]) if obj.get("incomplete_audience") is not None else None,
             "instances": [InstanceName.from_dict(_item) for _item in obj["instances"]] if obj.get("instances") is not None else None,
             "list_language": obj.get("list_language"),
             "name": obj.get("name"),
@@ -309,9 +328,11 @@ class BatchDetail(BaseModel):
             "started_at": obj.get("started_at"),
             "state": obj.get("state"),
             "ttl": obj.get("ttl"),
+            "unconfirmed": obj.get("unconfirmed"),
             "button_taps": [ButtonTaps.from_dict(_item) for _item in obj["button_taps"]] if obj.get("button_taps") is not None else None,
             "by_status": obj.get("by_status"),
             "cost": Cost.from_dict(obj["cost"]) if obj.get("cost") is not None else None,
+            "deleted_instances": obj.get("deleted_instances"),
             "duplicate_rows": obj.get("duplicate_rows"),
             "eta": obj.get("eta"),
             "excluded": obj.get("excluded"),

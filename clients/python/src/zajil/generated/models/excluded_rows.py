@@ -18,7 +18,7 @@ from pydantic_core import to_jsonable_python
 
 class ExcludedRows(BaseModel):
     """
-    Rows of an earlier batch whose people are skipped.
+    Rows of an earlier batch in such an audience.
     """ # noqa: E501
     batch_id: Annotated[int, Field(strict=True, ge=0)] = Field(description="Id of the batch.")
     button: Optional[StrictStr] = Field(default=None, description="With `tapped`: the label of the button.")

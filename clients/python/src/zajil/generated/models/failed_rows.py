@@ -27,9 +27,10 @@ class FailedRows(BaseModel):
     reason: FailureReason = Field(description="Stable code of the reason.")
     remedy: StrictStr = Field(description="What you can do.")
     retryable: StrictBool = Field(description="Whether a retry without `reasons` takes such rows.")
+    retryable_on_request: Optional[StrictBool] = Field(default=None, description="Whether a retry takes such rows only if `reasons` names them.")
     trace_id: Optional[StrictStr] = Field(default=None, description="The id of that row's request, which the channel's support asks for.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["channel_code", "count", "detail", "message", "reason", "remedy", "retryable", "trace_id"]
+    __properties: ClassVar[List[str]] = ["channel_code", "count", "detail", "message", "reason", "remedy", "retryable", "retryable_on_request", "trace_id"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -112,6 +113,7 @@ class FailedRows(BaseModel):
             "reason": obj.get("reason"),
             "remedy": obj.get("remedy"),
             "retryable": obj.get("retryable"),
+            "retryable_on_request": obj.get("retryable_on_request"),
             "trace_id": obj.get("trace_id")
         })
         # store additional fields in additional_properties

@@ -22,8 +22,10 @@ class RetryPreview(BaseModel):
     """ # noqa: E501
     not_before: Optional[datetime] = Field(default=None, description="Earliest start, if WhatsApp asks for a wait.")
     rows: Annotated[int, Field(strict=True, ge=0)] = Field(description="Number of rows. Those whose recipient has opted out are left out later.")
+    waiting_rows: Optional[Annotated[int, Field(strict=True, ge=0)]] = Field(default=None, description="Rows that are left to another retry, because WhatsApp asks for a wait.")
+    waiting_until: Optional[datetime] = Field(default=None, description="When the last of them may be sent.")
     additional_properties: Dict[str, Any] = {}
-    __properties: ClassVar[List[str]] = ["not_before", "rows"]
+    __properties: ClassVar[List[str]] = ["not_before", "rows", "waiting_rows", "waiting_until"]
 
     model_config = ConfigDict(
         validate_by_name=True,
@@ -77,6 +79,11 @@ class RetryPreview(BaseModel):
         if self.not_before is None and "not_before" in self.model_fields_set:
             _dict['not_before'] = None
 
+        # set to None if waiting_until (nullable) is None
+        # and model_fields_set contains the field
+        if self.waiting_until is None and "waiting_until" in self.model_fields_set:
+            _dict['waiting_until'] = None
+
         return _dict
 
     @classmethod
@@ -90,7 +97,9 @@ class RetryPreview(BaseModel):
 
         _obj = cls.model_validate({
             "not_before": obj.get("not_before"),
-            "rows": obj.get("rows")
+            "rows": obj.get("rows"),
+            "waiting_rows": obj.get("waiting_rows"),
+            "waiting_until": obj.get("waiting_until")
         })
         # store additional fields in additional_properties
         for _key in obj.keys():

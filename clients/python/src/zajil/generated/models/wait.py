@@ -25,7 +25,7 @@ class Wait(BaseModel):
     message: StrictStr = Field(description="The reason as a sentence for people.")
     reason: WaitReason = Field(description="Stable code of the reason.")
     remedy: Optional[StrictStr] = Field(default=None, description="What you can do, if the wait does not end by itself.")
-    stalled: StrictBool = Field(description="Whether messages are due and Zajil knows no reason why it has sent none for a minute.")
+    stalled: StrictBool = Field(description="Whether the node itself sends nothing: its disk is full, or messages have been due for a minute and it knows no reason.")
     until: Optional[datetime] = Field(default=None, description="When the wait ends, or when sending is tried again. `null` if that is not known.")
     additional_properties: Dict[str, Any] = {}
     __properties: ClassVar[List[str]] = ["hold", "message", "reason", "remedy", "stalled", "until"]

@@ -11,7 +11,7 @@ use zajil_tests::cql::Cql;
 use zajil_tests::load::Load;
 use zajil_tests::node::NodeOptions;
 use zajil_tests::program;
-use zajil_tests::test_run::{seeded_rng, temp_folder};
+use zajil_tests::test_run::{seeded_rng, skip_in_short_run, temp_folder};
 use zajil_tests::wait::seconds;
 
 /// Asserts that a node does not start. Returns its error.
@@ -112,6 +112,12 @@ fn code(status: ExitStatus) -> i32 {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn copied_data_folder_and_foreign_nodes_are_refused() -> Result<()> {
+    if skip_in_short_run(
+        "copied_data_folder_and_foreign_nodes_are_refused",
+        "it takes about a minute",
+    ) {
+        return Ok(());
+    }
     let mut rng = seeded_rng("cluster_bad_input");
     let Some(mut cluster) = ClusterBuilder::new()
         .nodes(2)

@@ -97,6 +97,12 @@ async fn hanging_or_dead_database_loses_nothing() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn stop_without_a_database_ends_in_time_and_logs_why() -> Result<()> {
+    if skip_in_short_run(
+        "stop_without_a_database_ends_in_time_and_logs_why",
+        "it takes about a minute",
+    ) {
+        return Ok(());
+    }
     let mut rng = seeded_rng("cluster_database");
     let Some(server) = CqlServer::start("cluster stop", Servers::one_node()).await else {
         return Ok(());

@@ -290,6 +290,7 @@ pub(crate) fn claim(
 /// Creates a runtime that uses the thread of the test.
 pub(crate) fn runtime() -> tokio::runtime::Runtime {
     tokio::runtime::Builder::new_current_thread()
+        .enable_time()
         .build()
         .unwrap()
 }

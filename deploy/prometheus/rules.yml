@@ -371,6 +371,15 @@ groups:
           description: Messages wait until an operator runs `zajil restore release`.
           runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilheldafterrestore"
 
+      - alert: ZajilBatchUnconfirmed
+        expr: max by (id) (zajil_batch_unconfirmed) > 0
+        for: 1h
+        labels: { severity: ticket }
+        annotations:
+          summary: Batch {{ $labels.id }} comes from a backup, and sends nothing.
+          description: It waits until an operator confirms or cancels it.
+          runbook_url: "{{ $externalLabels.docs_url }}docs/ALERTS.md#zajilbatchunconfirmed"
+
   - name: zajil-cluster
     rules:
       - alert: ZajilNodeDown

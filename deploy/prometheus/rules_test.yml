@@ -996,6 +996,27 @@ tests:
     alert_rule_test:
       - { eval_time: 35m, alertname: ZajilHeldAfterRestore, exp_alerts: [] }
 
+  - name: ZajilBatchUnconfirmed fires if nobody decides
+    interval: 1m
+    input_series:
+      - { series: 'zajil_batch_unconfirmed{instance="a", id="7"}', values: 1x70 }
+    alert_rule_test:
+      - eval_time: 65m
+        alertname: ZajilBatchUnconfirmed
+        exp_alerts:
+          - exp_labels: { severity: ticket, id: "7" }
+            exp_annotations:
+              summary: Batch 7 comes from a backup, and sends nothing.
+              description: It waits until an operator confirms or cancels it.
+              runbook_url: docs/ALERTS.md#zajilbatchunconfirmed
+
+  - name: ZajilBatchUnconfirmed is silent after a confirmation
+    interval: 1m
+    input_series:
+      - { series: 'zajil_batch_unconfirmed{instance="a", id="7"}', values: 1x40 0x30 }
+    alert_rule_test:
+      - { eval_time: 65m, alertname: ZajilBatchUnconfirmed, exp_alerts: [] }
+
   - name: ZajilAlarmsWork always fires
     alert_rule_test:
       - eval_time: 1m

@@ -20,6 +20,8 @@ pub struct BatchFigures {
     pub account: AccountId,
     pub name: String,
     pub state: BatchState,
+    /// Whether it would send, or start by itself, if the operator confirmed it after a restore.
+    pub awaits_confirmation: bool,
     /// Messages by status. Those of a running batch are counted every second.
     pub counts: StatusCounts,
     /// Messages per second that were settled recently.
@@ -54,11 +56,19 @@ impl BatchShared {
         } else {
             0.0
         };
+        let awaits_confirmation = record
+            .life
+            .doubt
+            .is_some_and(|doubt| match record.life.state {
+                BatchState::Draft => record.start_at.is_some(),
+                state => doubt.resumes && !state.is_ended(),
+            });
         BatchFigures {
             id: record.id,
             account: record.account,
             name: record.name.clone(),
             state: record.life.state,
+            awaits_confirmation,
             counts,
             rate,
             results: self.results.lock().clone(),

@@ -10,6 +10,8 @@ const STATE: &str = "zajil_batch_state";
 
 const MESSAGES: &str = "zajil_batch_messages";
 
+const UNCONFIRMED: &str = "zajil_batch_unconfirmed";
+
 const RATE: &str = "zajil_batch_rate";
 
 const RESULTS: &str = "zajil_batch_results";
@@ -33,6 +35,10 @@ pub(super) fn exposition(all: &[BatchFigures]) -> String {
     gauge(MESSAGES, "Messages of the batch, by status.", |batch| {
         let count = |status: Status| batch.counts[status as usize] as f64;
         Vec::from(Status::ALL.map(|status| (Some(("status", status.label())), count(status))))
+    });
+    let help = "1 if the batch is planned or was sending, and needs `zajil restore confirm`.";
+    gauge(UNCONFIRMED, help, |batch| {
+        vec![(None, f64::from(batch.awaits_confirmation))]
     });
     let help = "Messages per second that got a final status during the last minute.";
     gauge(RATE, help, |batch| vec![(None, batch.rate)]);

@@ -53,13 +53,15 @@ impl Restore {
         states: &[(MessageId, Timestamp, Option<MessageState>)],
     ) -> Result<usize, RestoreError> {
         let (hold, at) = (self.hold_to_carry_over().await?, self.node.clock.now());
-        let mut outcomes = Vec::new();
+        let (mut outcomes, mut doubtful) = (Vec::new(), Vec::new());
         let ids = Vec::from_iter(states.iter().map(|(id, ..)| *id));
         let records = self.node.store.messages(&ids).await?;
         for (&(id, created_at, state), record) in states.iter().zip(records) {
-            let Some(status) = record.map(|record| record.state.status) else {
-                continue;
-            };
+            let Some(record) = record else { continue };
+            let status = record.state.status;
+            if !status.is_settled() && state.is_some_and(|old| old.doubtful) {
+                doubtful.push(record);
+            }
             match state {
                 _ if status.is_settled() && state.is_none_or(|old| old.status == status) => {}
                 Some(state) => outcomes.extend(carried_outcomes(id, &state, at)),
@@ -72,6 +74,7 @@ impl Restore {
                 }),
             }
         }
+        self.mark_doubtful(instance, &doubtful).await?;
         let settled = outcomes.chunk_by(|one, next| one.id == next.id).count();
         if settled > 0 {
             self.instances

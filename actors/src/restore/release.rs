@@ -95,7 +95,7 @@ impl Restore {
             for sender in &record.senders {
                 let mut rows = Unsettled::of(sender.instance, Some(record.id));
                 while let Some(page) = rows.next(&*self.node.store).await? {
-                    self.repeat(sender.instance, &page).await?;
+                    self.mark_doubtful(sender.instance, &page).await?;
                 }
             }
         }
@@ -167,14 +167,14 @@ impl Restore {
                     .settle(instance, &page, |_| Some(MessageEvent::Unknown))
                     .await?;
             } else if is_real && self.node.ownership.owns(instance.shard()) {
-                self.repeat(instance, &page).await?;
+                self.mark_doubtful(instance, &page).await?;
             }
         }
         Ok(())
     }
 
-    /// Marks messages as doubtful: if they do not leave again, they end as `unknown`.
-    async fn repeat(
+    /// If these messages do not leave again, they end as `unknown`. No retry takes them.
+    pub(super) async fn mark_doubtful(
         &self,
         instance: InstanceId,
         records: &[MessageRecord],

@@ -155,6 +155,11 @@ async fn release_settles_what_was_due_and_keeps_the_plans() {
         .assert_rows(passed, BatchState::Finished, Status::Unknown)
         .await;
     world.confirm_batch(later, false).await.unwrap();
+    let figures = world.engine.batches().figures(10).into_iter();
+    let awaited = figures
+        .filter(|batch| batch.awaits_confirmation)
+        .map(|batch| batch.id);
+    assert_eq!(Vec::from_iter(awaited), [in_the_hold]);
     assert_eq!(world.whatsapp.frames().len(), 1);
     seconds(200).await;
     world
@@ -364,4 +369,25 @@ async fn draft_with_a_receipt_is_not_confirmed() {
 
     let refused = world.confirm_batch(draft, false).await;
     assert!(matches!(refused, Err(RestoreError::Refused(why)) if why.contains("was started")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn carry_over_keeps_the_doubt_about_an_earlier_attempt() {
+    let mut world = before_the_backup().await;
+    let (id, accepted_at) = (world.single(0).await, world.clock.now());
+    world.restore_later(false).await;
+    let mut old = world.state(id).await;
+    old.apply(MessageEvent::Acked, accepted_at);
+    old.doubtful = true;
+
+    let states = [(id, accepted_at, Some(old))];
+    world
+        .engine
+        .restore()
+        .carry_over(world.instance.id, &states)
+        .await
+        .unwrap();
+
+    let state = world.state(id).await;
+    assert_eq!((state.status, state.doubtful), (Status::Sent, true));
 }

@@ -169,7 +169,7 @@ async fn outcomes(
     // Only the operator can tell an earlier copy from the folder on which the node ran last.
     if let Some(at) = last_attempt.filter(|_| unsent > 0) {
         output::warning(&format!(
-            "in this folder, {unsent} messages of the backup still wait, and the last one left at {}; \
+            "messages of the backup that still wait in this folder: {unsent}; the last one left at {}; \
              if it is an earlier copy, restore again without it, or they may arrive twice",
             shown_time(ApiTime(at))
         ));

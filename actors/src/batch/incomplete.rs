@@ -15,7 +15,7 @@ use super::job::BatchJob;
 use super::{BatchError, BatchRecord, BatchUpdate, BatchView, Batches, Duplicates, notify};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
 
-/// Nodes of version 0.3 do not know it.
+/// Asks the owner of a batch to set or remove the mark. Nodes of version 0.3 do not know this request.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct MarkCopy {
     account: AccountId,
@@ -37,7 +37,7 @@ impl Batches {
         self.mark_copy(record, audience, false).await
     }
 
-    /// Also seals a retry.
+    /// Removes the mark. If the batch is a retry, also seals it.
     pub async fn end_copy(
         &self,
         record: &BatchRecord,

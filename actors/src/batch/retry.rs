@@ -163,7 +163,8 @@ fn check(plan: &RetryPlan, now: Timestamp) -> Result<RetryOf, BatchError> {
         return Err(BatchError::NotPossible(format!(
             "No row is left to send again.{} Cancelled rows, and failures that stay until you remove \
              their cause, are taken only if `reasons` (`--reason`) names them. Rows that are \
-             `unknown`, or failed after an attempt whose response was lost, are never taken.",
+             `unknown`, or failed after an attempt whose response was lost, are never taken. Nor \
+             are those of erased people.",
             String::from_iter(taken)
         )));
     }

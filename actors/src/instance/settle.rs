@@ -139,7 +139,7 @@ impl Instances {
         self.node.append(instance.shard(), epoch, vec![entry]).await
     }
 
-    /// Goes on if the caller leaves: a batch waits only seconds, also for millions of rows.
+    /// Settles page by page, in a task: millions of rows take longer than the caller waits.
     async fn settle_all(
         &self,
         instance: InstanceId,

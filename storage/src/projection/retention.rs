@@ -39,7 +39,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         live.map_or(boundary, |live| live.min(boundary))
     }
 
-    /// Reads one row of each. They are neighbours, because keys sort by their length first.
+    /// Reads one row of each dated partition. They are neighbours, because keys sort by length first.
     pub(crate) fn dated_partitions(&self, table: Table) -> Result<Vec<DatedPartition>, StoreError> {
         let Some(layout) = Layout::of(table) else {
             return Ok(Vec::new());

@@ -29,7 +29,7 @@ impl Copies {
 }
 
 impl Batches {
-    /// Also tells the plan which retries still count, and which is interrupted.
+    /// Reads the rows of related batches. Notes in `plan` the earlier retries and the interrupted one.
     pub(super) async fn read_copies(
         &self,
         plan: &mut RetryPlan,
@@ -62,7 +62,7 @@ impl Batches {
         Ok(copies)
     }
 
-    /// Includes erased people. `None` stands for every status.
+    /// Visits the rows with these statuses, also those of erased people. `None` stands for all.
     pub(super) async fn visit_rows(
         &self,
         record: &BatchRecord,
@@ -95,7 +95,7 @@ impl Batches {
     ) -> Result<bool, BatchError> {
         let (ports, life) = (&self.0.ports, &retry.life);
         if retry.copying.is_some() && retry.is_incomplete() {
-            // Its parts recognize their copies, and the progress must count those of a half block.
+            // The copy continues with its last block. Its instances skip the rows that they have.
             return Ok(false);
         }
         let must_wait = retry

@@ -37,7 +37,7 @@ pub struct RetryPlan {
 }
 
 impl Batches {
-    /// Stores nothing.
+    /// Chooses the rows of a retry, and stores nothing.
     ///
     /// # Errors
     /// `NotPossible` if the batch has not ended, is too old, or has a retry that awaits its start.

@@ -82,14 +82,6 @@ impl World {
     fn finish(&mut self, batch: &serde_json::Value) {
         let id = text(&batch["id"]);
         let choices = &mut Choices::from([("batch", id.clone())]);
-        // A retry cannot be completed from a batch that the operator must not confirm.
-        let source = text(&batch["retry_of"]);
-        if batch["incomplete"] == true
-            && self.commanded.contains(&source)
-            && self.unconfirmed().contains(&source)
-        {
-            self.call("cancel_batch", choices);
-        }
         // Only the operator knows that no more rows follow.
         if !self.follow_advice(&id)
             && batch["sealed"] == false
@@ -108,7 +100,7 @@ impl World {
                 .or_default()
                 .push(record);
         }
-        let unconfirmed = self.unconfirmed();
+        let unconfirmable = &self.unconfirmed() & &self.commanded;
         let opted_out = ["/suppressions", "/possible-opt-outs"]
             .map(|path| self.get(path).to_string())
             .concat();
@@ -120,20 +112,26 @@ impl World {
             let first = copies[0].chunk.queue.batch();
             let is_final = first.is_none_or(|batch| self.latest > batch.tick().time() + 28 * DAY);
             let may_repeat = facts.repeats > 0 || ledger.resending.contains(&row.campaign);
-let is_done = facts.count(Fate::Shown) > 0
+            // The report of its failure was lost with a disk or a number.
+            let lacks_report = has(Status::Sent) && !facts.submitted.is_empty();
+            // Zajil says that a lost retry may have sent it, and the operator knows of one.
+            let mut batches = copies.iter().filter_map(|copy| copy.chunk.queue.batch());
+            let has_lost_retry = batches.any(|id| unconfirmable.contains(&id.to_string()));
+            let is_refused = ledger.unwilling.contains(&row.person)
+                && (has(Status::Suppressed) || opted_out.contains(&row.person));
+            // An allowed repetition has failed, and the attempt before it may have arrived.
+            let failed_in_doubt =
+                |copy: &MessageRecord| copy.state.doubtful && copy.state.by_channel;
+            // 131049 gets two retries.
+            let is_out_of_retries = facts.count(Fate::Limited) > 0 && copies.len() > 2;
+            let is_done = facts.count(Fate::Shown) > 0
                 || has(Status::Unknown)
-                // The report of its failure was lost with a disk or a number.
-                || (has(Status::Sent) && !facts.submitted.is_empty())
+                || lacks_report
                 || facts.may_be_erased
-// Zajil says that a lost retry may have sent it, and the operator knows of one.
-|| copies.iter().filter_map(|copy| copy.chunk.queue.batch()).any(|batch| {
-unconfirmed.contains(&batch.to_string()) && self.commanded.contains(&batch.to_string())
-})
-                || (ledger.unwilling.contains(&row.person) && (has(Status::Suppressed) || opted_out.contains(&row.person)))
-// An allowed repetition has failed, and the attempt before it may have arrived.
-|| (may_repeat && copies.iter().any(|copy| copy.state.doubtful && copy.state.by_channel))
-                // 131049 gets two retries.
-|| (facts.count(Fate::Limited) > 0 && copies.len() > 2)
+                || has_lost_retry
+                || is_refused
+                || (may_repeat && copies.iter().any(failed_in_doubt))
+                || is_out_of_retries
                 || is_final;
             !is_done || copies.iter().any(|copy| !copy.state.status.is_settled())
         });

@@ -24,6 +24,8 @@ pub(super) struct Ledger {
     pub(super) barriers: BTreeSet<Barrier>,
     /// People for whom an opt-out was ever requested.
     pub(super) unwilling: BTreeSet<String>,
+    /// The same for an erasure.
+    pub(super) erased: BTreeSet<String>,
 }
 
 /// A person in a campaign, which is a batch with all its retries, or one request that sends.
@@ -176,6 +178,7 @@ impl Ledger {
 
     /// Returns the stored rows of a person whose erasure is requested.
     pub(super) fn on_erasing(&mut self, person: &str, messages: &[MessageRecord]) -> Vec<Barrier> {
+        self.erased.insert(person.to_owned());
         let rows = messages.iter().map(|record| Row::of(record.message()));
         let mark = |row: Row| {
             self.rows.entry(row.clone()).or_default().may_be_erased = true;

@@ -222,6 +222,15 @@ impl World {
 
     fn carry_over(&mut self, folder: &Disk) {
         self.reach("a release with the old folder");
+        // Its erasures also cover what an audience has copied from the backup during the hold.
+        let known = BTreeSet::from_iter(folder.messages().iter().map(MessageRecord::id));
+        for record in self.disk.messages() {
+            let (mut ledger, row) = (self.ledger.lock(), Row::of(record.message()));
+            let is_new_copy = record.message().origin_at.is_some() && !known.contains(&record.id());
+            if is_new_copy && ledger.erased.contains(&row.person) {
+                ledger.rows.entry(row).or_default().may_be_erased = true;
+            }
+        }
         if self.dice.random_ratio(1, 4) {
             self.arm(WriteFault::Crash, 12);
         }

@@ -31,8 +31,13 @@ fn complete(batch: &BatchSummary) -> Option<String> {
         }
         _ => format!("cancel {id}"),
     };
+    // The rows of an unconfirmed batch, or of one that is too old, cannot be copied.
+    let way_out = batch
+        .retry_of
+        .map(|_| format!("If that is refused: zajil batch cancel {id}\n"));
     Some(format!(
-        "Incomplete: its rows are not all copied.\nIf the copy was interrupted: zajil batch {command}\n"
+        "Incomplete: its rows are not all copied.\nIf the copy was interrupted: zajil batch {command}\n{}",
+        way_out.unwrap_or_default()
     ))
 }
 
@@ -98,7 +103,7 @@ fn retries(detail: &BatchDetail) -> Vec<String> {
             &format!(" --reason {reason}"),
         ));
     }
-    let which = "cancelled rows, if they are still wanted";
+    let which = "cancelled rows, if they are still wanted and not erased";
     steps.extend(step(
         detail.by_status.of(&Status::Cancelled),
         which,

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use axum::extract::{Request, State};
+use futures_util::future::try_join_all;
 use zajil_contract::channel_templates::{
     ListChannelTemplates, ListedChannelTemplate, SyncChannelTemplates, SyncTemplates,
 };
@@ -26,6 +27,9 @@ pub(crate) mod lookup;
 pub(crate) mod shared;
 pub(crate) mod stop_buttons;
 mod submit;
+
+/// Instances whose templates are read at once, so that one request does not flood the database.
+const CONCURRENT_READS: usize = 32;
 
 pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(list_channel_templates);
@@ -76,17 +80,17 @@ async fn list_channel_templates(
     };
     let rules = api.engine.directory().button_rules(caller.account).await?;
     let mut listed = Vec::new();
-    for instance in &instances {
-        let templates = api
-            .engine
-            .directory()
-            .channel_templates(instance.id, None)
-            .await?;
-        listed.extend(
-            templates
-                .iter()
-                .map(|template| show_channel_template(instance, template, &rules)),
-        );
+    for step in instances.chunks(CONCURRENT_READS) {
+        let reads = step
+            .iter()
+            .map(|instance| api.engine.directory().channel_templates(instance.id, None));
+        for (instance, templates) in step.iter().zip(try_join_all(reads).await?) {
+            listed.extend(
+                templates
+                    .iter()
+                    .map(|template| show_channel_template(instance, template, &rules)),
+            );
+        }
     }
     envelope::data(listed).answer()
 }

@@ -1,6 +1,8 @@
 //! Routes that list, show and cancel messages.
 
 use axum::extract::{Request, State};
+use futures_util::future::try_join;
+use zajil_actors::batch::{BatchError, BatchRecord};
 use zajil_actors::engine::{ListFilter, ListRequest, MessageRecord, TotalsFilter};
 use zajil_actors::instance::Particulars;
 use zajil_contract::json::JsonValue;
@@ -76,7 +78,7 @@ async fn list_messages(
     let names = InstanceNames::of(&instances);
     let ids: Vec<InstanceId> = instances.iter().map(|instance| instance.id).collect();
     let page = if filter.recipient.is_some() || filter.client_ref.is_some() {
-        search(&api, filter, ids, query).await?
+        search(&api, &caller, filter, ids, query).await?
     } else {
         list(&api, &caller, filter, ids, query).await?
     };
@@ -145,43 +147,57 @@ async fn list(
     api: &ApiState,
     caller: &Caller,
     filter: MessageFilter,
-    instances: Vec<InstanceId>,
+    mut instances: Vec<InstanceId>,
     query: PageQuery,
 ) -> Result<MessagePage, ApiError> {
-    let list_filter = ListFilter {
+    let mut is_bulk = false;
+    if let Some(id) = filter.batch {
+        let batch = find_batch(api, caller, id).await?;
+        is_bulk = batch.is_none();
+        instances.retain(|instance| match &batch {
+            Some(batch) => batch
+                .senders
+                .iter()
+                .any(|sender| sender.instance == *instance),
+            None => instance.shard() == id.issuing_shard(),
+        });
+    }
+    let MessageFilter {
+        status,
+        batch,
+        from,
+        to,
+        ..
+    } = filter;
+    let filter = ListFilter {
         instances: instances.clone(),
-        status: filter.status,
-        batch: filter.batch,
-        from: filter.from.map(Day::start),
-        to: filter.to.map(Day::start),
-        recipient: None,
-        client_ref: None,
+        status,
+        batch,
+        from: from.map(Day::start),
+        to: to.map(Day::start),
+        ..ListFilter::default()
     };
-    let total = match filter.batch {
-        Some(batch) if !is_batch(api, caller, batch).await? => {
-            count(api, list_filter.clone()).await?
+    let request = ListRequest {
+        skip: query.skip(),
+        ..ListRequest::new(filter.clone(), query.below(), query.per_page)
+    };
+    let queries = api.engine.queries();
+    let total = async {
+        if is_bulk {
+            let all = queries.list(ListRequest::new(filter, None, MAX_COUNTED));
+            return Ok(all.await?.messages.len() as u64);
         }
-        batch => {
-            let (from, to) = (filter.from, filter.to);
-            let totals = api.engine.queries().totals(TotalsFilter {
+        let totals = queries
+            .totals(TotalsFilter {
                 instances,
                 batch,
                 from,
                 to,
-            });
-            let totals = totals.await?;
-            filter
-                .status
-                .map_or_else(|| totals.sum(), |status| totals.of(status))
-        }
+            })
+            .await?;
+        Ok(status.map_or_else(|| totals.sum(), |status| totals.of(status)))
     };
-    let request = ListRequest {
-        filter: list_filter,
-        before: query.below(),
-        skip: query.skip(),
-        limit: query.per_page,
-    };
-    let page = api.engine.queries().list(request).await?;
+    let (page, total) = try_join(queries.list(request), total).await?;
     let next = page.next.map(PageCursor::Below);
     Ok(PageItems {
         items: page.messages,
@@ -191,25 +207,23 @@ async fn list(
     })
 }
 
-/// Whether the id belongs to a batch. If not, it belongs to a bulk request. The store keeps totals
-/// for batches only.
-async fn is_batch(api: &ApiState, caller: &Caller, id: BatchId) -> Result<bool, ApiError> {
-    match api.engine.batches().get(caller.account, id).await {
-        Ok(_) => Ok(true),
-        Err(zajil_actors::batch::BatchError::NotFound) => Ok(false),
-        Err(error) => Err(error.into()),
+/// Returns `None` if the id belongs to a bulk request. The store keeps totals for batches only.
+async fn find_batch(
+    api: &ApiState,
+    caller: &Caller,
+    id: BatchId,
+) -> Result<Option<BatchRecord>, ApiError> {
+    match api.engine.batches().record(caller.account, id).await {
+        Err(BatchError::NotFound) => Ok(None),
+        record => Ok(Some(record?)),
     }
-}
-
-async fn count(api: &ApiState, filter: ListFilter) -> Result<u64, ApiError> {
-    let request = ListRequest::new(filter, None, MAX_COUNTED);
-    Ok(api.engine.queries().list(request).await?.messages.len() as u64)
 }
 
 /// Searches by recipient or `client_ref`. The store keeps no totals for them, so this counts the
 /// matches.
 async fn search(
     api: &ApiState,
+    caller: &Caller,
     filter: MessageFilter,
     instances: Vec<InstanceId>,
     query: PageQuery,
@@ -230,6 +244,8 @@ async fn search(
         to: Some(end.start()),
         recipient: filter.recipient,
         client_ref: filter.client_ref,
+        account: Some(caller.account),
+        ..ListFilter::default()
     };
     let all = ListRequest::new(list_filter, None, MAX_COUNTED + 1);
     let mut matches = api.engine.queries().list(all).await?.messages;

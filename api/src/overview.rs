@@ -1,8 +1,13 @@
 //! Route that shows an account at a glance: its figures, its last hour and its problems.
 
+use std::sync::Arc;
+use std::time::Duration;
+
 use axum::extract::State;
+use futures_util::future::try_join;
 use rustc_hash::FxHashMap;
 use zajil_actors::engine::{StatusCounts, Totals, TotalsFilter};
+use zajil_actors::runtime::read_cache::Lifetime;
 use zajil_contract::instances::InstanceName;
 use zajil_contract::overview::{GetOverview, MinuteFigures, Overview, TroubledInstance};
 use zajil_contract::time::ApiTime;
@@ -25,6 +30,12 @@ mod instances;
 /// Instances and batches that one screen has room for.
 const LISTED: usize = 10;
 
+/// Many open pages of the console cost as much as one, which asks this often.
+const LIFETIME: Duration = Duration::from_secs(2);
+
+/// An overview reads every instance. This keeps its share of a core small, however many there are.
+const LIFETIME_PER_INSTANCE: Duration = Duration::from_millis(1);
+
 pub(crate) fn serve(router: &mut Router<ApiState>) {
     router.serve(get_overview);
     router.serve(batches::list_batch_progress);
@@ -41,10 +52,18 @@ async fn get_overview(
     State(api): State<ApiState>,
     caller: Authorized<GetOverview>,
 ) -> HandlerResult<Overview> {
-    let read = Box::pin(read_overview(&api, &caller));
-    let overview = api
+    let (account, state) = (caller.account, api.clone());
+    let instances = api
         .overviews
-        .get(caller.account, api.engine.clock().as_ref(), read);
+        .peek(&account)
+        .map_or(0, |last| last.instances);
+    let by_size = LIFETIME_PER_INSTANCE.mul_f64(instances as f64);
+    let lifetime = Lifetime {
+        fresh: LIFETIME.max(by_size),
+        usable: LIFETIME.max(by_size * 3),
+    };
+    let read = || async move { Box::pin(read_overview(&state, &caller)).await.map(Arc::new) };
+    let overview = api.overviews.get_within(&account, lifetime, read);
     envelope::data(Overview::clone(&*overview.await?)).answer()
 }
 
@@ -105,10 +124,13 @@ impl AccountTotals {
             from: Some(api.now().day()),
             ..ever.clone()
         };
+        let drafts = api.engine.batches().draft_messages(account, &ever).await?;
+        let queries = api.engine.queries();
+        let (ever, today) = try_join(queries.totals(ever), queries.totals(today)).await?;
         Ok(Self {
-            drafts: api.engine.batches().draft_messages(account, &ever).await?,
-            ever: api.engine.queries().totals(ever).await?,
-            today: api.engine.queries().totals(today).await?,
+            ever,
+            today,
+            drafts,
         })
     }
 

@@ -30,6 +30,12 @@ pub trait MessageQueries: Send + Sync + fmt::Debug {
     /// index, and reads only the messages that have them.
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError>;
 
+    /// Returns only the ids of such a page. In a database, that reads no message unless it searches.
+    async fn list_ids(&self, request: ListRequest) -> Result<Vec<MessageId>, StoreError> {
+        let page = self.list(request).await?;
+        Ok(page.messages.iter().map(MessageRecord::id).collect())
+    }
+
     /// Counts messages by status, exactly.
     async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError>;
 
@@ -42,4 +48,23 @@ pub trait MessageQueries: Send + Sync + fmt::Debug {
         after: Option<MessageId>,
         limit: usize,
     ) -> Result<Vec<(MessageId, Address)>, StoreError>;
+}
+
+impl ListPage {
+    /// Lists ids, and then reads only the messages of the page. Leaves out those that have lost the
+    /// status of the filter in between, so only `next` tells whether more follow.
+    pub async fn by_ids(
+        queries: &dyn MessageQueries,
+        mut request: ListRequest,
+    ) -> Result<Self, StoreError> {
+        let (status, limit) = (request.filter.status, request.limit);
+        request.limit = limit.saturating_add(1);
+        let mut ids = queries.list_ids(request).await?;
+        let has_more = ids.len() > limit;
+        ids.truncate(limit);
+        let mut messages = Vec::from_iter(queries.messages(&ids).await?.into_iter().flatten());
+        messages.retain(|record| status.is_none_or(|status| record.state.status == status));
+        let next = ids.pop().filter(|_| has_more);
+        Ok(Self { messages, next })
+    }
 }

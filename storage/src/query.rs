@@ -1,12 +1,13 @@
 //! Parameters and results of store queries: filters, pages, totals and cursors.
 
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
 use zajil_model::failure_counts::FailureCounts;
-use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId};
+use zajil_model::id::{AccountId, BatchId, InstanceId, MessageId, Shard};
 use zajil_model::lifecycle::{MessageState, Status};
 use zajil_model::message::{Chunk, Message};
 use zajil_model::results::ResultCounts;
@@ -55,6 +56,23 @@ pub struct ListFilter {
     /// Matches every notation of the number: see [`Address::opt_out_spellings`].
     pub recipient: Option<Address>,
     pub client_ref: Option<String>,
+    /// The account of the instances. With it, a database finds a recipient in its index of people.
+    #[serde(default)]
+    pub account: Option<AccountId>,
+    /// Set by the store: for some shards, all ids that can match.
+    #[serde(skip)]
+    pub candidates: BTreeMap<Shard, BTreeSet<MessageId>>,
+}
+
+impl ListFilter {
+    pub fn of_person(account: AccountId, instances: Vec<InstanceId>, recipient: Address) -> Self {
+        Self {
+            instances,
+            account: Some(account),
+            recipient: Some(recipient),
+            ..Self::default()
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -76,6 +94,14 @@ impl ListRequest {
             skip: 0,
             limit,
         }
+    }
+
+    /// Makes the request return the skipped messages, too. Returns their number, so that they can
+    /// be skipped after a merge.
+    pub fn include_skipped(&mut self) -> usize {
+        let skip = usize::try_from(std::mem::take(&mut self.skip)).unwrap_or(usize::MAX);
+        self.limit = self.limit.saturating_add(skip);
+        skip
     }
 }
 
@@ -138,6 +164,14 @@ impl ZoneBacklog {
 }
 
 impl Totals {
+    /// Adds up the totals of different instances, which get the order of `instances`.
+    pub fn merge(parts: Vec<Self>, instances: &[InstanceId]) -> Self {
+        let mut all = Self::default();
+        parts.into_iter().for_each(|part| all.add(part));
+        all.order_by(instances);
+        all
+    }
+
     /// Adds the totals of other instances.
     pub fn add(&mut self, part: Self) {
         for (sum, count) in self.all.iter_mut().zip(part.all) {

@@ -18,7 +18,7 @@ use super::{BatchError, BatchPorts, BatchRecord, rate};
 use crate::daily_limit::Business;
 
 /// What decides the end of a batch, besides its rows.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Prospects {
     pub(super) outlooks: Outlooks,
     /// For each instance whose business has one count: that count, and the first instance in it.
@@ -27,24 +27,24 @@ pub(super) struct Prospects {
 
 impl Prospects {
     pub(super) async fn ask(ports: &BatchPorts, record: &BatchRecord) -> Result<Self, BatchError> {
+        if record.life.state.is_ended() {
+            return Ok(Self::default());
+        }
+        let senders = record.read_senders(ports).await?;
         let (mut counts, mut shared) = (FxHashMap::default(), FxHashMap::default());
         let is_limited = record.text.channel_template.is_some() && has_forecast(record);
         // Before the outlooks, which say how many of the used places are for unsettled rows.
-        for sender in if is_limited { &record.senders[..] } else { &[] } {
-            let found = ports.directory.instance_of(record.account, sender.instance);
-            let Some(instance) = found.await? else {
-                continue;
-            };
-            let business = Business::of(&ports.directory, &instance);
+        for instance in senders.iter().filter(|_| is_limited) {
+            let business = Business::of(&ports.directory, instance);
             let count = match counts.get(&business).copied() {
                 Some(count) => count,
-                None => Some(instance.id).zip(ports.instances.daily_limit(&instance).await),
+                None => Some(instance.id).zip(ports.instances.daily_limit(instance).await),
             };
             counts.insert(business, count);
             shared.extend(Some(instance.id).zip(count));
         }
         Ok(Self {
-            outlooks: Outlooks::ask(ports, record).await?,
+            outlooks: Outlooks::ask_of(ports, record, senders).await,
             shared,
         })
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use zajil_model::batch::BatchState;
 use zajil_model::id::InstanceId;
 use zajil_model::instance::Instance;
@@ -19,11 +19,30 @@ use super::{BatchError, BatchPorts, PartWait, rate};
 #[derive(Debug, Default)]
 pub(super) struct Outlooks(pub(super) Vec<(Arc<Instance>, PartOutlook)>);
 
+impl BatchRecord {
+    /// Reads the instances that still exist with one request, in the order of the senders.
+    pub(super) async fn read_senders(
+        &self,
+        ports: &BatchPorts,
+    ) -> Result<Vec<Arc<Instance>>, BatchError> {
+        let ids = self.totals_filter().instances;
+        Ok(ports.directory.instances_at(self.account, &ids).await?)
+    }
+}
+
 impl Outlooks {
     pub(super) async fn ask(ports: &BatchPorts, record: &BatchRecord) -> Result<Self, BatchError> {
         if record.life.state.is_ended() {
             return Ok(Self::default());
         }
+        Ok(Self::ask_of(ports, record, record.read_senders(ports).await?).await)
+    }
+
+    pub(super) async fn ask_of(
+        ports: &BatchPorts,
+        record: &BatchRecord,
+        senders: Vec<Arc<Instance>>,
+    ) -> Self {
         let template = record
             .text
             .channel_template
@@ -34,17 +53,11 @@ impl Outlooks {
                 .map(|template| (template.name.to_string(), template.language.to_string())),
             purpose: record.text.purpose(),
         };
-        let asked = record.senders.iter().map(|sender| async move {
-            let found = ports.directory.instance_of(record.account, sender.instance);
-            let Some(instance) = found.await? else {
-                return Ok::<_, BatchError>(None);
-            };
-            let outlook = ports.instances.outlook(&instance, content.clone()).await;
-            Ok(outlook.map(|outlook| (instance, outlook)))
+        let asked = senders.into_iter().map(|instance| async move {
+            let outlook = ports.instances.outlook(&instance, content.clone()).await?;
+            Some((instance, outlook))
         });
-        Ok(Self(
-            try_join_all(asked).await?.into_iter().flatten().collect(),
-        ))
+        Self(join_all(asked).await.into_iter().flatten().collect())
     }
 
     pub(super) fn waiting(

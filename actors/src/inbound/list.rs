@@ -9,7 +9,7 @@ use zajil_storage::{RowStore, StoreError};
 
 use super::tables::{self, ALL_INSTANCES, BY_INSTANCE, MESSAGES, NewestSlots, day_of};
 use super::{InboundRecord, earlier, find_all};
-use crate::rows::read_all;
+use crate::rows::{SCAN_ROWS, read_all};
 
 #[derive(Clone, Copy, Debug)]
 pub struct InboundQuery<'a> {
@@ -59,6 +59,9 @@ pub async fn count(
         total = at_most.min(usize::try_from(of_day).map_or(at_most, |count| total + count));
         let earlier = earlier::list(store, query, day, None, at_most - total);
         total += earlier.await?.len();
+        if total == at_most {
+            break;
+        }
     }
     Ok(total)
 }
@@ -83,12 +86,16 @@ impl InboundQuery<'_> {
         limit: usize,
     ) -> Result<Vec<InboundRecord>, StoreError> {
         let counts = tables::counts(store, self.account, day).await?;
-        let active = counts.iter().map(|(instance, _)| *instance);
-        let wanted: Vec<_> = active.filter(|id| self.instances.contains(id)).collect();
-        if !wanted.is_empty() && wanted.len() == counts.len() {
+        let (wanted, others): (Vec<_>, Vec<_>) = counts
+            .into_iter()
+            .partition(|(id, _)| self.instances.contains(id));
+        let others: u64 = others.iter().map(|(_, count)| count).sum();
+        // Passing over the messages of other instances, such as a deleted one, may take fewer rows
+        // than a page of ids for each further instance.
+        if !wanted.is_empty() && others <= (wanted.len() - 1).saturating_mul(limit) as u64 {
             return self.of_all_instances(store, day, before, limit).await;
         }
-        let ids_of = |instance| self.ids_of(store, (instance, day), before, limit);
+        let ids_of = |(instance, _)| self.ids_of(store, (instance, day), before, limit);
         let mut ids = read_all(wanted.into_iter().map(ids_of)).await?.concat();
         ids.sort_unstable_by_key(|id| Reverse(*id));
         ids.truncate(limit);
@@ -104,13 +111,27 @@ impl InboundQuery<'_> {
     ) -> Result<Vec<InboundRecord>, StoreError> {
         let (key, mut records) = ((self.account, day, ALL_INSTANCES), Vec::new());
         let mut slots = NewestSlots::new(key, before, limit);
-        while let Some(slot) = slots.next(store).await? {
-            let scan = MESSAGES.scan((self.account, slot)).reversed().after(before);
-            records.extend(scan.page(store, limit - records.len()).await?);
-            if records.len() == limit {
-                break;
+        while records.len() < limit
+            && let Some(slot) = slots.next(store).await?
+        {
+            let mut scan = MESSAGES.scan((self.account, slot)).reversed().after(before);
+            let mut step = limit - records.len();
+            while records.len() < limit
+                && let Some(rows) = scan.next(store, step).await?
+            {
+                for row in &rows {
+                    records.extend(
+                        Some(row.value()?)
+                            .filter(|record| self.instances.contains(&record.instance)),
+                    );
+                }
+                if rows.len() < step {
+                    break;
+                }
+                step = SCAN_ROWS.min(2 * step);
             }
         }
+        records.truncate(limit);
         Ok(records)
     }
 

@@ -233,6 +233,31 @@ async fn pages_cost_the_same_at_ten_times_the_data() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn page_without_one_instance_does_not_read_each_other() {
+    let (faults, world) = faulty_world().await;
+    let mut shown = Vec::new();
+    for n in 0..40 {
+        shown.push(world.add_instance(&format!("shop-{n}")).await);
+        report(&world.engine, &shown[n], world.texts_of(n..n + 1, "Hi"))
+            .await
+            .unwrap();
+        sleep(Duration::from_millis(10)).await;
+    }
+    world.report_all(world.texts_of(40..47, "Hidden")).await;
+    let before = faults.read_cost();
+
+    let (count, page) = inbound_page(&world.engine, &Vec::from_iter(&shown), 3).await;
+
+    let senders = Vec::from_iter(page.into_iter().map(|record| record.message.sender));
+    assert_eq!(
+        (count, senders),
+        (40, [39, 38, 37].map(nth_person).to_vec())
+    );
+    let cost = faults.read_cost() - before;
+    assert!(cost < 4 * 40, "{cost}");
+}
+
+#[tokio::test(start_paused = true)]
 async fn messages_are_listed_after_the_clock_was_ahead() {
     let clock = Arc::new(WrongClock::new());
     let world = World::at(Arc::new(MemoryStore::new()), clock.clone(), per_second(1.0)).await;

@@ -27,6 +27,17 @@ use crate::StoreError;
 use crate::kv::{Direction, KeyRange, Kv, KvSpace, KvWrite, Visit};
 use crate::projection::key;
 use crate::projection::load::ProjectionPosition;
+use range_cache::RangeCache;
+
+mod range_cache;
+
+/// Memory of a shard for the heads and daily counts of queues: about 12,000 rows. With 5,000 numbers,
+/// a shard has five, and that is 13 queues a day for each over 90 days.
+const SUMMARY_BYTES: usize = 2 << 20;
+
+/// Memory of a shard for blocks and their indexes: the states of about 10,000 sent messages, or of
+/// 100,000 pending ones. It is a budget of its own, so that a long list evicts no counts.
+const BLOCK_BYTES: usize = 256 << 10;
 
 /// Initial page size of a scan. Most scans need one or two rows.
 const INITIAL_PAGE_SIZE: usize = 4;
@@ -54,6 +65,8 @@ pub(super) struct CqlKv {
     /// `None` if the store is read-only.
     flush_context: Option<FlushContext>,
     periods: Mutex<BTreeSet<u32>>,
+    summaries: RangeCache,
+    blocks: RangeCache,
     /// Whether the log of the shard has ended. If so, the next flush that covers the whole log is
     /// the last flush.
     is_releasing: AtomicBool,
@@ -78,6 +91,8 @@ impl CqlKv {
             context,
             flush_context,
             periods: Mutex::default(),
+            summaries: RangeCache::new(SUMMARY_BYTES),
+            blocks: RangeCache::new(BLOCK_BYTES),
             is_releasing: AtomicBool::default(),
             is_released: AtomicBool::default(),
         };
@@ -170,14 +185,29 @@ impl CqlKv {
             return Ok(());
         }
         flush_context.log.raise(head.log_ceiling);
+        let changes = Arc::new(changes);
+        // The projection has the new heads and counts until the flush has ended. But readers of
+        // blocks and indexes rely on the order in which their rows reach the table.
+        self.summaries.begin_write(Arc::default());
+        self.blocks.begin_write(Arc::clone(&changes));
         redo_log::apply(db, lifetime, *shard, flush, &changes).await?;
+        self.summaries.end_write(&changes);
+        self.blocks.end_write(&changes);
         flush_context.head_writer.on_flush_applied(flush.seq);
         Ok(())
     }
-}
 
-impl Kv for CqlKv {
-    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+    /// Returns the cache for a key. A read view has none, because it does not see the flushes.
+    /// What appends and flushes read is not cached, because the projection keeps it.
+    fn cache(&self, space: KvSpace, key: &[u8]) -> Option<&RangeCache> {
+        let cache = match space {
+            KvSpace::Main => key::is_summary(key).then_some(&self.summaries)?,
+            KvSpace::Period(_) => &self.blocks,
+        };
+        (self.flush_context.is_some() && self.lifetime().queries.is_running()).then_some(cache)
+    }
+
+    fn get_stored(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
         let ShardContext {
             shard,
             db,
@@ -192,7 +222,7 @@ impl Kv for CqlKv {
         Ok(handle.block_on(read)?.map(|(value,)| value))
     }
 
-    fn scan(
+    fn scan_stored(
         &self,
         space: KvSpace,
         range: &KeyRange,
@@ -250,6 +280,45 @@ impl Kv for CqlKv {
         }
         Ok(())
     }
+}
+
+impl Kv for CqlKv {
+    fn get(&self, space: KvSpace, key: &[u8]) -> Result<Option<Vec<u8>>, StoreError> {
+        let Some(cache) = self.cache(space, key) else {
+            return self.get_stored(space, key);
+        };
+        let (from, to, mut found) = (key.to_vec(), [key, &[0]].concat(), None);
+        let keep: Visit<'_> = &mut |_, value| {
+            found = Some(value.to_vec());
+            ControlFlow::Continue(())
+        };
+        cache.scan(
+            space,
+            &KeyRange { from, to },
+            Direction::Up,
+            keep,
+            |_, visit| {
+                self.get_stored(space, key)?.map(|value| visit(key, &value));
+                Ok(())
+            },
+        )?;
+        Ok(found)
+    }
+
+    fn scan(
+        &self,
+        space: KvSpace,
+        range: &KeyRange,
+        direction: Direction,
+        visit: Visit<'_>,
+    ) -> Result<(), StoreError> {
+        let read =
+            |range: &KeyRange, visit: Visit<'_>| self.scan_stored(space, range, direction, visit);
+        match self.cache(space, &range.from) {
+            Some(cache) => cache.scan(space, range, direction, visit, read),
+            None => read(range, visit),
+        }
+    }
 
     fn commit(&self, writes: Vec<KvWrite>) -> Result<(), StoreError> {
         let Some(flush_context) = &self.flush_context else {
@@ -303,6 +372,7 @@ impl Kv for CqlKv {
             .await
         })?;
         self.periods.lock().remove(&period);
+        self.blocks.clear();
         Ok(())
     }
 }

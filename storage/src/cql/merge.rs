@@ -1,125 +1,126 @@
-//! Merges message lists and totals of several shards into one result.
+//! Queries over several shards: totals, lists of ids, and messages by id.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use zajil_model::id::{InstanceId, MessageId, Shard};
 
-use crate::query::{ListPage, ListRequest, MessageRecord, Totals, TotalsFilter};
+use super::CqlStore;
+use super::shard::ShardProjection;
+use crate::projection::key;
+use crate::{ListRequest, StoreError, Totals, TotalsFilter};
 
-/// Groups instances by shard.
-pub(super) fn by_shard(instances: &[InstanceId]) -> BTreeMap<Shard, Vec<InstanceId>> {
+/// Maximum number of shards that one call reads at once. Each read uses a blocking thread, and
+/// other calls need threads, too.
+const MAX_SHARD_READS: usize = 16;
+
+/// Messages that a list examines at least when it first reads a shard. A page has few messages from
+/// each of many shards.
+const FIRST_EFFORT: usize = 16;
+
+/// Each further read of a shard examines this many times more, so that a rare status takes few.
+const EFFORT_GROWTH: usize = 4;
+
+impl CqlStore {
+    /// Returns the results of the queries in their order.
+    pub(super) async fn read_each<T, Q>(
+        &self,
+        queries: Vec<(Shard, Q)>,
+    ) -> Result<Vec<T>, StoreError>
+    where
+        T: Send + 'static,
+        Q: FnOnce(&ShardProjection) -> Result<T, StoreError> + Clone + Send + 'static,
+    {
+        let reads = Vec::from_iter(
+            queries
+                .into_iter()
+                .map(|(shard, query)| self.read(shard, query)),
+        );
+        stream::iter(reads)
+            .buffered(MAX_SHARD_READS)
+            .try_collect()
+            .await
+    }
+
+    pub(super) async fn merge_totals(
+        &self,
+        mut filter: TotalsFilter,
+    ) -> Result<Totals, StoreError> {
+        let (ordered, mut queries) = (std::mem::take(&mut filter.instances), Vec::new());
+        for (shard, instances) in by_shard(&ordered) {
+            let part = TotalsFilter {
+                instances,
+                ..filter
+            };
+            queries.push((shard, move |projection: &ShardProjection| {
+                projection.totals(&part)
+            }));
+        }
+        Ok(Totals::merge(self.read_each(queries).await?, &ordered))
+    }
+
+    /// Restricts a search by recipient to what the index of people names.
+    pub(super) async fn narrowed(
+        &self,
+        mut request: ListRequest,
+    ) -> Result<ListRequest, StoreError> {
+        let shared = Arc::clone(&self.shared);
+        self.run(async move {
+            shared
+                .narrow_to_person(&mut request)
+                .await
+                .map(|()| request)
+        })
+        .await
+    }
+
+    /// Asks each shard where its matches may begin. Then reads those that begin highest, in growing
+    /// steps, until no shard can have a newer match than the last one of the list.
+    pub(super) async fn merge_ids(
+        &self,
+        mut request: ListRequest,
+    ) -> Result<Vec<MessageId>, StoreError> {
+        let shards = by_shard(&std::mem::take(&mut request.filter.instances));
+        let candidates = std::mem::take(&mut request.filter.candidates);
+        let skip = request.include_skipped();
+        let first_effort = FIRST_EFFORT.max(request.limit / shards.len().max(1));
+        let before = request.before.unwrap_or_else(key::highest);
+        let mut steps = Vec::from_iter(shards.keys().map(|shard| (before, *shard, 0_usize)));
+        let (mut ids, mut unread) = (BTreeSet::new(), BTreeSet::new());
+        while !steps.is_empty() {
+            let mut queries = Vec::new();
+            for &(before, shard, effort) in &steps {
+                let mut part = request.clone();
+                (part.before, part.filter.instances) = (Some(before), shards[&shard].clone());
+                part.filter
+                    .candidates
+                    .extend(candidates.get(&shard).map(|ids| (shard, ids.clone())));
+                queries.push((shard, move |projection: &ShardProjection| {
+                    projection.list_step(&part, effort)
+                }));
+            }
+            let found = self.read_each(queries).await?;
+            for ((_, shard, effort), step) in steps.into_iter().zip(found) {
+                let effort = effort.saturating_mul(EFFORT_GROWTH).max(first_effort);
+                unread.extend(step.next.map(|before| (before, shard, effort)));
+                ids.extend(step.ids);
+            }
+            while ids.len() > request.limit {
+                ids.pop_first();
+            }
+            let last = ids.first().filter(|_| ids.len() == request.limit);
+            let highest = std::iter::from_fn(|| unread.pop_last()).take(MAX_SHARD_READS);
+            steps = highest.filter(|(before, ..)| Some(before) > last).collect();
+        }
+        Ok(ids.into_iter().rev().skip(skip).collect())
+    }
+}
+
+fn by_shard(instances: &[InstanceId]) -> BTreeMap<Shard, Vec<InstanceId>> {
     let mut shards: BTreeMap<Shard, Vec<InstanceId>> = BTreeMap::new();
     for instance in instances {
         shards.entry(instance.shard()).or_default().push(*instance);
     }
     shards
-}
-
-/// Adds up the counts of several shards. The instances keep the order of the request.
-pub(super) fn totals(filter: &TotalsFilter, parts: Vec<Totals>) -> Totals {
-    let mut all = Totals::default();
-    for part in parts {
-        all.add(part);
-    }
-    all.order_by(&filter.instances);
-    all
-}
-
-/// Merges the message lists of several shards, reading one page of a shard at a time.
-#[derive(Debug)]
-pub(super) struct ListMerge {
-    request: ListRequest,
-    skipped: u64,
-    messages: Vec<MessageRecord>,
-    /// Messages of each shard that are not in the result yet, newest last, and the id before which
-    /// the next page of the shard begins (`None` after its last page).
-    pages: BTreeMap<Shard, (Vec<MessageRecord>, Option<MessageId>)>,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct PageQuery {
-    pub(super) shard: Shard,
-    pub(super) request: ListRequest,
-}
-
-impl ListMerge {
-    /// Returns the merge with its first queries.
-    pub(super) fn new(request: ListRequest) -> (Self, Vec<PageQuery>) {
-        let queries = by_shard(&request.filter.instances)
-            .into_keys()
-            .map(|shard| PageQuery {
-                shard,
-                request: part(&request, shard, request.before),
-            });
-        let queries = queries.collect();
-        let merge = Self {
-            request,
-            skipped: 0,
-            messages: Vec::new(),
-            pages: BTreeMap::new(),
-        };
-        (merge, queries)
-    }
-
-    /// Adds the page of a shard.
-    pub(super) fn add_page(&mut self, shard: Shard, page: ListPage) {
-        let mut messages = page.messages;
-        messages.reverse();
-        self.pages.insert(shard, (messages, page.next));
-    }
-
-    /// Moves the newest messages to the result. Returns a query if another page of a shard is
-    /// needed, and `None` when the result is complete.
-    pub(super) fn next_query(&mut self) -> Option<PageQuery> {
-        let newest = |pages: &BTreeMap<Shard, (Vec<MessageRecord>, Option<MessageId>)>| {
-            let heads = pages
-                .iter()
-                .filter_map(|(shard, (messages, _))| Some((messages.last()?.id(), *shard)));
-            heads.max()
-        };
-        while self.messages.len() <= self.request.limit {
-            let empty = self
-                .pages
-                .iter()
-                .find(|(_, (messages, next))| messages.is_empty() && next.is_some());
-            if let Some((shard, (_, next))) = empty {
-                let (shard, next) = (*shard, *next);
-                return Some(PageQuery {
-                    shard,
-                    request: part(&self.request, shard, next),
-                });
-            }
-            let (_, shard) = newest(&self.pages)?;
-            let record = self
-                .pages
-                .get_mut(&shard)
-                .and_then(|(messages, _)| messages.pop());
-            if self.skipped < self.request.skip {
-                self.skipped += 1;
-            } else {
-                self.messages.extend(record);
-            }
-        }
-        None
-    }
-
-    pub(super) fn page(mut self) -> ListPage {
-        // One message above the limit shows that there is a next page.
-        let is_full = self.messages.len() > self.request.limit;
-        self.messages.truncate(self.request.limit);
-        let next = self.messages.last().filter(|_| is_full);
-        ListPage {
-            next: next.map(MessageRecord::id),
-            messages: self.messages,
-        }
-    }
-}
-
-/// Restricts a request to the instances of one shard.
-fn part(request: &ListRequest, shard: Shard, before: Option<MessageId>) -> ListRequest {
-    let mut filter = request.filter.clone();
-    filter
-        .instances
-        .retain(|instance| instance.shard() == shard);
-    ListRequest::new(filter, before, request.limit.max(1))
 }

@@ -11,15 +11,12 @@ use zajil_model::id::{Epoch, Shard};
 use zajil_model::time::Mono;
 
 use super::lifetime::ShardLifetime;
-use super::merge::{self, ListMerge, PageQuery};
 use super::retry::STALLED_AFTER;
 use super::shard::{OpenShard, ShardProjection, time_to_live};
 use super::writer::{self, MAX_QUEUED_CALLS, WriterMsg};
 use super::{CqlInner, ServedShard, read_view};
 use crate::codec;
-use crate::{
-    Append, ListPage, ListRequest, ShardOpened, StoreError, Totals, TotalsFilter, metrics,
-};
+use crate::{Append, ShardOpened, StoreError, metrics};
 
 /// Maximum size of all waiting appends, in bytes.
 const MAX_QUEUED_BYTES: usize = 64 << 20;
@@ -323,16 +320,22 @@ impl CqlInner {
     pub(super) async fn read<T: Send + 'static>(
         self: &Arc<Self>,
         shard: Shard,
-        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Send + 'static,
+        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Clone + Send + 'static,
     ) -> Result<T, StoreError> {
-        let projection = match self.serving(shard) {
-            Ok(serving) if serving.open.context.lifetime.ensure_open().is_ok() => {
-                Arc::clone(&serving.open.projection)
+        self.check()?;
+        if let Ok(open) = self.serving(shard).map(|served| served.open)
+            && open.context.lifetime.ensure_open().is_ok()
+        {
+            let result = self
+                .run_blocking(Arc::clone(&open.projection), query.clone())
+                .await;
+            // A query fails if its shard leaves this node meanwhile.
+            if result.is_ok() || open.context.lifetime.ensure_open().is_ok() {
+                return result;
             }
-            Err(StoreError::NotOpen(_)) | Ok(_) => read_view::read_view(self, shard).await?,
-            Err(error) => return Err(error),
-        };
-        self.run_blocking(projection, query).await
+        }
+        let view = read_view::read_view(self, shard).await?;
+        self.run_blocking(view, query).await
     }
 
     /// Queries a shard that this node serves.
@@ -369,42 +372,6 @@ impl CqlInner {
                 "read a projection",
                 "the database does not respond",
             )),
-        }
-    }
-
-    pub(super) async fn totals(
-        self: Arc<Self>,
-        filter: TotalsFilter,
-    ) -> Result<Totals, StoreError> {
-        let mut parts = Vec::new();
-        for (shard, instances) in merge::by_shard(&filter.instances) {
-            let part = TotalsFilter {
-                instances,
-                ..filter.clone()
-            };
-            parts.push(self.read(shard, move |p| p.totals(&part)).await?);
-        }
-        Ok(merge::totals(&filter, parts))
-    }
-
-    pub(super) async fn list(
-        self: Arc<Self>,
-        request: ListRequest,
-    ) -> Result<ListPage, StoreError> {
-        let shards = merge::by_shard(&request.filter.instances);
-        if let (1, Some(shard)) = (shards.len(), shards.keys().next()) {
-            return self.read(*shard, move |p| p.list(&request)).await;
-        }
-        let (mut merge, mut queries) = ListMerge::new(request);
-        loop {
-            for PageQuery { shard, request } in queries {
-                let page = self.read(shard, move |p| p.list(&request)).await?;
-                merge.add_page(shard, page);
-            }
-            match merge.next_query() {
-                Some(query) => queries = vec![query],
-                None => return Ok(merge.page()),
-            }
         }
     }
 }

@@ -50,6 +50,11 @@ impl Queries {
         query()
     }
 
+    /// Whether this thread runs a query.
+    pub(super) fn is_running(&self) -> bool {
+        self.deadlines.lock().contains_key(&thread::current().id())
+    }
+
     /// Whether this thread runs a query whose deadline has passed. Other work of the shard has no
     /// deadline.
     pub(super) fn must_give_up(&self) -> bool {

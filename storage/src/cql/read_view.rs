@@ -27,7 +27,8 @@ const VIEW_TTL: Duration = Duration::from_secs(1);
 const VIEW_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Maximum number of views. Each view holds the unflushed data of its shard in memory. More views
-/// are needed only if a large part of all shards has no owner.
+/// are needed only if a large part of all shards has no owner. Queries then wait for a place, which
+/// leaves the database to the takeover.
 const MAX_VIEWS: usize = 64;
 
 /// Returns a current or recent view of a shard.
@@ -35,11 +36,18 @@ pub(super) async fn read_view(
     shared: &Arc<CqlInner>,
     shard: Shard,
 ) -> Result<Arc<ShardProjection>, StoreError> {
-    if let Some(view) = shared.views.lock().get(&shard) {
-        return Ok(Arc::clone(view));
-    }
-    if shared.views.lock().len() >= MAX_VIEWS {
-        return Err(StoreError::NotOpen(shard));
+    let until = tokio::time::Instant::now() + VIEW_TIMEOUT;
+    loop {
+        if let Some(view) = shared.views.lock().get(&shard) {
+            return Ok(Arc::clone(view));
+        }
+        if shared.views.lock().len() < MAX_VIEWS {
+            break;
+        }
+        if tokio::time::Instant::now() >= until {
+            return Err(StoreError::NotOpen(shard));
+        }
+        tokio::time::sleep(VIEW_TTL / 10).await;
     }
     let view = Arc::new(build_view(shared, shard).await?);
     shared.views.lock().insert(shard, Arc::clone(&view));

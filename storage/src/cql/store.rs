@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::stream::{self, StreamExt as _};
 use tokio::sync::mpsc;
 use zajil_model::address::Address;
 use zajil_model::id::{AccountId, BatchId, Epoch, InstanceId, MessageId, Shard, Tick};
@@ -15,7 +14,7 @@ use zajil_model::time::Timestamp;
 
 use super::shard::ShardProjection;
 use super::writer::{AppendCall, AppendReply, WriterMsg};
-use super::{CqlStore, dated, intents, row_table};
+use super::{CqlStore, intents, person_index, row_table};
 use crate::projection::key::QueueKey;
 use crate::{
     Append, AppendCallback, ChangeFeed, ChangePage, DatedPartition, ExpiryRange, FeedItem,
@@ -31,10 +30,6 @@ const CLAIM_DELAY: Duration = Duration::from_millis(200);
 /// Time after which the database counts as unavailable if every request fails.
 const GONE_AFTER: Duration = Duration::from_secs(5);
 
-/// Maximum number of shards that one call reads at once. Each read uses a blocking thread, and
-/// other calls need threads, too.
-const MAX_SHARD_READS: usize = 8;
-
 impl CqlStore {
     /// Runs a future on the threads of the store.
     pub(super) async fn run<T: Send + 'static>(
@@ -45,10 +40,10 @@ impl CqlStore {
         done.unwrap_or(Err(StoreError::Closed))
     }
 
-    async fn read<T: Send + 'static>(
+    pub(super) async fn read<T: Send + 'static>(
         &self,
         shard: Shard,
-        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Send + 'static,
+        query: impl FnOnce(&ShardProjection) -> Result<T, StoreError> + Clone + Send + 'static,
     ) -> Result<T, StoreError> {
         let shared = Arc::clone(&self.shared);
         self.run(async move { shared.read(shard, query).await })
@@ -104,13 +99,10 @@ impl RowStore for CqlStore {
         if rows.is_empty() {
             return Ok(WriteResult::Applied);
         }
-        let db = Arc::clone(&self.shared.db);
+        let shared = Arc::clone(&self.shared);
         self.run(async move {
-            let entries = dated::entries_for(&rows);
-            if !entries.is_empty() {
-                intents::write(&db, entries).await?;
-            }
-            intents::write(&db, rows).await
+            shared.list_dated(&rows).await?;
+            intents::write(&shared.db, rows).await
         })
         .await
     }
@@ -140,6 +132,17 @@ impl RowStore for CqlStore {
             row_table::rows(&db, table, &partition, after.as_deref(), limit, reverse).await
         })
         .await
+    }
+
+    async fn rows_with_prefixes(
+        &self,
+        prefixes: Vec<RowKey>,
+        limit: usize,
+    ) -> Result<Vec<Vec<Row>>, StoreError> {
+        self.shared.check()?;
+        let db = Arc::clone(&self.shared.db);
+        self.run(async move { row_table::rows_with_prefixes(&db, &prefixes, limit).await })
+            .await
     }
 
     async fn rows_at(
@@ -300,26 +303,34 @@ impl MessageQueries for CqlStore {
         }
         let mut reads = Vec::with_capacity(shards.len());
         for (shard, ids) in shards {
-            reads.push(self.read(shard, move |projection| {
+            reads.push((shard, move |projection: &ShardProjection| {
                 let (indexes, ids): (Vec<_>, Vec<_>) = ids.into_iter().unzip();
                 Ok(indexes.into_iter().zip(projection.messages(&ids)?))
             }));
         }
-        let mut reads = stream::iter(reads).buffer_unordered(MAX_SHARD_READS);
-        while let Some(read) = reads.next().await {
-            for (index, message) in read? {
-                messages[index] = message;
-            }
+        for (index, message) in self.read_each(reads).await?.into_iter().flatten() {
+            messages[index] = message;
         }
         Ok(messages)
     }
 
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
-        self.run(Arc::clone(&self.shared).list(request)).await
+        let [instance] = request.filter.instances[..] else {
+            return ListPage::by_ids(self, request).await;
+        };
+        let request = self.narrowed(request).await?;
+        self.read(instance.shard(), move |projection| {
+            projection.list(&request)
+        })
+        .await
+    }
+
+    async fn list_ids(&self, request: ListRequest) -> Result<Vec<MessageId>, StoreError> {
+        self.merge_ids(self.narrowed(request).await?).await
     }
 
     async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError> {
-        self.run(Arc::clone(&self.shared).totals(filter)).await
+        self.merge_totals(filter).await
     }
 
     async fn recipients(
@@ -370,6 +381,18 @@ impl Store for CqlStore {
         retention: Duration,
     ) -> Result<u32, StoreError> {
         self.run(Arc::clone(&self.shared).retire(now, retention))
+            .await
+    }
+
+    async fn forget_recipient(
+        &self,
+        account: AccountId,
+        recipient: Address,
+        until: Timestamp,
+    ) -> Result<(), StoreError> {
+        self.shared.check()?;
+        let db = Arc::clone(&self.shared.db);
+        self.run(async move { person_index::table::forget(&db, account, &recipient, until).await })
             .await
     }
 

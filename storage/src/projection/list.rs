@@ -1,6 +1,6 @@
 //! Message lists: pages over several instances and queues, newest first.
 
-use std::collections::{BTreeMap, BinaryHeap};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use rustc_hash::FxHashSet;
@@ -20,18 +20,22 @@ use crate::StoreError;
 use crate::kv::Kv;
 use crate::query::{ListFilter, ListPage, ListRequest, MessageRecord};
 
+mod listed_chunks;
+
+pub(super) use listed_chunks::ListedChunks;
+
 /// The time in an id is at most this much earlier than the creation time of the message. Normally,
 /// the difference is only the time between two readings of the clock. Ids may also run ahead of the
 /// clock, which does not matter here.
 const ID_SLACK: Duration = Duration::from_secs(60);
 
 /// Reading position of a list in one queue. The queue is read from the newest message to the
-/// oldest. Positions are ordered by the id to read next.
+/// oldest.
 #[derive(Debug)]
 struct QueueWalk {
     /// The next message has this id or a lower one.
     at: MessageId,
-    /// No message below this id has the status of the filter.
+    /// No message below this id matches the filter.
     low: MessageId,
     queue: QueueKey,
     /// First id of the current block, which contains messages that are stored together; `None`
@@ -40,31 +44,23 @@ struct QueueWalk {
     cancels: Vec<PendingCancel>,
 }
 
-impl PartialEq for QueueWalk {
-    fn eq(&self, other: &Self) -> bool {
-        self.cmp(other).is_eq()
-    }
-}
-
-impl Eq for QueueWalk {}
-
-impl PartialOrd for QueueWalk {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for QueueWalk {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        (self.at, self.queue).cmp(&(other.at, other.queue))
-    }
-}
-
 pub(super) struct ListBuilder<'a> {
     pub(super) request: &'a ListRequest,
     skipped: u64,
-    messages: Vec<MessageRecord>,
+    found: ListStep,
+    /// `None` if only ids are listed.
+    messages: Option<Vec<MessageRecord>>,
+    /// Number of messages that may still be examined.
+    effort: usize,
     pub(super) full: bool,
+}
+
+/// A part of a list of ids, newest first.
+#[derive(Debug, Default)]
+pub(crate) struct ListStep {
+    pub(crate) ids: Vec<MessageId>,
+    /// All further matches are below this id. `None` if there are none.
+    pub(crate) next: Option<MessageId>,
 }
 
 impl ListBuilder<'_> {
@@ -74,70 +70,95 @@ impl ListBuilder<'_> {
         let id = from.and_then(|from| MessageId::new(Tick::at(from - ID_SLACK).0 << SHARD_BITS));
         id.unwrap_or_else(key::lowest)
     }
+
+    /// Ends the page if its effort is spent, so that the list continues below an id.
+    const fn pauses_below(&mut self, id: MessageId) -> bool {
+        if self.effort == 0 {
+            (self.full, self.found.next) = (true, Some(id));
+        }
+        self.full
+    }
 }
 
 impl<K: Kv, C: ChunkSource> Projection<K, C> {
     pub(crate) fn list(&self, request: &ListRequest) -> Result<ListPage, StoreError> {
+        let page = self.build_list(request, Some(Vec::new()), usize::MAX)?;
+        Ok(ListPage {
+            messages: page.messages.unwrap_or_default(),
+            next: page.found.next,
+        })
+    }
+
+    /// Lists the ids of the matches among the next `effort` messages. With an effort of 0, the heads
+    /// of the queues tell where matches may begin.
+    pub(crate) fn list_step(
+        &self,
+        request: &ListRequest,
+        effort: usize,
+    ) -> Result<ListStep, StoreError> {
+        Ok(self.build_list(request, None, effort)?.found)
+    }
+
+    fn build_list<'a>(
+        &self,
+        request: &'a ListRequest,
+        messages: Option<Vec<MessageRecord>>,
+        effort: usize,
+    ) -> Result<ListBuilder<'a>, StoreError> {
         let before = request.before.unwrap_or_else(key::highest);
         let mut page = ListBuilder {
             request,
             skipped: 0,
-            messages: Vec::new(),
+            found: ListStep::default(),
+            messages,
+            effort,
             full: false,
         };
         let rest = match Term::of(&request.filter).next() {
+            Some(_) if page.pauses_below(before) => None,
             Some(term) => self.search(term, before, &mut page)?,
             None => Some(before),
         };
         if let Some(before) = rest {
             self.walk_queues(before, &mut page)?;
         }
-        page.messages.truncate(request.limit);
-        let next = page
-            .messages
-            .last()
-            .filter(|_| page.full)
-            .map(MessageRecord::id);
-        Ok(ListPage {
-            messages: page.messages,
-            next,
-        })
+        Ok(page)
     }
 
     /// Reads the queues from below `before` until the page is full.
     fn walk_queues(&self, before: MessageId, page: &mut ListBuilder<'_>) -> Result<(), StoreError> {
-        let request = page.request;
-        let mut walks = BinaryHeap::new();
-        let mut queues = self.listed_queues(&request.filter)?;
-        queues.retain(|(_, head)| head.first < before);
-        if let Some(status) = request.filter.status {
-            self.keep_those_with(status, &mut queues)?;
+        let (filter, oldest) = (&page.request.filter, page.oldest_id());
+        let Some(below) = before.get().checked_sub(1).and_then(MessageId::new) else {
+            return Ok(());
+        };
+        let mut queues = self.listed_queues(filter)?;
+        queues.retain(|(_, head)| head.first < before && head.last >= oldest);
+        if filter.status.is_some() || filter.to.is_some() {
+            self.keep_those_counted(filter, &mut queues)?;
         }
+        let is_unsettled = filter.status.is_some_and(|status| !status.is_settled());
+        let mut walks = BTreeMap::new();
         for (queue, head) in queues {
-            let is_unsettled = request
-                .filter
-                .status
-                .is_some_and(|status| !status.is_settled());
-            let below = before.get().checked_sub(1).and_then(MessageId::new);
-            walks.extend(below.map(|below| QueueWalk {
+            let walk = QueueWalk {
                 at: below.min(head.last),
                 low: if is_unsettled {
-                    head.low
+                    head.low.max(oldest)
                 } else {
-                    key::lowest()
+                    oldest
                 },
                 queue,
-                block: (before > head.last).then_some(head.open),
+                block: (before > head.open).then_some(head.open),
                 cancels: self.pending_cancels_of(queue.instance),
-            }));
+            };
+            walks.insert((walk.at, queue), walk);
         }
-        while let Some(mut walk) = walks.pop() {
-            let bound = walks.peek().map(|other| other.at);
+        while !page.full
+            && let Some((_, mut walk)) = walks.pop_last()
+            && !page.pauses_below(above(walk.at))
+        {
+            let bound = walks.last_key_value().map(|(_, other)| other.at);
             if self.walk(&mut walk, bound, page)? {
-                walks.push(walk);
-            }
-            if page.full {
-                break;
+                walks.insert((walk.at, walk.queue), walk);
             }
         }
         Ok(())
@@ -151,7 +172,6 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         bound: Option<MessageId>,
         page: &mut ListBuilder<'_>,
     ) -> Result<bool, StoreError> {
-        let oldest = page.oldest_id().max(walk.low);
         let start = match walk.block {
             Some(block) => Some(block),
             None => self.seek(walk.queue, walk.at)?,
@@ -171,7 +191,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             .rev()
             .filter(|slot| slot.first <= walk.at)
         {
-            if slot.last() < oldest {
+            if slot.last() < walk.low {
                 return Ok(false);
             }
             let top = walk.at.min(slot.last());
@@ -184,7 +204,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                     walk.at = id;
                     return Ok(true);
                 }
-                self.add_if_matching(&walk.cancels, walk.queue.queue, slot, index, page)?;
+                self.add_if_matching(&walk.cancels, block.key, slot, index, page)?;
                 if page.full {
                     return Ok(false);
                 }
@@ -206,12 +226,17 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
     pub(super) fn add_if_matching(
         &self,
         cancels: &[PendingCancel],
-        queue: Queue,
+        block: BlockKey,
         slot: &Slot,
         index: u32,
         page: &mut ListBuilder<'_>,
     ) -> Result<(), StoreError> {
-        let filter = &page.request.filter;
+        let id = slot.first.plus(u64::from(index));
+        if page.pauses_below(above(id)) {
+            return Ok(());
+        }
+        page.effort -= 1;
+        let (filter, queue) = (&page.request.filter, block.queue.queue);
         if !slot_matches(filter, slot, queue) {
             return Ok(());
         }
@@ -219,21 +244,26 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         if !has_status(effective(cancels, queue, slot, index).status) {
             return Ok(());
         }
-        let reads_body = Term::of(filter).next().is_some();
-        let is_skipped = page.skipped < page.request.skip;
-        if reads_body || !is_skipped {
-            let record = self.record(cancels, queue, slot, index)?;
-            if !Term::of(filter).all(|term| term.matches(record.message())) {
-                return Ok(());
-            }
-            if !is_skipped {
-                page.messages.push(record);
-                // One message above the limit shows that there is a next page.
-                page.full = page.messages.len() > page.request.limit;
+        let mut record = None;
+        if Term::of(filter).next().is_some() {
+            let read = record.insert(self.record(cancels, queue, slot, index)?);
+            if !Term::of(filter).all(|term| term.matches(read.message())) {
                 return Ok(());
             }
         }
-        page.skipped += 1;
+        if page.skipped < page.request.skip {
+            page.skipped += 1;
+        } else if page.found.ids.len() == page.request.limit {
+            // One message above the limit shows that there is a next page.
+            (page.full, page.found.next) = (true, page.found.ids.last().copied());
+        } else {
+            page.found.ids.push(id);
+            match (&mut page.messages, record) {
+                (None, _) => self.listed_chunks.add(block, slot),
+                (Some(messages), Some(record)) => messages.push(record),
+                (Some(messages), None) => messages.push(self.record(cancels, queue, slot, index)?),
+            }
+        }
         Ok(())
     }
 
@@ -243,7 +273,10 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         if let Some(batch) = filter.batch {
             // A bulk request also has a batch id. It is one tick below the id of the request's
             // first message.
-            let bulk = MessageId::new(batch.plus(1).get());
+            let bulk = MessageId::new(batch.plus(1).get()).filter(|id| {
+                let mut instances = filter.instances.iter();
+                instances.any(|instance| instance.shard() == id.issuing_shard())
+            });
             if let Some(block_key) = bulk.map(|id| self.locate(id)).transpose()?.flatten()
                 && filter.instances.contains(&block_key.queue.instance)
             {
@@ -281,22 +314,32 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         Ok(heads)
     }
 
-    /// Keeps the queues that have a message with this status.
-    fn keep_those_with(
+    /// Keeps the queues that have a message with the status of a filter on one of its days.
+    fn keep_those_counted(
         &self,
-        status: Status,
+        filter: &ListFilter,
         queues: &mut Vec<(QueueKey, QueueHead)>,
     ) -> Result<(), StoreError> {
         let mut kept = FxHashSet::default();
         for group in queues.chunks(READ_TOGETHER) {
             let spans = Vec::from_iter(group.iter().map(|(queue, _)| [*queue; 2]));
             let counts_by_day = self.counts_by_day(&spans)?.into_iter();
-            let matching = counts_by_day.filter(|(_, of_day)| of_day.counts[status as usize] > 0);
+            let matching = counts_by_day.filter(|((_, day), of_day)| {
+                filter
+                    .status
+                    .is_none_or(|status| of_day.counts[status as usize] > 0)
+                    && filter.from.is_none_or(|from| *day >= from.day())
+                    && filter.to.is_none_or(|to| day.start() < to)
+            });
             kept.extend(matching.map(|((queue, _), _)| queue));
         }
         queues.retain(|(queue, _)| kept.contains(queue));
         Ok(())
     }
+}
+
+fn above(id: MessageId) -> MessageId {
+    MessageId::new(id.get() + 1).unwrap_or(id)
 }
 
 fn slot_matches(filter: &ListFilter, slot: &Slot, queue: Queue) -> bool {

@@ -154,7 +154,10 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             }
             state.retired
         };
-        let key = id_index::locate(&self.kv, id)?;
+        let key = match self.listed_chunks.locate(id) {
+            None => id_index::locate(&self.kv, id)?,
+            listed => listed,
+        };
         Ok(key.filter(|key| key::period_of(key.first) >= retired))
     }
 

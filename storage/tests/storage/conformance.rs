@@ -13,6 +13,8 @@ mod interrupted_flush;
 mod lock_and_backup;
 mod memory_reads;
 mod model;
+#[cfg(feature = "cql")]
+mod pages;
 mod retention;
 #[cfg(feature = "cql")]
 mod shared;

@@ -1,11 +1,13 @@
 //! Queries that read messages, lists and totals from the nodes that own them.
 //!
-//! The owner of a shard has its newest state in memory. If no owner responds in time, the stored
-//! state is read, which may be slightly older.
+//! The owner of a shard has its newest state in memory. If a shard has no owner that can be reached,
+//! its stored state is read, which may be slightly older.
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use futures_util::stream::{self, StreamExt as _};
+use rustc_hash::FxHashMap;
 use zajil_model::address::Address;
 use zajil_model::id::{BatchId, InstanceId, MessageId};
 use zajil_storage::{
@@ -16,10 +18,17 @@ use super::{Routed, ShardRouter};
 use message::ReadMessage;
 use recipients::ReadRecipients;
 
-pub(crate) mod lists;
+pub(crate) mod earlier;
 pub(crate) mod message;
+pub(crate) mod queries;
 pub(crate) mod recipients;
-pub(crate) mod totals;
+mod split;
+
+/// Maximum number of messages in a request to another node: usually 30 KB.
+const MAX_MESSAGES: usize = 100;
+
+/// Maximum number of such requests that one call sends to a node at once.
+const MAX_REMOTE_READS: usize = 8;
 
 #[derive(Debug)]
 pub struct RoutedStore {
@@ -50,15 +59,47 @@ impl MessageQueries for RoutedStore {
     }
 
     async fn messages(&self, ids: &[MessageId]) -> Result<Vec<Option<MessageRecord>>, StoreError> {
-        self.messages_of_all(ids).await
+        // In this order, the ids of a chunk are adjacent.
+        let mut sorted = ids.to_vec();
+        sorted.sort_unstable_by_key(|id| (id.issuing_shard(), *id));
+        let groups = Vec::from_iter(sorted.chunks(MAX_MESSAGES).map(<[_]>::to_vec));
+        let reads = Vec::from_iter(groups.iter().map(|group| self.split(group)));
+        let mut reads = stream::iter(reads).buffer_unordered(MAX_REMOTE_READS);
+        let mut found = FxHashMap::default();
+        while let Some(parts) = reads.next().await {
+            let records = parts?.into_iter().flatten().flatten();
+            found.extend(records.map(|record| (record.id(), record)));
+        }
+        Ok(ids.iter().map(|id| found.get(id).cloned()).collect())
     }
 
     async fn list(&self, request: ListRequest) -> Result<ListPage, StoreError> {
-        self.list_of_all(request).await
+        let ownership = self.shard_router.ownership();
+        if request
+            .filter
+            .instances
+            .iter()
+            .all(|id| ownership.owns(id.shard()))
+        {
+            return self.inner.list(request).await;
+        }
+        ListPage::by_ids(self, request).await
+    }
+
+    async fn list_ids(&self, mut request: ListRequest) -> Result<Vec<MessageId>, StoreError> {
+        let skip = request.include_skipped();
+        let mut ids = self.split(&request).await?.concat();
+        ids.sort_unstable();
+        Ok(ids
+            .into_iter()
+            .rev()
+            .take(request.limit)
+            .skip(skip)
+            .collect())
     }
 
     async fn totals(&self, filter: TotalsFilter) -> Result<Totals, StoreError> {
-        self.totals_of_all(filter).await
+        Ok(Totals::merge(self.split(&filter).await?, &filter.instances))
     }
 
     async fn recipients(

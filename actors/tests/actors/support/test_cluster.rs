@@ -45,18 +45,34 @@ pub(crate) struct TestCluster {
     pub(crate) nodes: BTreeMap<u64, Running>,
     requests: u128,
     calls: Calls,
+    call_faults: CallFaults,
 }
 
 /// The called node and the method of each call between nodes.
 type Calls = Arc<Mutex<Vec<(u64, Method)>>>;
 
+type CallFaults = Arc<Mutex<BTreeMap<(u64, Method), CallFault>>>;
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum CallFault {
+    Delay(Duration),
+    /// As in an earlier version.
+    Unsupported,
+}
+
 #[derive(Debug)]
-struct NotingCalls(u64, Calls, Arc<dyn CallHandler>);
+struct NotingCalls(u64, Calls, Arc<dyn CallHandler>, CallFaults);
 
 #[async_trait]
 impl CallHandler for NotingCalls {
     async fn serve(&self, from: NodeId, call: IncomingCall) -> Reply {
         self.1.lock().push((self.0, call.method));
+        let fault = self.3.lock().get(&(self.0, call.method)).copied();
+        match fault {
+            Some(CallFault::Delay(time)) => tokio::time::sleep(time).await,
+            Some(CallFault::Unsupported) => return Reply::Unsupported,
+            None => {}
+        }
         self.2.serve(from, call).await
     }
 }
@@ -78,6 +94,7 @@ impl TestCluster {
             clock,
             requests: 0,
             calls: Calls::default(),
+            call_faults: CallFaults::default(),
         };
         for node in 1..=count {
             cluster.start(node).await;
@@ -98,6 +115,7 @@ impl TestCluster {
             node,
             self.calls.clone(),
             Arc::new(answers.clone()),
+            self.call_faults.clone(),
         ));
         let link = self.network.join(id, serve);
         let ownership = Ownership::shared(id);
@@ -158,6 +176,11 @@ impl TestCluster {
         let mut calls = self.calls.lock();
         let taken = calls.extract_if(.., |(_, method)| *method == Q::METHOD);
         taken.map(|(node, _)| node).collect()
+    }
+
+    /// Changes how a node answers the requests of a type.
+    pub(crate) fn set_fault<Q: OwnerRequest>(&self, node: u64, fault: CallFault) {
+        self.call_faults.lock().insert((node, Q::METHOD), fault);
     }
 
     /// Crashes a node.

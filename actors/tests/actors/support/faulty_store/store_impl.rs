@@ -53,6 +53,7 @@ impl RowStore for FaultyStore {
             self.delay_file(has_part).await;
         }
         self.note_deleted(&rows);
+        self.row_writes.fetch_add(1, Ordering::Relaxed);
         let written = self.inner.write(rows).await;
         let time = self.write_ms.load(Ordering::Relaxed);
         if time > 0 {
@@ -282,6 +283,7 @@ impl MessageLog for FaultyStore {
 #[async_trait]
 impl MessageQueries for FaultyStore {
     async fn message(&self, id: MessageId) -> Result<Option<MessageRecord>, StoreError> {
+        self.lookups.fetch_add(1, Ordering::Relaxed);
         self.inner.message(id).await
     }
 

@@ -1,0 +1,152 @@
+//! Splits a query over many shards among their owners.
+//!
+//! Reading a shard from the database costs many requests, so that is done only if its owner is
+//! absent. The link tells: it ends the connection to a node that is silent, and not to a slow one.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use futures_util::future::try_join_all;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use tokio::time::{Instant, sleep};
+use zajil_cluster::ShardLocation;
+use zajil_cluster::link::{LinkError, Method, RequestOutcome, TrafficClass};
+use zajil_model::id::Shard;
+use zajil_model::lease::NodeId;
+use zajil_storage::{MessageQueries, StoreError};
+
+use super::RoutedStore;
+use crate::runtime::context::NodeContext;
+use crate::runtime::shard_router::{CALL_RETRY_DELAY, OwnerRequest, READ_TIMEOUT, RetryPolicy};
+
+pub(super) type Shards = BTreeSet<Shard>;
+
+pub trait SplitQuery: Serialize + DeserializeOwned + Send + Sync {
+    const METHOD: Method;
+    type Part: Serialize + DeserializeOwned + Default + Send;
+
+    fn shards(&self) -> Shards;
+
+    fn only(&self, shards: &Shards) -> Self;
+
+    fn read(
+        self,
+        store: &dyn MessageQueries,
+    ) -> impl Future<Output = Result<Self::Part, StoreError>> + Send;
+
+    /// Reads from a node of version 0.3.
+    fn read_earlier(
+        self,
+        store: &RoutedStore,
+        node: NodeId,
+    ) -> impl Future<Output = Result<Self::Part, ReadError>> + Send;
+
+    /// Prepares a part for another node.
+    fn pack(_part: &mut Self::Part) {}
+}
+
+#[derive(Debug)]
+pub enum ReadError {
+    Link(LinkError),
+    Store(StoreError),
+}
+
+/// Runs a query on the shards that the called node owns. Also returns the other shards.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct ReadOwned<Q>(Q);
+
+impl<Q: SplitQuery> OwnerRequest for ReadOwned<Q> {
+    const METHOD: Method = Q::METHOD;
+    const RETRY: RetryPolicy = RetryPolicy::Always;
+    type Response = Result<(Q::Part, Shards), StoreError>;
+    type Owner = NodeContext;
+
+    async fn execute(self, node: &NodeContext) -> Self::Response {
+        let shards = self.0.shards().into_iter();
+        let (owned, moved): (Shards, Shards) =
+            shards.partition(|shard| node.ownership.owns(*shard));
+        let mut part = self.0.only(&owned).read(&*node.store).await?;
+        Q::pack(&mut part);
+        Ok((part, moved))
+    }
+
+    fn traffic_class(&self) -> TrafficClass {
+        TrafficClass::Bulk
+    }
+}
+
+impl RoutedStore {
+    /// Returns parts that cover each shard once. Waits up to [`READ_TIMEOUT`] for shards that move.
+    pub(super) async fn split<Q: SplitQuery>(&self, query: &Q) -> Result<Vec<Q::Part>, StoreError> {
+        let (mut parts, mut unread, mut until) = (Vec::new(), query.shards(), None);
+        loop {
+            let mut owners = BTreeMap::<Option<NodeId>, Shards>::new();
+            for shard in std::mem::take(&mut unread) {
+                let shards = match self.shard_router.ownership().locate(shard) {
+                    ShardLocation::Local(_) => owners.entry(None).or_default(),
+                    ShardLocation::Remote(node, _) => owners.entry(Some(node)).or_default(),
+                    ShardLocation::Moving | ShardLocation::Unowned => &mut unread,
+                };
+                shards.insert(shard);
+            }
+            let reads = owners
+                .into_iter()
+                .map(|(node, shards)| self.read_at(node, query, shards));
+            for (part, moved) in try_join_all(Vec::from_iter(reads)).await? {
+                parts.push(part);
+                unread.extend(moved);
+            }
+            if unread.is_empty() {
+                return Ok(parts);
+            }
+            if Instant::now() >= *until.get_or_insert(Instant::now() + READ_TIMEOUT) {
+                parts.push(query.only(&unread).read(&*self.inner).await?);
+                return Ok(parts);
+            }
+            sleep(CALL_RETRY_DELAY).await;
+        }
+    }
+
+    pub(super) async fn ask<T, Q>(&self, node: NodeId, request: &Q) -> Result<T, ReadError>
+    where
+        T: DeserializeOwned,
+        Q: OwnerRequest<Response = Result<T, StoreError>>,
+    {
+        let reply = self.shard_router.send(node, request, Q::TIMEOUT).await;
+        rmp_serde::from_slice::<Q::Response>(&reply.map_err(ReadError::Link)?)
+            .unwrap_or_else(|error| Err(StoreError::io("decode the response of a node", error)))
+            .map_err(ReadError::Store)
+    }
+
+    /// Reads at another node or at this one. Also returns the shards that are left to read.
+    async fn read_at<Q: SplitQuery>(
+        &self,
+        node: Option<NodeId>,
+        query: &Q,
+        shards: Shards,
+    ) -> Result<(Q::Part, Shards), StoreError> {
+        let request = ReadOwned(query.only(&shards));
+        let Some(node) = node else {
+            return Ok((request.0.read(&*self.inner).await?, Shards::new()));
+        };
+        let mut answer = self.ask(node, &request).await;
+        if let Err(ReadError::Link(LinkError::Unsupported { .. })) = answer {
+            let part = request.0.read_earlier(self, node).await;
+            answer = part.map(|part| (part, Shards::new()));
+        }
+        let owns = |shard: &Shard| matches!(self.shard_router.ownership().locate(*shard), ShardLocation::Remote(owner, _) if owner == node);
+        match answer {
+            Ok(answer) => Ok(answer),
+            Err(ReadError::Link(LinkError::DeadlineExceeded {
+                outcome: RequestOutcome::Unknown,
+            })) if shards.iter().all(owns) => {
+                let reason = format!("node {} is too slow; try again", node.0);
+                Err(StoreError::io("read messages", reason))
+            }
+            Err(
+                ReadError::Link(_) | ReadError::Store(StoreError::NotOpen(_) | StoreError::Closed),
+            ) => Ok((Q::Part::default(), shards)),
+            Err(ReadError::Store(error)) => Err(error),
+        }
+    }
+}

@@ -51,6 +51,7 @@ pub mod port;
 mod preview;
 mod price;
 mod rate;
+mod recent;
 pub mod record;
 mod refused;
 pub(crate) mod remote_upload;
@@ -82,9 +83,9 @@ pub use restore::former_batches;
 pub use retry::{RetryPlan, RetryRequest};
 pub use row_conversion::{NewRow, RowErrors};
 
+pub(crate) use recent::RecentBatches;
 pub use source::{RowSource, UploadRow};
 pub use store::part_state;
-pub(crate) use store::recent_rows_from;
 pub use types::{BatchError, BatchFailure, BatchPorts, BatchUpdate, BatchView, NewBatch, PartWait};
 pub use upload::{BLOCK_BYTES, BLOCK_ROWS, UploadProgress};
 pub use wording::Wording;

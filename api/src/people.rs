@@ -129,11 +129,11 @@ impl Search<'_> {
         let received = self.received(before, limit).await?.into_iter();
         let mut messages: Vec<_> = received.map(|record| self.inbound(record)).collect();
         for address in &self.addresses {
-            let filter = ListFilter {
-                instances: self.ids.iter().copied().collect(),
-                recipient: Some(address.clone()),
-                ..ListFilter::default()
-            };
+            let filter = ListFilter::of_person(
+                self.account,
+                self.ids.iter().copied().collect(),
+                address.clone(),
+            );
             let request = ListRequest::new(filter, before, limit);
             let sent = self.api.engine.queries().list(request).await?.messages;
             messages.extend(sent.iter().map(|record| self.outbound(record)));

@@ -26,6 +26,7 @@ mod log_clock;
 mod log_table;
 mod merge;
 mod open_shards;
+mod person_index;
 mod queries;
 mod random;
 mod read_view;
@@ -97,6 +98,7 @@ struct CqlInner {
     /// Bytes of all waiting appends.
     waiting: Arc<AtomicUsize>,
     closed: AtomicBool,
+    listed: dated::Listed,
 }
 
 /// A store in a database that several nodes share.
@@ -191,6 +193,7 @@ impl CqlStore {
             open_locks: Shard::all().map(|_| tokio::sync::Mutex::new(())).collect(),
             waiting: Arc::default(),
             closed: AtomicBool::new(false),
+            listed: dated::Listed::default(),
         })
     }
 }

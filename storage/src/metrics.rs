@@ -44,6 +44,8 @@ zajil_model::metric_names! {
         "shards whose database requests have failed for more than 10 s";
     gauge CQL_INTERRUPTED = "zajil_cql_interrupted_writes_stalled",
         "1 while interrupted writes of a node cannot be completed";
+    gauge CQL_PERSON_BACKLOG = "zajil_cql_person_index_backlog_seconds",
+        "time span of the logs that the index of people lacks, summed over the shards";
     gauge CQL_IN_FLIGHT = "zajil_cql_requests_in_flight",
         "database requests without a response yet, by kind";
 }
@@ -104,6 +106,10 @@ pub(crate) fn cql_interrupted_writes(are_stalled: bool) {
     gauge!(CQL_INTERRUPTED).set(f64::from(u8::from(are_stalled)));
 }
 
+pub(crate) fn cql_person_backlog(span: Duration) {
+    gauge!(CQL_PERSON_BACKLOG).set(span);
+}
+
 pub(crate) fn cql_flushed(took: Duration) {
     histogram!(FLUSH).record(took);
 }
@@ -120,6 +126,7 @@ pub(crate) fn describe_cql() {
     }
     gauge!(CQL_SHARDS).set(0.0);
     gauge!(CQL_STALLED).set(0.0);
+    cql_person_backlog(Duration::ZERO);
     gauge!(CQL_INTERRUPTED).set(0.0);
     describe_metrics();
 }

@@ -4,6 +4,7 @@ use std::fmt;
 
 use async_trait::async_trait;
 use futures_util::future::try_join_all;
+use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 
 use crate::{Room, Row, RowKey, RowWrite, StoreError, Table, WriteResult};
 
@@ -51,6 +52,41 @@ pub trait RowStore: Send + Sync + fmt::Debug {
         let read = |sort| async move { self.row(&RowKey::new(table, partition, sort)).await };
         let rows = try_join_all(sorts.into_iter().map(read)).await?;
         Ok(rows.into_iter().flatten().collect())
+    }
+
+    /// Reads for each key up to `limit` rows of its partition whose sort keys begin with its own. That
+    /// must be empty, or shorter than theirs. A database reads many partitions with one request. The
+    /// tables must be ones that are never written with conditions.
+    async fn rows_with_prefixes(
+        &self,
+        prefixes: Vec<RowKey>,
+        limit: usize,
+    ) -> Result<Vec<Vec<Row>>, StoreError> {
+        /// Enough to hide the waits for a disk.
+        const CONCURRENT_READS: usize = 32;
+        /// Most keys have fewer rows, and those behind them are read in vain.
+        const FIRST_PAGE: usize = 4;
+        let read = |key: RowKey| async move {
+            let (after, mut page) = (
+                (!key.sort.is_empty()).then_some(&key.sort[..]),
+                limit.min(FIRST_PAGE),
+            );
+            loop {
+                let mut rows = self
+                    .rows(key.table, &key.partition, after, page, false)
+                    .await?;
+                rows.retain(|row| row.key.sort.starts_with(&key.sort));
+                if rows.len() < page || page == limit {
+                    return Ok::<_, StoreError>(rows);
+                }
+                page = limit;
+            }
+        };
+        stream::iter(prefixes)
+            .map(read)
+            .buffered(CONCURRENT_READS)
+            .try_collect()
+            .await
     }
 
     /// Deletes all rows of a partition. The table must be one that is never written with

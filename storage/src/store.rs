@@ -4,6 +4,8 @@ use std::path::Path;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use zajil_model::address::Address;
+use zajil_model::id::AccountId;
 use zajil_model::time::Timestamp;
 
 use crate::{ChangeFeed, DatedPartition, MessageLog, MessageQueries, RowStore, StoreError, Table};
@@ -26,6 +28,17 @@ pub trait Store: RowStore + MessageLog + MessageQueries + ChangeFeed {
     /// Makes sure that [`Self::dated_partitions`] includes those of versions before 0.4. Call it when
     /// no such node is left. A database then reads all its partition keys, once.
     async fn find_earlier_partitions(&self) -> Result<(), StoreError> {
+        Ok(())
+    }
+
+    /// Deletes an erased person from the index of people, which only a database has. A search may
+    /// then miss their messages that were [stored](crate::MessageRecord::stored_since) up to `until`.
+    async fn forget_recipient(
+        &self,
+        _account: AccountId,
+        _recipient: Address,
+        _until: Timestamp,
+    ) -> Result<(), StoreError> {
         Ok(())
     }
 

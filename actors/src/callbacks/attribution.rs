@@ -1,8 +1,8 @@
 //! Finds the batch rows that replies and opt-outs belong to.
 
-use rustc_hash::{FxHashMap, FxHashSet};
+use rustc_hash::FxHashSet;
 use zajil_model::address::Address;
-use zajil_model::id::{BatchId, InstanceId, MessageId};
+use zajil_model::id::{BatchId, MessageId};
 use zajil_model::inbound::InboundMessage;
 use zajil_model::instance::Instance;
 use zajil_model::lifecycle::{MessageEvent, Outcome, Status};
@@ -14,7 +14,6 @@ use zajil_storage::{ListFilter, ListRequest, MessageRecord, StoreError};
 
 use super::Callbacks;
 use super::reply::Reply;
-use crate::batch::recent_rows_from;
 use crate::rows::read_all;
 
 /// Number of a person's latest messages among which the row is searched. After more, they are in a
@@ -78,59 +77,69 @@ impl Callbacks {
         let Some(first) = first else {
             return Ok(Vec::new());
         };
-        let from = recent_rows_from(&*self.node.store, instance, first - REPLY_WITHIN).await?;
-        let senders: Vec<_> = replies
-            .iter()
-            .filter_map(|reply| reply.addresses().into_iter().next())
-            .filter(|_| from.is_some())
-            .collect();
+        let from = self
+            .recent_batches
+            .rows_from(&self.node, instance, first - REPLY_WITHIN)
+            .await?;
+        let mut reads = Vec::new();
+        for (reply, quoted) in replies.iter().zip(quoted) {
+            reads.push(async move {
+                let row = match (quoted, from) {
+                    _ if !is_response(reply) => None,
+                    (Some(id), _) => self.node.store.message(*id).await?,
+                    (None, Some(from)) => {
+                        self.latest_row(instance, reply, reply.addresses(), from)
+                            .await?
+                    }
+                    (None, None) => None,
+                };
+                Ok::<_, StoreError>(row.filter(|row| row.chunk.queue.batch().is_some()))
+            });
+        }
+        let mut rows = read_all(reads).await?;
+        let Some(from) = from else { return Ok(rows) };
+        // Only the few who are not found need their other addresses.
+        let (mut missing, mut senders) = (Vec::new(), Vec::new());
+        for ((reply, quoted), row) in replies.iter().zip(quoted).zip(&mut rows) {
+            if row.is_none()
+                && quoted.is_none()
+                && is_response(reply)
+                && let Some(sender) = reply.addresses().into_iter().next()
+            {
+                missing.push((reply, row));
+                senders.push(sender);
+            }
+        }
         let linked = self
             .opt_outs
             .identity
             .all_numbers(instance.account, &senders)
             .await?;
-        let linked: FxHashMap<_, _> = senders.into_iter().zip(linked).collect();
         let mut reads = Vec::new();
-        for (reply, quoted) in replies.iter().zip(quoted) {
-            let linked = reply
-                .addresses()
-                .first()
-                .and_then(|sender| linked.get(sender))
-                .cloned()
-                .unwrap_or_default();
+        for ((reply, row), mut others) in missing.into_iter().zip(linked) {
+            others.retain(|address| !reply.addresses().contains(address));
             reads.push(async move {
-                let row = match (quoted, from) {
-                    _ if !is_response(reply) => None,
-                    (Some(id), _) => self.node.store.message(*id).await?,
-                    (None, Some(from)) => self.latest_row(instance.id, reply, linked, from).await?,
-                    (None, None) => None,
-                };
-                Ok(row.filter(|row| row.chunk.queue.batch().is_some()))
+                self.latest_row(instance, reply, others, from)
+                    .await
+                    .map(|found| *row = found)
             });
         }
-        read_all(reads).await
+        read_all(reads).await?;
+        Ok(rows)
     }
 
     async fn latest_row(
         &self,
-        instance: InstanceId,
+        instance: &Instance,
         reply: &Reply,
-        linked: Vec<Address>,
+        addresses: Vec<Address>,
         from: Timestamp,
     ) -> Result<Option<MessageRecord>, StoreError> {
         let is_choice = matches!(reply, Reply::Notice { .. });
-        let mut addresses = reply.addresses();
-        for address in linked {
-            if !addresses.contains(&address) {
-                addresses.push(address);
-            }
-        }
         for address in addresses {
             let filter = ListFilter {
-                instances: vec![instance],
                 from: Some(from),
-                recipient: Some(address),
-                ..ListFilter::default()
+                ..ListFilter::of_person(instance.account, vec![instance.id], address)
             };
             let request = ListRequest::new(filter, None, SEARCHED_MESSAGES);
             let messages = self.node.store.list(request).await?.messages.into_iter();

@@ -3,7 +3,6 @@
 //! whatever is interrupted.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use rustc_hash::FxHashSet;
 use zajil_model::id::{Epoch, MessageId};
@@ -12,7 +11,6 @@ use zajil_model::instance::Instance;
 use zajil_model::lifecycle::Outcome;
 use zajil_model::opt_out::StopWords;
 use zajil_model::suppression::{OptOutRequest, Wish};
-use zajil_model::time::Mono;
 use zajil_storage::{Entry, RowWrite, StoreError};
 
 use super::Callbacks;
@@ -20,32 +18,13 @@ use super::reply::Reply;
 use super::stops::name_replies;
 use crate::channel::ids;
 use crate::feed::events::{self, AccountEvent};
-use crate::inbound::{DayCount, InboundRecord, NewMessages};
+use crate::inbound::{InboundRecord, NewMessages};
 use crate::media::download_row;
 use crate::rows::{RowGroup, read_all};
 use crate::runtime::EngineError;
 
-/// How long an instance that gets replies without a pause keeps the stop words of its account.
-const RULES_TTL: Duration = Duration::from_secs(1);
-
 /// Maximum number of rows in one log record. With the largest messages, these are 3 MiB.
 const RECORD_ROWS: usize = 64;
-
-/// What a group of an instance has read from the store, so that its next group need not.
-#[derive(Debug, Default)]
-pub(super) struct GroupCache {
-    count: Option<DayCount>,
-    rules: Option<OptOutRules>,
-}
-
-/// How an account treats replies that ask for silence.
-#[derive(Clone, Debug)]
-struct OptOutRules {
-    read_at: Mono,
-    words: StopWords,
-    /// Text that confirms an opt-out to the person.
-    confirmation: Option<String>,
-}
 
 /// What one append stores. The rows and events of its opt-outs follow from `requests` and `links`.
 #[derive(Default)]
@@ -62,7 +41,6 @@ impl Callbacks {
         &self,
         instance: &Instance,
         mut replies: Vec<Reply>,
-        cache: &mut GroupCache,
     ) -> Result<(), EngineError> {
         let mut seen = FxHashSet::default();
         replies.retain(|reply| seen.insert(reply.channel_id(instance.id).text.to_owned()));
@@ -73,7 +51,7 @@ impl Callbacks {
         let channel_ids = replies.iter().map(|reply| reply.channel_id(instance.id));
         let channel_ids: Vec<_> = channel_ids.collect();
         let stored_ids = ids::our_ids(&*self.node.store, &self.earlier_ids, &channel_ids).await?;
-        let rules = self.opt_out_rules(instance, cache).await?;
+        let (words, confirmation) = self.directory.opt_out_rules(instance.account).await?;
         let links: BTreeSet<_> = replies.iter().flat_map(Reply::links).collect();
         let links: Vec<_> = links.into_iter().collect();
         let with_ids = replies.into_iter().zip(stored_ids);
@@ -81,7 +59,7 @@ impl Callbacks {
         let new: Vec<_> = new.collect();
         if !new.is_empty() {
             self.keep_hidden_numbers(instance, &new).await?;
-            let words = &Box::pin(self.words_for(instance, &new, rules.words)).await?;
+            let words = &Box::pin(self.words_for(instance, &new, words)).await?;
             let content = GroupAppend {
                 requests: new
                     .iter()
@@ -92,13 +70,12 @@ impl Callbacks {
             };
             let is_stop = |request: &&OptOutRequest| matches!(request.wish, Wish::Stop(_));
             let stops = content.requests.iter().filter(is_stop).count();
-            let confirmations = match &rules.confirmation {
+            let confirmations = match &confirmation {
                 Some(text) => self.confirmations(instance, &new, words, text).await?,
                 None => Vec::new(),
             };
-            let count = cache.count.take();
-            let appended = self.append_new(instance, epoch, new, words, content, count);
-            cache.count = appended.await?;
+            self.append_new(instance, epoch, new, words, content)
+                .await?;
             self.instances.count_opt_outs(instance, stops);
             self.confirm(instance, confirmations).await;
         }
@@ -131,7 +108,6 @@ impl Callbacks {
         identity.keep(instance.account, passing).await
     }
 
-    /// Returns the number of messages that the instance has afterwards.
     async fn append_new(
         &self,
         instance: &Instance,
@@ -139,8 +115,7 @@ impl Callbacks {
         mut replies: Vec<Reply>,
         words: &StopWords,
         mut content: GroupAppend<'_>,
-        count: Option<DayCount>,
-    ) -> Result<Option<DayCount>, EngineError> {
+    ) -> Result<(), EngineError> {
         let store = &*self.node.store;
         let answered = read_all(
             replies
@@ -185,8 +160,9 @@ impl Callbacks {
             instance,
             epoch,
             records: &records,
+            known: &self.known_inbound,
         };
-        let count = messages.add_to(&mut group, store, count).await?;
+        let count = messages.add_to(&mut group, store).await?;
         content.rows = group.prepare(store, &self.periods).await?;
         let received = |record: &InboundRecord| AccountEvent::Received { message: record.id };
         content.events.extend(records.iter().map(received));
@@ -196,12 +172,13 @@ impl Callbacks {
             .into_iter()
             .for_each(|id| self.media.download_soon(id));
         appended?;
+        messages.on_stored(count);
         self.node.metrics.inbound.increment(records.len() as u64);
         attribution
             .outcomes
             .iter()
             .for_each(|outcome| self.node.metrics.outcome(&outcome.event));
-        Ok(count)
+        Ok(())
     }
 
     async fn append(
@@ -235,25 +212,5 @@ impl Callbacks {
             .allocate(shard, count.max(1) as u64)
             .await?;
         Ok(MessageId::from_tick(tick, shard))
-    }
-
-    async fn opt_out_rules(
-        &self,
-        instance: &Instance,
-        cache: &mut GroupCache,
-    ) -> Result<OptOutRules, EngineError> {
-        let now = self.node.clock.mono();
-        if let Some(rules) = &cache.rules
-            && now.since(rules.read_at) < RULES_TTL
-        {
-            return Ok(rules.clone());
-        }
-        let (words, confirmation) = self.directory.opt_out_rules(instance.account).await?;
-        let rules = OptOutRules {
-            read_at: now,
-            words,
-            confirmation,
-        };
-        Ok(cache.rules.insert(rules).clone())
     }
 }

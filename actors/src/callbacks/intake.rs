@@ -14,7 +14,6 @@ use zajil_model::instance::Instance;
 use zajil_model::intake::IntakeLoad;
 
 use super::Callbacks;
-use super::group::GroupCache;
 use super::reply::Reply;
 use crate::runtime::EngineError;
 
@@ -104,10 +103,10 @@ impl Callbacks {
 
     async fn empty_intake(self, instance: Arc<Instance>) {
         let _guard = PanicGuard(&self.intakes, instance.id);
-        let (clock, mut cache) = (&self.node.clock, GroupCache::default());
+        let clock = &self.node.clock;
         while let Some((group, callers)) = self.intakes.take_group(instance.id) {
             let (count, begun) = (group.len(), clock.mono());
-            let stored = self.store_group(&instance, group, &mut cache).await;
+            let stored = self.store_group(&instance, group).await;
             if let Err(error) = &stored {
                 tracing::debug!(instance = %instance.id, ?error, "replies are not stored yet");
             }

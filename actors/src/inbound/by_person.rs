@@ -10,7 +10,7 @@ use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
 use super::tables::{self, day_of};
 use super::{InboundRecord, find_all};
-use crate::rows::{ExpiringTable, PersonKey, RowGroup, read_all};
+use crate::rows::{ExpiringTable, PersonKey, RowGroup};
 
 /// Messages by the main address of their sender, in weeks like sent messages.
 pub(super) const BY_PERSON: ExpiringTable<((AccountId, PersonKey), MessageId), InstanceId> =
@@ -48,22 +48,26 @@ pub async fn of_person(
     let days = tables::days(store, account, None).await?.into_iter();
     let days = days.filter(|day| before.is_none_or(|before| *day <= day_of(before)));
     let weeks: BTreeSet<Day> = days.map(|day| BY_PERSON.period_of(day)).collect();
+    let is_wanted = |instance: &InstanceId| instances.is_none_or(|only| only.contains(instance));
     let mut ids = Vec::new();
-    for week in weeks.into_iter().rev() {
-        let missing = limit.saturating_sub(ids.len());
-        if missing == 0 {
-            break;
+    for person in addresses.iter().map(PersonKey::of) {
+        let (hash, first) = (account.get() ^ person.hash(), (account, person));
+        let prefixes = Vec::from_iter(
+            weeks
+                .iter()
+                .map(|week| BY_PERSON.scan(*week, hash).prefix(&first)),
+        );
+        let found = store.rows_with_prefixes(prefixes, 1).await?;
+        let enough = ids.len().saturating_add(limit);
+        for (week, rows) in weeks.iter().zip(found).rev() {
+            if !rows.is_empty() && ids.len() < enough {
+                let scan = BY_PERSON.scan(*week, hash).reversed();
+                let newest = scan
+                    .of_first(store, first.clone(), before, enough - ids.len(), is_wanted)
+                    .await?;
+                ids.extend(newest.into_iter().map(|(id, _)| id));
+            }
         }
-        let ids_of = |address: &Address| {
-            let person = PersonKey::of(address);
-            let scan = BY_PERSON.scan(week, account.get() ^ person.hash());
-            let is_wanted =
-                |instance: &InstanceId| instances.is_none_or(|only| only.contains(instance));
-            let scan = scan.reversed();
-            scan.of_first(store, (account, person), before, missing, is_wanted)
-        };
-        let found = read_all(addresses.iter().map(ids_of)).await?;
-        ids.extend(found.into_iter().flatten().map(|(id, _)| id));
     }
     ids.sort_unstable_by_key(|id| Reverse(*id));
     ids.dedup();

@@ -1,22 +1,36 @@
 //! Rows that store a group of new messages of one instance.
 
-use zajil_model::id::Epoch;
+use zajil_model::id::{AccountId, Epoch, InstanceId};
 use zajil_model::instance::Instance;
 use zajil_model::time::Day;
 use zajil_storage::{RowStore, RowWrite, StoreError};
 
 use super::tables::{ALL_INSTANCES, BY_INSTANCE, COUNTS, DAYS, SLOTS};
-use super::tables::{day_of, message_row, slot_of};
+use super::tables::{Slot, day_of, message_row, slot_of};
 use super::{InboundRecord, by_person, votes, window};
 use crate::rows::RowGroup;
+use crate::runtime::cache::Cache;
 
-/// Number of messages that an instance got on a day. Only its owner changes it, so the owner need
-/// not read it again in the same epoch.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct DayCount {
-    epoch: Epoch,
-    day: Day,
-    count: u64,
+/// Twice the numbers of the largest sender, in less than a megabyte.
+const MAX_KNOWN: usize = 10_000;
+
+/// What this node has stored, so that a single reply reads no count, and its rows fit into one
+/// request to a database.
+#[derive(Debug)]
+pub(crate) struct KnownInbound {
+    /// Only the owner of an instance changes its count, so it holds for the whole epoch.
+    counts: Cache<(InstanceId, Epoch, Day), u64>,
+    /// The last slot that is listed for each account.
+    slots: Cache<AccountId, Slot>,
+}
+
+impl Default for KnownInbound {
+    fn default() -> Self {
+        Self {
+            counts: Cache::new(MAX_KNOWN),
+            slots: Cache::new(MAX_KNOWN),
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -25,36 +39,46 @@ pub(crate) struct NewMessages<'a> {
     pub(crate) epoch: Epoch,
     /// With ids that were issued together, and so are of one day.
     pub(crate) records: &'a [InboundRecord],
+    pub(crate) known: &'a KnownInbound,
 }
 
 impl NewMessages<'_> {
-    /// Adds all rows of the messages. `known` is what the last call returned, if its rows were
-    /// stored.
+    /// Adds all rows of the messages. Returns the count of their day, for [`Self::on_stored`].
     pub(crate) async fn add_to(
         &self,
         group: &mut RowGroup,
         store: &dyn RowStore,
-        known: Option<DayCount>,
-    ) -> Result<Option<DayCount>, StoreError> {
+    ) -> Result<u64, StoreError> {
         let Some(day) = self.records.first().map(|record| day_of(record.id)) else {
-            return Ok(known);
+            return Ok(0);
         };
-        let (account, epoch) = (self.instance.account, self.epoch);
-        group.rows.push(DAYS.row(account, day).put(&()));
+        let (account, key) = (self.instance.account, (self.instance.id, self.epoch, day));
         for record in self.records {
             by_person::add(group, account, record);
             votes::add(group, record);
             window::add(group, record);
         }
         let row = COUNTS.row((account, day), self.instance.id);
-        let before = match known.filter(|known| (known.epoch, known.day) == (epoch, day)) {
-            Some(known) => known.count,
+        let before = match self.known.counts.get(&key) {
+            Some(count) => count,
             None => row.get(store).await?.unwrap_or_default(),
         };
+        // Even an append that fails may change it.
+        self.known.counts.forget(&key);
         let count = before + self.records.len() as u64;
         group.rows.push(row.put(&count));
         self.add_messages(&mut group.rows, day);
-        Ok(Some(DayCount { epoch, day, count }))
+        Ok(count)
+    }
+
+    pub(crate) fn on_stored(&self, count: u64) {
+        if let Some(last) = self.records.last() {
+            let key = (self.instance.id, self.epoch, day_of(last.id));
+            self.known.counts.insert_written(key, count);
+            self.known
+                .slots
+                .insert_written(self.instance.account, slot_of(last.id));
+        }
     }
 
     fn add_messages(&self, rows: &mut Vec<RowWrite>, day: Day) {
@@ -66,7 +90,10 @@ impl NewMessages<'_> {
             rows.push(BY_INSTANCE.row((instance, slot), record.id).put(&()));
             if last_slot.replace(slot) != Some(slot) {
                 let put = |of| SLOTS.row((account, day, of), slot).put(&());
-                rows.extend([ALL_INSTANCES, instance.get()].map(put));
+                rows.push(put(instance.get()));
+                if self.known.slots.get(&account) != Some(slot) {
+                    rows.extend([put(ALL_INSTANCES), DAYS.row(account, day).put(&())]);
+                }
             }
         }
     }

@@ -95,9 +95,14 @@ impl People {
         let (store, mut scan) = (&*self.node.store, UNCHECKED.scan(account));
         while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
             for row in rows {
-                let (_, is_complete) = self.carry_out(account, &row.value()?).await;
+                let erasure = row.value()?;
+                let (_, is_complete) = self.carry_out(account, &erasure).await;
                 if !is_complete {
                     return Err(EngineError::unavailable("an erasure is unfinished").into());
+                }
+                // Only now, so that a repeated request still finds the waiting messages.
+                for address in erasure.addresses {
+                    store.forget_recipient(account, address, erasure.at).await?;
                 }
                 store.write(vec![row.delete()]).await?;
             }
@@ -118,10 +123,8 @@ impl People {
         let (mut count, mut waiting, mut newest) = (0, Vec::new(), erasure.at);
         for address in &erasure.addresses {
             let filter = ListFilter {
-                instances: instances.clone(),
-                recipient: Some(address.clone()),
                 to: until,
-                ..ListFilter::default()
+                ..ListFilter::of_person(account, instances.clone(), address.clone())
             };
             self.visit_messages(filter, |record| {
                 newest = newest

@@ -2,7 +2,7 @@
 
 use std::marker::PhantomData;
 
-use zajil_storage::{Row, RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 
 use super::{Format, FromBytes, ToBytes};
 
@@ -175,10 +175,9 @@ impl<S: ToBytes, V> Scan<S, V> {
 }
 
 impl<A: ToBytes, B, V> Scan<(A, B), V> {
-    /// Begins an ascending scan with the sort keys that have this first part.
-    pub(crate) fn beginning_with(mut self, first: &A) -> Self {
-        self.after = Some(first.to_bytes());
-        self
+    /// Returns the beginning of the keys that have this first part.
+    pub(crate) fn prefix(self, first: &A) -> RowKey {
+        RowKey::new(self.table, self.partition, first.to_bytes())
     }
 
     /// Reads up to `limit` wanted rows whose sort keys have this first part, in the direction of the

@@ -178,11 +178,8 @@ impl Export {
     }
 
     async fn outbound(&self, to: &Address, before: Option<MessageId>) -> Result<Step, ApiError> {
-        let filter = ListFilter {
-            instances: self.instances.iter().map(|instance| instance.id).collect(),
-            recipient: Some(to.clone()),
-            ..ListFilter::default()
-        };
+        let instances = self.instances.iter().map(|instance| instance.id).collect();
+        let filter = ListFilter::of_person(self.account, instances, to.clone());
         let page = self
             .api
             .engine

@@ -4,18 +4,43 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
-use super::CqlStore;
+use parking_lot::Mutex;
+use zajil_model::time::Day;
+
+use super::{CqlInner, CqlStore, intents};
 use crate::{DatedPartition, RowKey, RowStore as _, RowWrite, StoreError, Table};
 
 /// Number of keys that are read or listed with one request: some kilobytes.
 const KEYS_AT_ONCE: usize = 256;
 
-/// Returns the entries to store before these rows.
-pub(super) fn entries_for(rows: &[RowWrite]) -> Vec<RowWrite> {
-    let written = rows.iter().filter(|row| row.value.is_some());
-    let dated = written.filter_map(|row| DatedPartition::of(row.key.table, &row.key.partition));
-    let keys: BTreeSet<_> = dated.map(|dated| entry(dated.table, dated.key)).collect();
-    keys.into_iter().map(put).collect()
+/// Number of entries that a node remembers: those of two days of 5,000 webhooks, in a megabyte.
+const MAX_LISTED: usize = 10_000;
+
+/// Entries that this node has stored, with the days of their partitions.
+pub(super) type Listed = Mutex<BTreeSet<(Day, RowKey)>>;
+
+impl CqlInner {
+    /// Stores the entries of these rows. Those of today are stored once, because nobody removes them.
+    pub(super) async fn list_dated(&self, rows: &[RowWrite]) -> Result<(), StoreError> {
+        let today = self.db.clock.now().day();
+        let new: BTreeSet<_> = rows
+            .iter()
+            .filter(|row| row.value.is_some())
+            .filter_map(|row| DatedPartition::of(row.key.table, &row.key.partition))
+            .map(|dated| (dated.day, entry(dated.table, dated.key)))
+            .filter(|entry| entry.0 != today || !self.listed.lock().contains(entry))
+            .collect();
+        if !new.is_empty() {
+            let entries = Vec::from_iter(new.iter().map(|(_, key)| put(key.clone())));
+            intents::write(&self.db, entries).await?;
+            let mut listed = self.listed.lock();
+            if listed.len() >= MAX_LISTED {
+                listed.clear();
+            }
+            listed.extend(new);
+        }
+        Ok(())
+    }
 }
 
 impl CqlStore {

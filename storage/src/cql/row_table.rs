@@ -8,9 +8,11 @@ use super::statements::RequestKind;
 
 mod listing;
 mod packing;
+mod prefixes;
 
 pub(super) use listing::{rows, rows_at};
-pub(super) use packing::{PlainWrite, pack};
+pub(super) use packing::{MAX_PARTITIONS, PlainWrite, pack};
+pub(super) use prefixes::rows_with_prefixes;
 
 /// Tables without conditional writes: rows that one owner overwrites often, and rows that are only
 /// added.

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
+use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use zajil_model::id::{Epoch, SHARD_BITS, Shard, Tick};
 use zajil_model::time::Timestamp;
@@ -14,6 +15,7 @@ use super::kv_table::{CqlKv, FlushContext, ShardContext};
 use super::lifetime::ShardLifetime;
 use super::log_clock::{LogClock, hour};
 use super::log_table::{self, CqlChunkSource, LogRecord};
+use super::person_index::Backlog;
 use super::redo_log;
 use super::retry::retry_until_success;
 use super::shard_head::{self, HeadWriter, ShardHead, StoredHead, seal_id};
@@ -44,6 +46,8 @@ pub(super) struct OpenShard {
     pub(super) projection: Arc<ShardProjection>,
     /// Highest tick (the time part of an id) for which ids may be issued.
     pub(super) ids: AtomicU64,
+    /// What the index of people lacks.
+    pub(super) unindexed: Mutex<Backlog>,
 }
 
 /// Resources for opening a shard.
@@ -147,7 +151,12 @@ impl OpenShard {
             tail,
         )
         .await?;
+        let with_messages = match projection.kept_periods() {
+            0 => 0..0,
+            _ => projection.log_floor()..projection.position().0 + 1,
+        };
         let open = Self {
+            unindexed: Mutex::new(Backlog::new(with_messages)),
             context,
             epoch,
             head_writer,

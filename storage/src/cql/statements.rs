@@ -182,6 +182,7 @@ pub(super) struct LogStatements {
     pub(super) put: Prepared,
     pub(super) read_record: Prepared,
     pub(super) read_from: Prepared,
+    pub(super) read_expiring: Prepared,
     pub(super) drop: Prepared,
 }
 
@@ -193,10 +194,12 @@ impl LogStatements {
             "SELECT body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn = ?";
         let read_from = "SELECT lsn, epoch, at, body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn >= \
                  ?";
+        let read_expiring = "SELECT lsn, TTL(body), body FROM KEYSPACE.log WHERE shard = ? AND bucket = ? AND lsn >= ?";
         let drop = "DELETE FROM KEYSPACE.log USING TIMESTAMP ? WHERE shard = ? AND bucket = ?";
         Ok(Self {
             put: with.one(Append, put).await?,
             read_record: with.one(Read, read_record).await?,
+            read_expiring: with.one(Scan, read_expiring).await?,
             read_from: with.one(Scan, read_from).await?,
             drop: with.one(Append, drop).await?,
         })
@@ -243,7 +246,9 @@ pub(super) struct KvStatements {
     pub(super) scan_up: Prepared,
     pub(super) scan_down: Prepared,
     pub(super) put: Prepared,
+    pub(super) put_expiring: Prepared,
     pub(super) delete: Prepared,
+    pub(super) delete_range: Prepared,
     pub(super) drop: Prepared,
 }
 
@@ -258,12 +263,16 @@ impl KvStatements {
                  ?";
         let delete =
             "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ? AND key = ?";
+        let delete_range = "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ? AND key >= ? \
+                 AND key < ?";
         let drop = "DELETE FROM KEYSPACE.kv USING TIMESTAMP ? WHERE shard = ? AND space = ?";
         Ok(Self {
             get: with.one(Read, get).await?,
             scan_up: with.one(Scan, scan_up).await?,
             scan_down: with.one(Scan, scan_down).await?,
             put: with.one(Append, put).await?,
+            put_expiring: with.one(Append, &format!("{put} AND TTL ?")).await?,
+            delete_range: with.one(Append, delete_range).await?,
             delete: with.one(Append, delete).await?,
             drop: with.one(Append, drop).await?,
         })
@@ -276,6 +285,7 @@ pub(super) struct RowReads {
     pub(super) all: Prepared,
     pub(super) get: Prepared,
     pub(super) get_many: Prepared,
+    pub(super) range_of_many: Prepared,
     pub(super) get_serial: Prepared,
     pub(super) scan_up: Prepared,
     pub(super) scan_up_after: Prepared,
@@ -289,6 +299,8 @@ pub(super) struct RowReads {
 impl RowReads {
     async fn prepare(with: &StatementPreparer<'_>) -> Result<Self, PrepareError> {
         let get = "SELECT value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort = ?";
+        let range_of_many = "SELECT part, sort, value FROM KEYSPACE.rows \
+                             WHERE tab = ? AND part IN ? AND sort >= ? AND sort < ?";
         let get_many =
             "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ? AND sort IN ?";
         let scan_up = "SELECT sort, value FROM KEYSPACE.rows WHERE tab = ? AND part = ?";
@@ -309,6 +321,7 @@ impl RowReads {
                 .await?,
             all: with.one(Scan, all).await?,
             get: with.one(Read, get).await?,
+            range_of_many: with.one(Scan, range_of_many).await?,
             get_many: with.one(Read, get_many).await?,
             get_serial: with.one(Serial, get).await?,
             scan_up: with.one(Scan, scan_up).await?,

@@ -1,5 +1,5 @@
 //! Background tasks of the CQL store: periodic flushes, the completion of interrupted writes, and
-//! the backfill of the search index.
+//! the filling of indexes.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
@@ -12,6 +12,7 @@ use tokio::time::{Duration, Instant, timeout};
 use zajil_model::id::Shard;
 
 use super::db::CqlDatabase;
+use super::person_index::fill;
 use super::shard::{OpenShard, ShardProjection};
 use super::{CqlInner, intents, writer};
 use crate::metrics;
@@ -42,6 +43,18 @@ pub(super) fn start(handle: &Handle, shared: &Arc<CqlInner>) {
     ));
     handle.spawn(finish_intents_periodically(Arc::downgrade(shared)));
     handle.spawn(backfill(Arc::downgrade(shared)));
+    handle.spawn(fill::follow_logs(Arc::downgrade(shared)));
+    handle.spawn(fill::fill_gaps(Arc::downgrade(shared)));
+}
+
+impl CqlInner {
+    /// Returns the shards that this node serves and has not lost.
+    pub(super) fn live_shards(&self) -> Vec<Arc<OpenShard>> {
+        let shards = self.shards.read();
+        let open = shards.values().map(|serving| Arc::clone(&serving.open));
+        open.filter(|open| open.context.lifetime.ensure_open().is_ok())
+            .collect()
+    }
 }
 
 /// Adds the messages that an earlier version has stored to the search indexes of the shards. Makes
@@ -71,13 +84,9 @@ async fn backfill(weak: Weak<CqlInner>) {
 }
 
 fn shards_to_backfill(shared: &CqlInner) -> Vec<Shard> {
-    let shards = shared.shards.read();
-    let open = shards.values().map(|serving| &serving.open);
-    open.filter(|open| {
-        open.context.lifetime.ensure_open().is_ok() && open.projection.can_backfill()
-    })
-    .map(|open| open.context.shard)
-    .collect()
+    let mut shards = shared.live_shards();
+    shards.retain(|open| open.projection.can_backfill());
+    shards.iter().map(|open| open.context.shard).collect()
 }
 
 async fn flush_periodically(shared: Weak<CqlInner>, every: Duration) {
@@ -88,13 +97,12 @@ async fn flush_periodically(shared: Weak<CqlInner>, every: Duration) {
         let Some(shared) = shared.upgrade() else {
             return;
         };
-        let shards: Vec<_> = shared.shards.read().values().cloned().collect();
-        for serving in shards {
-            if serving.open.context.shard.number() % FLUSH_GROUPS == group
-                && serving.open.context.lifetime.ensure_open().is_ok()
-                && serving.open.projection.is_behind()
+        for open in shared.live_shards() {
+            if open.context.shard.number() % FLUSH_GROUPS == group
+                && open.context.lifetime.ensure_open().is_ok()
+                && open.projection.is_behind()
             {
-                flushes.start(serving.open).await;
+                flushes.start(open).await;
             }
         }
         report_stalled(&shared, &mut stalled);

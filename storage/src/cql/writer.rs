@@ -206,7 +206,12 @@ async fn commit_group(
     // records were in it. In that case, they are ignored.
     let valid = written.and_then(|calls| open.context.lifetime.ensure_open().map(|()| calls));
     let applied = match valid {
-        Ok(calls) => apply(open, calls).await,
+        Ok(calls) => {
+            for record in calls.iter().flatten() {
+                open.unindexed.lock().add(record, ttl);
+            }
+            apply(open, calls).await
+        }
         Err(error) => Err(error),
     };
     match applied {

@@ -30,7 +30,7 @@ mod pending;
 mod tree;
 
 pub(super) use backfill::Backfill;
-pub(super) use entry::Term;
+pub(crate) use entry::Term;
 pub(super) use pending::{PendingEntries, PendingPage};
 
 /// How full the root of each period's tree is, so that a flush does not have to read it.
@@ -83,7 +83,20 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         before: MessageId,
         page: &mut ListBuilder<'_>,
     ) -> Result<Option<MessageId>, StoreError> {
-        let instances = &page.request.filter.instances;
+        let (filter, mut blocks) = (&page.request.filter, FxHashMap::default());
+        let instances = &filter.instances;
+        // Only a store with a projection for each shard names candidates.
+        if let Some(ids) = instances
+            .first()
+            .and_then(|id| filter.candidates.get(&id.shard()))
+        {
+            for id in ids.range(page.oldest_id().min(before)..before).rev() {
+                if !page.full {
+                    self.add_match(*id, &mut blocks, page)?;
+                }
+            }
+            return Ok(None);
+        }
         let Some(account) = self.account_of(instances)? else {
             return Ok(None);
         };
@@ -100,7 +113,6 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
         let pending = pending.filter(|entry| entry.hash == hash);
         let pending: Vec<MessageId> = pending.map(|entry| entry.id).collect();
         let wanted = key::period_of(page.oldest_id())..=key::period_of(before);
-        let mut blocks = FxHashMap::default();
         for period in periods.into_iter().filter(|period| wanted.contains(period)) {
             if backfill.is_some_and(|backfill| period <= backfill.period) {
                 return Ok(Some(before.min(key::period_end(period))));
@@ -120,6 +132,18 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
             }
         }
         Ok(None)
+    }
+
+    /// Whether the entries from the period of `oldest` on would all fit into one node.
+    pub(crate) fn has_small_index(&self, oldest: MessageId) -> Result<bool, StoreError> {
+        let (periods, mut entries) = (self.period_numbers().into_iter(), 0);
+        for period in periods.filter(|period| *period >= key::period_of(oldest)) {
+            let root = node::Node::ROOT.read(&self.kv, period, |_| entries += 1)?;
+            if root.children.is_some() || entries > node::Node::ROOT.capacity() {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     /// Adds a message to the page if it matches the filter. `blocks` keeps the last block of each
@@ -146,7 +170,7 @@ impl<K: Kv, C: ChunkSource> Projection<K, C> {
                 .contains(&block.key.queue.instance)
         {
             let slot = &block.slots[slot_index];
-            self.add_if_matching(cancels, block.key.queue.queue, slot, index, page)?;
+            self.add_if_matching(cancels, block.key, slot, index, page)?;
         }
         Ok(())
     }

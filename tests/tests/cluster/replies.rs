@@ -6,14 +6,15 @@ use std::ops::Range;
 
 use anyhow::Result;
 use futures_util::future::join_all;
+use http::Method;
 use serde_json::Value;
-use zajil_tests::cloud_api::{CloudCluster, People, appointment_template};
+use zajil_tests::cloud_api::{CloudCluster, People, appointment_template, many};
 use zajil_tests::cluster::{Cluster, ClusterBuilder};
 use zajil_tests::customer::TextMessage;
 use zajil_tests::load::phone_number;
 use zajil_tests::operator::Pace;
 use zajil_tests::program::Program;
-use zajil_tests::test_run::short_or_long;
+use zajil_tests::test_run::{short_or_long, skip_in_short_run};
 use zajil_tests::wait::seconds;
 use zajil_tests::{eventually, previous_version};
 
@@ -21,6 +22,7 @@ use zajil_tests::{eventually, previous_version};
 const PEOPLE: u32 = 400;
 
 const PACE: Pace = Pace::new(80.0, 8);
+const FAST: Pace = Pace::new(1_000.0, 100);
 
 /// Posts what people write, with `together` messages in each callback.
 async fn write_all(people: &People, who: Range<u32>, text: &str, together: usize) {
@@ -36,6 +38,23 @@ async fn database_requests(cluster: &Cluster) -> f64 {
         sum += requests.await.unwrap_or_default();
     }
     sum
+}
+
+/// Returns its batches when all rows are sent.
+async fn send_campaign(cluster: &Cluster, people: u32) -> Vec<String> {
+    let batches = many::start_campaign(cluster, 0..people, 1_000.0).await;
+    cluster.customer.await_settled(seconds(180)).await;
+    batches
+}
+
+async fn assert_attributed(cluster: &Cluster, batches: &[String], expected: [u32; 2]) {
+    let mut counted = [0; 2];
+    for batch in batches {
+        let batch = cluster.customer.must_get(batch).await;
+        counted[0] += batch["replies"].as_u64().unwrap();
+        counted[1] += batch["opt_outs"].as_u64().unwrap();
+    }
+    assert_eq!(counted, expected.map(u64::from));
 }
 
 /// Each person has two addresses.
@@ -59,15 +78,16 @@ async fn assert_each_stored_once(cluster: &Cluster, people: u32) {
 #[tokio::test(flavor = "multi_thread")]
 async fn replies_are_stored_once_and_opt_outs_reach_every_node() -> Result<()> {
     let builder = ClusterBuilder::new().nodes(short_or_long(3, 5));
-    let Some(mut cloud) = CloudCluster::start(builder, &[PACE], "replies").await? else {
+    let Some(mut cloud) = CloudCluster::start(builder, &[FAST], "replies").await? else {
         return Ok(());
     };
+    let batches = send_campaign(&cloud.cluster, 2 * PEOPLE).await;
     let (cluster, people) = (&mut cloud.cluster, cloud.cloud_api.people());
     let owner = cluster.owner(cluster.instances[0]).await;
     let other = cluster.node(if owner == 1 { 2 } else { 1 });
     cloud.cloud_api.send_webhooks_to(other.addresses());
 
-    for (step, text, limit) in [(0, "Hello", 3.0), (1, "STOP", 6.0)] {
+    for (step, text, limit) in [(0, "Hello", 4.0), (1, "STOP", 7.0)] {
         let before = database_requests(cluster).await;
         write_all(&people, step * PEOPLE..(step + 1) * PEOPLE, text, 1).await;
         let each = (database_requests(cluster).await - before) / f64::from(PEOPLE);
@@ -75,6 +95,7 @@ async fn replies_are_stored_once_and_opt_outs_reach_every_node() -> Result<()> {
         assert!(each <= limit, "{text}: {each}");
     }
     assert_opted_out_everywhere(cluster, PEOPLE).await;
+    assert_attributed(cluster, &batches, [2 * PEOPLE, PEOPLE]).await;
 
     let last = 2 * PEOPLE..3 * PEOPLE;
     write_all(&people, last.start..last.start + PEOPLE / 2, "STOP", 50).await;
@@ -84,6 +105,89 @@ async fn replies_are_stored_once_and_opt_outs_reach_every_node() -> Result<()> {
     assert_opted_out_everywhere(cluster, 2 * PEOPLE).await;
     assert_each_stored_once(cluster, 3 * PEOPLE).await;
     Ok(())
+}
+
+/// Leases and flushes make requests, too. So the cheapest of some people counts.
+async fn assert_cost(
+    cluster: &Cluster,
+    what: &str,
+    people: Range<u32>,
+    limit: f64,
+    request: impl AsyncFn(u32),
+) {
+    let mut costs = Vec::new();
+    for person in people {
+        let before = database_requests(cluster).await;
+        request(person).await;
+        costs.push(database_requests(cluster).await - before);
+    }
+    println!("{what}: {costs:?}");
+    assert!(costs.iter().any(|cost| *cost <= limit), "{what}: {costs:?}");
+}
+
+async fn check_costs(numbers: usize) -> Result<()> {
+    /// People who write each text.
+    const WRITERS: u32 = 100;
+    if skip_in_short_run("people of many numbers", "creates up to 1,000 numbers") {
+        return Ok(());
+    }
+    let Some(cloud) =
+        CloudCluster::start(ClusterBuilder::new(), &vec![PACE; numbers], "people").await?
+    else {
+        return Ok(());
+    };
+    let cluster = &cloud.cluster;
+    let batches = send_campaign(cluster, 2_000).await;
+    cloud.post_callbacks_to_all();
+    cluster.customer.await_stable_statuses().await;
+    let (people, messages) = (cloud.cloud_api.people(), cluster.customer.list().await);
+    let place_of = |person: u32| {
+        let row = messages
+            .iter()
+            .find(|row| row["recipient_number"] == phone_number(person))
+            .unwrap();
+        cluster
+            .instances
+            .iter()
+            .position(|id| row["instance"]["id"] == *id)
+            .unwrap() as u32
+    };
+
+    for (first, text, limit) in [(0, "Hello", 4.0), (WRITERS, "STOP", 7.0)] {
+        let write = async |person| {
+            people.write(&[person], text, place_of(person)).await;
+        };
+        assert_cost(cluster, text, first..first + WRITERS, limit, write).await;
+    }
+    assert_attributed(cluster, &batches, [2 * WRITERS, WRITERS]).await;
+
+    let operator = cluster.node(1).operator();
+    for (method, path, found) in [
+        (Method::GET, "/people/{}", "\"direction\":\"outbound\""),
+        (Method::GET, "/messages?recipient={}", "\"total\":1"),
+        (Method::GET, "/people/{}/export", "autumn_offer"),
+        (Method::DELETE, "/people/{}", "\"outbound\":1"),
+    ] {
+        let call = async |person| {
+            let path = path.replace("{}", &phone_number(person)[1..]);
+            let response = operator
+                .dashboard(cluster.account.id, method.clone(), &path, None)
+                .await;
+            assert!(response.text().contains(found), "{}", response.text());
+        };
+        assert_cost(cluster, &format!("{method} {path}"), 0..20, 60.0, call).await;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn person_among_a_hundred_numbers_costs_few_requests() -> Result<()> {
+    Box::pin(check_costs(100)).await
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn person_among_a_thousand_numbers_costs_few_requests() -> Result<()> {
+    Box::pin(check_costs(1_000)).await
 }
 
 /// Asserts that every node refuses a template to each of these people.

@@ -125,3 +125,30 @@ async fn failure_of_an_earlier_attempt_leaves_the_row_sent() {
     world.callback(vec![failed(), named("second")]).await;
     assert_eq!(world.state(frame.id).await.status, Status::Failed);
 }
+
+#[tokio::test(start_paused = true)]
+async fn reply_counts_only_after_the_ack_of_its_row() {
+    let world = like_meta().await;
+    let says = async |n, words| {
+        let reply = written(&nth_person(n), words, world.clock.now());
+        report(&world.engine, &world.instance, [reply])
+            .await
+            .unwrap();
+    };
+    says(0, "Before the batch").await;
+    world.whatsapp.set_script(crate::support::silent_once());
+    let id = world.start_batch(world.offer_batch(), 1).await;
+    seconds(1).await;
+    let frame = world.whatsapp.frames().remove(0);
+    assert_eq!(world.state(frame.id).await.status, Status::Processing);
+
+    says(0, "STOP").await;
+    let (wa_id, at) = (frame.wa_id, world.clock.now());
+    world
+        .callback(vec![TransportEvent::Acked { wa_id, at }])
+        .await;
+    says(0, "Why?").await;
+
+    let results: Vec<_> = world.batch(id).await.results.all().collect();
+    assert_eq!(results, [(MessageResult::Replied, 1)]);
+}

@@ -19,7 +19,7 @@ const SCANNED_TABLE: Table = Table::ShardOwners;
 
 /// Length of the upper end of a range over all sort keys. It consists of bytes 255, so that it is
 /// above all sort keys.
-const MAX_SORT_KEY: usize = 64;
+pub(super) const MAX_SORT_KEY: usize = 64;
 
 /// Maximum initial page size of a listing.
 const INITIAL_PAGE_SIZE: usize = 256;

@@ -6,7 +6,7 @@
 use crate::RowKey;
 
 /// Maximum number of partitions in a request. Cassandra logs a warning for a batch with more.
-const MAX_PARTITIONS: usize = 10;
+pub(in crate::cql) const MAX_PARTITIONS: usize = 10;
 
 /// Maximum size of a request with several partitions. Cassandra logs a warning from 5 KiB on.
 const MAX_SHARED_BYTES: usize = 4_096;

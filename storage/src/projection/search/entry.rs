@@ -37,11 +37,16 @@ impl<'a> Term<'a> {
     /// that is frequent in one account does not slow down the searches of another. With 32 bits, a
     /// search reads one foreign message for every 4 billion entries.
     pub(super) fn hash(self, account: AccountId) -> u32 {
+        (self.long_hash(account) >> 32) as u32
+    }
+
+    /// Also stored. With 64 bits, no two people are expected to share one.
+    pub(crate) fn long_hash(self, account: AccountId) -> u64 {
         let value = match self {
             Self::Recipient(address) => person(address).stable_hash(),
             Self::ClientRef(name) => u64::from(crc32c::crc32c(name.as_bytes())) | 1 << 63,
         };
-        (mix(mix(account.get()) ^ value) >> 32) as u32
+        mix(mix(account.get()) ^ value)
     }
 }
 

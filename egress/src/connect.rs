@@ -1,25 +1,23 @@
 //! Connector of the HTTP client: resolves and checks the host, then connects with TCP and TLS.
 
-use std::error::Error;
 use std::io::{self, ErrorKind};
-use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use http::Uri;
-use hyper_rustls::{ConfigBuilderExt, HttpsConnector, MaybeHttpsStream};
-use hyper_util::rt::TokioIo;
+use hyper_rustls::ConfigBuilderExt;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::TcpStream;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout, timeout_at};
+use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::ring;
+use tokio_rustls::rustls::pki_types::ServerName;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{self, ClientConfig};
-use tower_service::Service;
 
 use crate::error::{EgressError, TlsError};
 use crate::host_check::HostCheck;
+use crate::pool::Connect;
 
 /// Time limit for DNS, TCP and TLS together. It must be well below the time limit of a request.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -32,24 +30,19 @@ const TRY_TIMEOUT: Duration = Duration::from_secs(3);
 /// not become a port scan of them.
 const MAX_TRIES: usize = 4;
 
-type BoxFuture<T> = Pin<Box<dyn Future<Output = Result<T, EgressError>> + Send>>;
+/// A TCP connection with `TCP_NODELAY`, and with TLS if its URL asks for it.
+pub trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
 
-#[derive(Clone, Debug)]
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> Connection for T {}
+
+#[derive(Debug)]
 pub(crate) struct Connector {
-    hosts: Arc<HostCheck>,
+    pub(crate) hosts: HostCheck,
     tls: Arc<ClientConfig>,
 }
 
-/// Opens the TCP connection below the TLS connection.
-struct TcpConnector {
-    hosts: Arc<HostCheck>,
-    /// Set when the TCP connection is established. A timeout after that is caused by the TLS
-    /// handshake.
-    is_connected: Arc<AtomicBool>,
-}
-
 impl Connector {
-    pub(crate) fn new(hosts: Arc<HostCheck>) -> Result<Self, TlsError> {
+    pub(crate) fn new(hosts: HostCheck) -> Result<Self, TlsError> {
         let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
             .with_protocol_versions(&[&TLS13, &TLS12])
             .map_err(|error| TlsError(error.to_string()))?
@@ -58,88 +51,64 @@ impl Connector {
         let tls = Arc::new(tls);
         Ok(Self { hosts, tls })
     }
-}
 
-impl Service<Uri> for Connector {
-    type Response = MaybeHttpsStream<TokioIo<TcpStream>>;
-    type Error = EgressError;
-    type Future = BoxFuture<Self::Response>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), EgressError>> {
-        Poll::Ready(Ok(()))
+    pub(crate) async fn connect(&self, uri: &Uri) -> Result<Box<dyn Connection>, EgressError> {
+        let deadline = Instant::now() + CONNECT_TIMEOUT;
+        let tcp = timeout_at(deadline, self.connect_tcp(uri)).await;
+        let tcp = tcp.unwrap_or(Err(EgressError::Connect))?;
+        if is_plain(uri) {
+            return Ok(Box::new(tcp));
+        }
+        let host = uri.host().unwrap_or_default().trim_matches(['[', ']']);
+        let name = ServerName::try_from(host.to_owned());
+        let name = name.map_err(|error| EgressError::Tls(error.to_string()))?;
+        let handshake = TlsConnector::from(Arc::clone(&self.tls)).connect(name, tcp);
+        match timeout_at(deadline, handshake).await {
+            Ok(Ok(stream)) => Ok(Box::new(stream)),
+            Ok(Err(error)) if !lacks_tls(&error) => Err(EgressError::Tls(error.to_string())),
+            _ => Err(EgressError::NoTls),
+        }
     }
 
-    fn call(&mut self, uri: Uri) -> Self::Future {
-        let is_connected = Arc::new(AtomicBool::new(false));
-        let tcp = TcpConnector {
-            hosts: Arc::clone(&self.hosts),
-            is_connected: Arc::clone(&is_connected),
-        };
-        let connecting = HttpsConnector::from((tcp, Arc::clone(&self.tls))).call(uri);
-        Box::pin(async move {
-            match timeout(CONNECT_TIMEOUT, connecting).await {
-                Ok(connected) => connected.map_err(reason),
-                Err(_) if is_connected.load(Ordering::Relaxed) => Err(EgressError::NoTls),
-                Err(_) => Err(EgressError::Connect),
+    async fn connect_tcp(&self, uri: &Uri) -> Result<TcpStream, EgressError> {
+        for address in self.hosts.addresses(uri).await?.into_iter().take(MAX_TRIES) {
+            if let Ok(Ok(stream)) = timeout(TRY_TIMEOUT, TcpStream::connect(address)).await
+                && stream.set_nodelay(true).is_ok()
+            {
+                return Ok(stream);
             }
-        })
+        }
+        Err(EgressError::Connect)
     }
 }
 
-impl Service<Uri> for TcpConnector {
-    type Response = TokioIo<TcpStream>;
+impl Connect for Connector {
+    /// Node.js closes idle connections after 5 s.
+    const IDLE_TIMEOUT: Duration = Duration::from_secs(4);
     type Error = EgressError;
-    type Future = BoxFuture<Self::Response>;
 
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), EgressError>> {
-        Poll::Ready(Ok(()))
+    async fn open(&self, uri: &Uri) -> Result<Box<dyn Connection>, EgressError> {
+        self.connect(uri).await
     }
 
-    fn call(&mut self, uri: Uri) -> Self::Future {
-        let (hosts, is_connected) = (Arc::clone(&self.hosts), Arc::clone(&self.is_connected));
-        Box::pin(async move {
-            let addresses = hosts.addresses(&uri).await?;
-            for address in addresses.into_iter().take(MAX_TRIES) {
-                let connected = timeout(TRY_TIMEOUT, TcpStream::connect(address)).await;
-                if let Ok(Ok(stream)) = connected
-                    && stream.set_nodelay(true).is_ok()
-                {
-                    is_connected.store(true, Ordering::Relaxed);
-                    return Ok(TokioIo::new(stream));
-                }
-            }
-            Err(EgressError::Connect)
-        })
+    fn broken(uri: &Uri, _: bool) -> EgressError {
+        if is_plain(uri) {
+            EgressError::NoHttp
+        } else {
+            EgressError::Lost
+        }
     }
 }
 
-/// Converts an error of the connector. Errors of any type other than `EgressError` come from TLS.
-fn reason(error: Box<dyn Error + Send + Sync>) -> EgressError {
-    let tls = match error.downcast::<EgressError>() {
-        Ok(error) => return *error,
-        Err(tls) => tls,
-    };
-    if tls.downcast_ref::<io::Error>().is_some_and(lacks_tls) {
-        EgressError::NoTls
-    } else {
-        EgressError::Tls(tls.to_string())
-    }
+pub(crate) fn is_plain(uri: &Uri) -> bool {
+    uri.scheme_str() == Some("http")
 }
 
 /// Whether the server closed the connection during the handshake, or sent something other than TLS.
-/// The TLS error can be inside several I/O errors, so this function calls itself.
 fn lacks_tls(error: &io::Error) -> bool {
-    if matches!(
-        error.kind(),
-        ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset
-    ) {
-        return true;
-    }
-    let Some(inner) = error.get_ref() else {
-        return false;
-    };
-    match inner.downcast_ref::<rustls::Error>() {
-        Some(error) => matches!(error, rustls::Error::InvalidMessage(_)),
-        None => inner.downcast_ref::<io::Error>().is_some_and(lacks_tls),
-    }
+    let tls = error
+        .get_ref()
+        .and_then(|inner| inner.downcast_ref::<rustls::Error>());
+    [ErrorKind::UnexpectedEof, ErrorKind::ConnectionReset].contains(&error.kind())
+        || matches!(tls, Some(rustls::Error::InvalidMessage(_)))
 }

@@ -13,13 +13,16 @@ mod error;
 mod host_check;
 mod lookups;
 mod policy;
+mod pool;
 mod public_addresses;
 mod resolver;
 mod target;
 
-pub use client::{Connection, Egress, Limits, PostResponse};
+pub use client::{Egress, Limits, PostResponse};
+pub use connect::Connection;
 pub use download::Download;
 pub use error::{EgressError, TlsError};
 pub use policy::EgressConfig;
+pub use pool::{Body, Connect, HttpConnection, Pool};
 pub use resolver::{Resolver, SystemResolver};
 pub use target::{InvalidTarget, MAX_URL, Target};

@@ -1,14 +1,17 @@
 //! Tests of POST requests: responses, refused addresses, redirects and time limits.
 
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::{CONTENT_LENGTH, HOST};
 use http::{HeaderMap, HeaderValue, StatusCode};
-use tokio::net::TcpSocket;
+use tokio::io::AsyncWriteExt as _;
+use tokio::net::{TcpListener, TcpSocket};
+use tokio::time::sleep;
 use zajil_egress::{Egress, EgressError, Limits, PostResponse, Target};
 
-use crate::support::{After, BODY, IMPATIENT, LIMITS, Server, egress, target};
+use crate::support::{After, BODY, IMPATIENT, LIMITS, Server, egress, read_request, target};
 
 const OK: &str = "HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\nok";
 
@@ -143,4 +146,64 @@ async fn late_rest_of_a_response_is_no_failure() {
 
     assert_eq!(response.status, StatusCode::OK);
     assert_eq!(response.body, "begin");
+}
+
+#[tokio::test]
+async fn connection_is_reused_after_each_kind_of_body() {
+    let chunked = "HTTP/1.1 200 OK\r\ntransfer-encoding: chunked\r\n\r\n2\r\nok\r\n0\r\n\r\n";
+    for (response, body) in [
+        (OK, "ok"),
+        (chunked, "ok"),
+        ("HTTP/1.1 204 No Content\r\n\r\n", ""),
+    ] {
+        let server = Server::start(response, After::Repeat).await;
+        let egress = egress(&["127.0.0.1"], &[&["127.0.0.1"]]);
+
+        for _ in 0..200 {
+            assert_eq!(
+                post(&egress, &server.url(), LIMITS).await.unwrap().body,
+                body
+            );
+        }
+
+        assert_eq!(server.connections(), 1);
+    }
+}
+
+#[tokio::test]
+async fn connection_that_the_server_closed_fails_no_post() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = target(&format!("http://{}/", listener.local_addr().unwrap()));
+    let egress = egress(&["127.0.0.1"], &[]);
+
+    for _ in 0..2 {
+        let serve = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            read_request(&mut stream).await;
+            stream.write_all(OK.as_bytes()).await.unwrap();
+            Ok(stream)
+        };
+        let (response, stream) = tokio::try_join!(post(&egress, &url, LIMITS), serve).unwrap();
+        assert_eq!(response.body, "ok");
+        drop(stream);
+        // Lets the runtime poll its sockets.
+        sleep(Duration::from_millis(20)).await;
+    }
+}
+
+#[tokio::test]
+async fn idle_connection_is_closed() {
+    // The server accepts no second connection while the first one is open.
+    let server = Server::start(OK, After::Repeat).await;
+    let [first, second] = [(); 2].map(|()| egress(&["127.0.0.1"], &[&["127.0.0.1"]]));
+    post(&first, &server.url(), LIMITS).await.unwrap();
+
+    tokio::time::pause();
+    sleep(Duration::from_secs(6)).await;
+    tokio::time::resume();
+
+    assert_eq!(
+        post(&second, &server.url(), LIMITS).await.unwrap().body,
+        "ok"
+    );
 }

@@ -65,6 +65,8 @@ pub(crate) enum After {
     /// Waits for the client to close.
     Wait,
     Close,
+    /// Sends the same response to further requests.
+    Repeat,
     /// Sends more of the body until the client closes.
     Continue,
 }
@@ -115,7 +117,7 @@ impl Server {
     }
 }
 
-async fn read_request(stream: &mut TcpStream) -> String {
+pub(crate) async fn read_request(stream: &mut TcpStream) -> String {
     let mut request = Vec::new();
     while !is_complete(&request) && stream.read_buf(&mut request).await.unwrap() > 0 {}
     String::from_utf8(request).unwrap()
@@ -134,6 +136,12 @@ async fn respond(mut stream: TcpStream, response: &str, after: After) -> io::Res
     stream.write_all(response.as_bytes()).await?;
     match after {
         After::Wait => stream.read_u8().await.map(drop),
+        After::Repeat => {
+            while !read_request(&mut stream).await.is_empty() {
+                stream.write_all(response.as_bytes()).await?;
+            }
+            Ok(())
+        }
         After::Close => stream.shutdown().await,
         After::Continue => loop {
             stream.write_all(&[b'x'; 4_096]).await?;

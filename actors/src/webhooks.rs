@@ -46,6 +46,7 @@ mod delivery_log;
 mod disable;
 mod event;
 mod feed_reader;
+mod fresh_bodies;
 mod gap;
 mod input;
 mod kind;

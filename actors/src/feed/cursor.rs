@@ -1,5 +1,7 @@
 //! Cursor of the change feed: a position among the statuses, and one among the other events.
 
+use std::fmt::Write as _;
+
 use serde::{Deserialize, Serialize};
 use zajil_model::time::Timestamp;
 use zajil_storage::Cursor;
@@ -8,6 +10,9 @@ use crate::feed::events::EventCursor;
 
 /// Marks a position of events in the logs. It is no hexadecimal digit.
 const IN_LOGS: char = 'p';
+
+/// Enough for two positions in logs. Every webhook event has a cursor.
+const USUAL_BYTES: usize = 48;
 
 /// A field is `None` if nothing of its kind was read yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,15 +38,17 @@ impl FeedCursor {
 
     /// Returns the cursor as clients see it, or `None` if nothing was read yet.
     pub fn text(self) -> Option<String> {
-        let statuses = self
-            .statuses
-            .map(|cursor| format!("{:x}.{:x}", cursor.record, cursor.within));
-        let events = self.events.map(|cursor| match cursor.log {
-            Some(log) => format!("-{IN_LOGS}{:x}.{:x}", log.record, log.within),
-            None => format!("-{:x}.{:x}", cursor.at.as_micros(), cursor.serial),
-        });
-        (statuses.is_some() || events.is_some())
-            .then(|| statuses.unwrap_or_default() + &events.unwrap_or_default())
+        let mut text = String::with_capacity(USUAL_BYTES);
+        if let Some(cursor) = self.statuses {
+            write!(text, "{:x}.{:x}", cursor.record, cursor.within).ok()?;
+        }
+        if let Some(cursor) = self.events {
+            match cursor.log {
+                Some(log) => write!(text, "-{IN_LOGS}{:x}.{:x}", log.record, log.within).ok()?,
+                None => write!(text, "-{:x}.{:x}", cursor.at.as_micros(), cursor.serial).ok()?,
+            }
+        }
+        (!text.is_empty()).then_some(text)
     }
 }
 

@@ -18,10 +18,10 @@ use zajil_storage::StoreError;
 
 use super::context::EndpointContext;
 use super::current_progress::CurrentProgress;
-use super::deliveries::Attempt;
 use super::delivery_log;
 use super::event::EndpointEvent;
 use super::feed_reader::{FeedReader, NextRead};
+use super::fresh_bodies::FreshBodies;
 use super::gap::ReportedGap;
 use super::kind::EndpointFigures;
 use super::metrics::EndpointGauges;
@@ -45,7 +45,8 @@ pub(super) enum EndpointMsg {
     Tick,
     /// The next page of the change feed.
     Read(NextRead, Result<NewEvents, StoreError>),
-    Attempted(Box<Attempt>),
+    /// Results of posts wait in [`EndpointWork::attempts`].
+    Attempted,
     Saved(Result<(), StoreError>),
     /// Parked retries that are due.
     Recalled(Recall, RecalledBlocks),
@@ -87,6 +88,7 @@ pub(super) struct EndpointState {
     /// Cancels all tasks, at the latest when the actor ends.
     pub(super) stop: CancellationToken,
     pub(super) reader: FeedReader,
+    pub(super) bodies: FreshBodies,
     pub(super) resending: Option<Resending>,
     /// The last failed attempt. Cleared by a successful attempt when no event waits to be posted
     /// again.
@@ -129,6 +131,7 @@ impl Actor for EndpointActor {
         let work = EndpointWork {
             ports: ports.clone(),
             receiver: Receiver::open(&record, &context.channels)?,
+            attempts: parking_lot::Mutex::default(),
             slots: OwnSlots::default(),
             context: Arc::clone(context),
             record,
@@ -138,6 +141,7 @@ impl Actor for EndpointActor {
         let mut state = EndpointState {
             queue: DeliveryQueue::restored(progress.deliveries, limits, node.clock.now()),
             reader,
+            bodies: FreshBodies::default(),
             resending: progress.resend.map(Resending::new),
             last_failure: progress.last_failure,
             last_gap: progress.last_gap,
@@ -174,7 +178,7 @@ impl EndpointState {
         match message {
             EndpointMsg::Tick => {}
             EndpointMsg::Read(read, page) => self.on_read(&read, page),
-            EndpointMsg::Attempted(attempt) => self.on_attempted(*attempt),
+            EndpointMsg::Attempted => self.take_attempts(),
             EndpointMsg::Saved(saved) => self.on_saved(saved),
             EndpointMsg::Recalled(recall, blocks) => self.on_recalled(recall, blocks),
             EndpointMsg::Deleted(periods) => self.on_deleted(periods),
@@ -217,6 +221,7 @@ impl EndpointState {
     fn make_progress(&mut self) {
         let node = &self.work.context.node;
         let (now, mono) = (node.clock.now(), node.clock.mono());
+        self.bodies.remove_old(mono);
         // Do nothing without a valid lease, because another node may already post the events.
         let is_owner = node.ownership.may_send(mono);
         match self.phase {
@@ -227,7 +232,6 @@ impl EndpointState {
                 self.send_again(now);
                 self.start_posts(now);
                 self.recall();
-                self.read_feed();
                 self.read_feed();
             }
             Phase::Disabling => {}

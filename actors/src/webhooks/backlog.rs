@@ -147,7 +147,8 @@ impl EndpointContext {
         events: Vec<(EventKind, FeedEvent)>,
     ) -> Result<Vec<QueuedEvent<EndpointEvent>>, StoreError> {
         if !record.selection.instances.is_empty() {
-            return self.locate_all(record, events).await;
+            let located = self.locate_all(record, events).await?;
+            return Ok(located.into_iter().map(|(queued, _)| queued).collect());
         }
         let queued = |(kind, event)| QueuedEvent {
             chat: None,

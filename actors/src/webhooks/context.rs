@@ -139,18 +139,19 @@ impl EndpointContext {
         let mut details = Vec::with_capacity(events.len());
         for event in events {
             let message = message_id(event).and_then(|_| messages.next()?);
-            details.push(self.details_of(account, event, message, delivered).await?);
+            let known = self.known_details(event, message, delivered);
+            details.push(self.complete(account, event, known).await?);
         }
         Ok(details)
     }
 
-    async fn details_of(
+    /// Returns the details that need no further read: all those of a status.
+    pub(super) fn known_details(
         &self,
-        account: AccountId,
         event: &EndpointEvent,
         message: Option<MessageRecord>,
         delivered: FeedCursor,
-    ) -> Result<EventDetails, StoreError> {
+    ) -> EventDetails {
         let mut details = EventDetails {
             kind: event.kind,
             event: event.event.clone(),
@@ -163,12 +164,21 @@ impl EndpointContext {
             instance: None,
             cursor: event.cursor(delivered),
         };
+        if let FeedEvent::Status(_, change) = &event.event {
+            details.wa_id = Some(self.node.wa_key.wa_id(change.id));
+            let state = details.message.as_ref().map(|message| &message.state);
+            details.seq = state.map(|state| state.seq(change.status));
+        }
+        details
+    }
+
+    async fn complete(
+        &self,
+        account: AccountId,
+        event: &EndpointEvent,
+        mut details: EventDetails,
+    ) -> Result<EventDetails, StoreError> {
         match &event.event {
-            FeedEvent::Status(_, change) => {
-                details.wa_id = Some(self.node.wa_key.wa_id(change.id));
-                let state = details.message.as_ref().map(|message| &message.state);
-                details.seq = state.map(|state| state.seq(change.status));
-            }
             FeedEvent::Account(_, AccountEvent::Received { message }) => {
                 details.inbound = self.inbound(account, *message).await?;
                 if let Some(record) = &details.inbound {
@@ -183,7 +193,7 @@ impl EndpointContext {
                 let set = self.queries.opt_outs.suppressions(account).await?;
                 details.is_erased = set.is_erased(recipient, cursor.at);
             }
-            FeedEvent::Account(..) => {}
+            FeedEvent::Status(..) | FeedEvent::Account(..) => {}
         }
         let instance = event.instance.filter(|_| !event.kind.is_status());
         if let Some(id) = instance {

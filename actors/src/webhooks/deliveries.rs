@@ -1,5 +1,6 @@
 //! Posts events to a webhook endpoint, and processes the responses.
 
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,25 +31,33 @@ impl EndpointState {
             return;
         }
         let is_failing = self.queue.health().is_unavailable();
-        let attempted =
-            |delivery, result| EndpointMsg::Attempted(Box::new(Attempt { delivery, result }));
         for delivery in self.queue.next(now, node.chance()) {
             self.in_flight += 1;
-            let same = delivery.clone();
-            let failed = move || {
-                let result = PostResult::none("the delivery failed within Zajil", Duration::ZERO);
-                attempted(same, result)
-            };
-            let (tasks, delivered) = (Arc::clone(work), self.queue.cursor());
-            let post = async move {
-                let result = tasks.deliver(&delivery, delivered, is_failing).await;
-                attempted(delivery, result)
-            };
-            work.run(&self.posts, post, failed);
+            let (work, stop) = (Arc::clone(work), self.posts.clone());
+            let (fresh, delivered) = (self.bodies.take(&delivery.events), self.queue.cursor());
+            // Box the task first: each of the futures around it would copy its kilobytes.
+            node.tasks.spawn(Box::pin(async move {
+                let result = {
+                    let post = pin!(work.deliver(&delivery, fresh, delivered, is_failing));
+                    let failed =
+                        || PostResult::none("the delivery failed within Zajil", Duration::ZERO);
+                    work.guard(&stop, post, failed).await
+                };
+                if let Some(result) = result {
+                    work.report(Attempt { delivery, result }).await;
+                }
+            }));
         }
     }
 
-    pub(super) fn on_attempted(&mut self, Attempt { delivery, result }: Attempt) {
+    pub(super) fn take_attempts(&mut self) {
+        let attempts = std::mem::take(&mut *self.work.attempts.lock());
+        for attempt in attempts {
+            self.on_attempted(attempt);
+        }
+    }
+
+    fn on_attempted(&mut self, Attempt { delivery, result }: Attempt) {
         let PostResult {
             mut summary,
             response,

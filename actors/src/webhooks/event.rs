@@ -19,7 +19,7 @@ use crate::media::InboundFile;
 
 /// Creates the JSON bodies of events. The API implements it, so that bodies equal its responses.
 pub trait EventFormat: Send + Sync + fmt::Debug {
-    /// Returns the body of an event. Every attempt calls this again.
+    /// Returns the body of an event.
     fn body(&self, event: &EventDetails) -> Bytes;
 
     /// Returns the body of an event with made-up data.

@@ -18,8 +18,8 @@ const MAX_READS: usize = 8;
 
 /// Events that an endpoint selects, from one page of the feed.
 #[derive(Debug)]
-pub(super) struct NewEvents {
-    pub(super) events: Vec<QueuedEvent<EndpointEvent>>,
+pub(super) struct NewEvents<E = Located> {
+    pub(super) events: Vec<E>,
     /// Number of all events on the page, including those that the endpoint does not select.
     pub(super) total: usize,
     /// Time of the oldest event on the page.
@@ -31,16 +31,8 @@ pub(super) struct NewEvents {
     pub(super) is_complete: bool,
 }
 
-/// A page of the feed.
-pub(super) struct SelectedPage {
-    /// Events of the kinds that the endpoint selects. Their instances are not known yet.
-    pub(super) events: Vec<(EventKind, FeedEvent)>,
-    /// The other fields are those of [`NewEvents`].
-    pub(super) total: usize,
-    pub(super) oldest: Option<Timestamp>,
-    pub(super) after: FeedCursor,
-    pub(super) is_complete: bool,
-}
+/// An event, and its message if it is a status.
+pub(super) type Located = (QueuedEvent<EndpointEvent>, Option<MessageRecord>);
 
 impl EndpointContext {
     /// Reads up to `limit` events of some types after a cursor, and returns those that the endpoint
@@ -70,7 +62,7 @@ impl EndpointContext {
         (after, types): (FeedCursor, &[FeedType]),
         limit: usize,
         filter: impl Fn(&FeedEvent) -> bool,
-    ) -> Result<SelectedPage, StoreError> {
+    ) -> Result<NewEvents<(EventKind, FeedEvent)>, StoreError> {
         let request = FeedRequest {
             account: record.account,
             after,
@@ -84,7 +76,7 @@ impl EndpointContext {
             let kind = selected_kind(record, &event).filter(|_| filter(&event))?;
             Some((kind, event))
         };
-        Ok(SelectedPage {
+        Ok(NewEvents {
             events: page.events.into_iter().filter_map(select).collect(),
             total,
             oldest,
@@ -99,7 +91,7 @@ impl EndpointContext {
         &self,
         record: &EndpointRecord,
         events: Vec<(EventKind, FeedEvent)>,
-    ) -> Result<Vec<QueuedEvent<EndpointEvent>>, StoreError> {
+    ) -> Result<Vec<Located>, StoreError> {
         let (mut ids, mut others) = (Vec::with_capacity(events.len()), Vec::new());
         for (_, event) in &events {
             match event {
@@ -110,16 +102,19 @@ impl EndpointContext {
         let others = stream::iter(others).buffered(MAX_READS);
         let others: Vec<Subject> = others.try_collect().await?;
         let (mut others, messages) = (others.into_iter(), self.messages(&ids).await?);
-        let mut messages = messages.into_iter().map(Subject::of);
+        let mut messages = messages.into_iter();
         let mut located = Vec::with_capacity(events.len());
         for (kind, event) in events {
-            let subject = match &event {
-                FeedEvent::Status(..) => messages.next(),
-                FeedEvent::Account(..) => others.next(),
+            let (subject, message) = match &event {
+                FeedEvent::Status(..) => {
+                    let message = messages.next().flatten();
+                    (Subject::of(message.as_ref()), message)
+                }
+                FeedEvent::Account(..) => (others.next().unwrap_or_default(), None),
             };
-            let queued = queued(kind, event, subject.unwrap_or_default());
+            let queued = queued(kind, event, subject);
             if record.wants(&queued.event) {
-                located.push(queued);
+                located.push((queued, message));
             }
         }
         Ok(located)
@@ -133,7 +128,7 @@ impl EndpointContext {
         event: FeedEvent,
     ) -> Result<QueuedEvent<EndpointEvent>, StoreError> {
         let subject = match &event {
-            FeedEvent::Status(_, change) => Subject::of(self.message(change.id).await?),
+            FeedEvent::Status(_, change) => Subject::of(self.message(change.id).await?.as_ref()),
             FeedEvent::Account(_, event) => self.subject(record.account, event).await?,
         };
         Ok(queued(kind, event, subject))
@@ -172,7 +167,7 @@ struct Subject {
 
 impl Subject {
     /// `None` is a message that is no longer stored.
-    fn of(message: Option<MessageRecord>) -> Self {
+    fn of(message: Option<&MessageRecord>) -> Self {
         message.map_or_else(Self::default, |message| Self {
             instance: Some(message.chunk.instance),
             person: Some(message.message().recipient.clone()),

@@ -52,7 +52,15 @@ impl EndpointState {
             Ok(page) => {
                 // The feed continues with its oldest event if a position is older.
                 self.report_gap(read_until, now - FEED_RETENTION);
-                self.queue.push_page(read.parts, page.events, &page.after);
+                let (context, format) = (&self.work.context, &*self.work.ports.format);
+                let (delivered, mono) = (self.queue.cursor(), context.node.clock.mono());
+                let mut events = Vec::with_capacity(page.events.len());
+                for (queued, message) in page.events {
+                    let details = context.known_details(&queued.event, message, delivered);
+                    self.bodies.add(&details, format, mono);
+                    events.push(queued);
+                }
+                self.queue.push_page(read.parts, events, &page.after);
             }
             Err(error) => {
                 tracing::warn!(endpoint = %self.work.record.id, %error, "cannot read the events of a webhook endpoint yet");

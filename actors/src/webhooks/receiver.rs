@@ -140,11 +140,17 @@ impl Receiver {
         let prepared = self.headers.iter();
         headers.extend(prepared.map(|(name, value)| (name.clone(), value.clone())));
         for (name, value) in [
-            ("webhook-id", id.to_owned()),
-            ("webhook-timestamp", time),
-            ("webhook-signature", signatures),
+            (const { HeaderName::from_static("webhook-id") }, id),
+            (
+                const { HeaderName::from_static("webhook-timestamp") },
+                time.as_str(),
+            ),
+            (
+                const { HeaderName::from_static("webhook-signature") },
+                signatures.as_str(),
+            ),
         ] {
-            let value = HeaderValue::try_from(value);
+            let value = HeaderValue::from_str(value);
             headers.insert(name, value.expect("ids, numbers and base64 are ASCII"));
         }
         headers

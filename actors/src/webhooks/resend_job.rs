@@ -118,7 +118,8 @@ impl Resending {
         if let Some(page) = page.filter(|page| page.is_complete) {
             self.is_last = page.oldest.is_none_or(|oldest| oldest > self.job.until);
             self.after = page.after;
-            self.waiting.extend(page.events);
+            self.waiting
+                .extend(page.events.into_iter().map(|(queued, _)| queued));
         }
     }
 }

@@ -21,8 +21,8 @@ const SUCCESS_INTERVAL: Duration = Duration::from_secs(5);
 pub(super) const POSITION_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Maximum number of attempts in a write: about a second of a fast campaign. With the longest
-/// responses, they have 3 MB.
-const MAX_WRITTEN: usize = 2_500;
+/// responses, they have 5 MB. 300 million a day add 75,000 rows to one partition.
+const MAX_WRITTEN: usize = 4_000;
 
 /// Maximum number of attempts that wait to be written. It is reached only if the store is slow.
 /// Further attempts are then missing in the log.

@@ -3,15 +3,18 @@
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 use zajil_actors::webhooks::{EndpointChange, EndpointRecord, EndpointView};
 use zajil_model::id::MessageId;
 use zajil_model::lifecycle::Status;
+use zajil_model::time::Timestamp;
 use zajil_model::webhook::{DEFAULT_MAX_IN_FLIGHT, EventKind};
 use zajil_storage::{FEED_RETENTION, MemoryStore, Table};
 
+use crate::support::faulty_store::store_with_faults;
 use crate::support::simulated_receiver::SimulatedReceiver;
 use crate::support::{World, WrongClock, per_second, text};
 
@@ -46,6 +49,15 @@ impl Setup {
     /// endpoint.
     async fn with_backlog(hundreds: usize, max_in_flight: usize, events_per_post: usize) -> Self {
         let world = World::new(per_second(1_000.0)).await;
+        Self::with_backlog_in(world, hundreds, max_in_flight, events_per_post).await
+    }
+
+    async fn with_backlog_in(
+        world: World,
+        hundreds: usize,
+        max_in_flight: usize,
+        events_per_post: usize,
+    ) -> Self {
         let setup = Self::new(world, max_in_flight, events_per_post).await;
         let at_once = serde_json::json!({ "probability": 1, "min_ms": 0, "max_ms": 0 });
         let script = serde_json::json!({ "receipts": { "received": at_once, "read": at_once } });
@@ -87,8 +99,10 @@ impl Setup {
             .await;
         // The instance connects just before it sends.
         world.wait_for_status(sent.first, Status::Read).await;
-        let begun = Instant::now();
-        self.receiver.wait("instance-connected", 2).await[1].1 - begun
+        // The node reports that up to two seconds later. The id has the time of the event.
+        let (id, arrival) = self.receiver.wait("instance-connected", 2).await.remove(1);
+        let at = Timestamp::from_micros(id.split('-').nth(2).unwrap().parse().unwrap());
+        (world.clock.now() - arrival.elapsed()).since(at)
     }
 }
 
@@ -170,4 +184,42 @@ async fn endpoint_that_slept_for_eight_days_is_told_of_its_gap() {
     let gap = setup.view().await.last_gap.unwrap();
     assert_eq!(gap.since, setup.endpoint.created_at);
     assert!(gap.until > setup.world.clock.now() - FEED_RETENTION);
+}
+
+#[tokio::test(start_paused = true)]
+async fn message_is_read_again_only_after_a_wait() {
+    let (faults, store) = store_with_faults();
+    let world = World::on(store, per_second(1_000.0)).await;
+    let setup = Setup::with_backlog_in(world, 1, 3, 1).await;
+    let reads = || faults.lookups.load(Ordering::Relaxed);
+    setup.receiver.wait("message", 2).await;
+    let of_page = reads();
+
+    setup.receiver.wait("message", 10).await;
+    assert_eq!(reads(), of_page);
+
+    setup.receiver.wait("message", 300).await;
+    let again = reads() - of_page;
+    assert!((270..290).contains(&again), "{again}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn erasure_reaches_events_that_were_just_read() {
+    let setup = Setup::with_backlog(1, 3, 1).await;
+    let (world, sixth) = (&setup.world, "+966500000005".parse().unwrap());
+    setup.receiver.wait("message", 1).await;
+
+    world
+        .engine
+        .people()
+        .erase(world.account, &sixth, "api", None)
+        .await
+        .unwrap();
+    setup.receiver.wait("message", 300).await;
+
+    let bodies = setup.receiver.bodies.lock();
+    let empty = bodies
+        .iter()
+        .filter(|body| body.starts_with(b"message") && body.ends_with(b"None"));
+    assert_eq!(empty.count(), 3);
 }

@@ -103,11 +103,14 @@ impl Chats {
             return;
         };
         let chat = self.chats.entry(address.clone()).or_default();
-        if let Some(turn) = chat.turn() {
-            self.turns.remove(&turn);
-        }
+        let before = chat.turn();
         change(chat);
-        self.turns.extend(chat.turn());
+        if chat.turn() != before {
+            if let Some(turn) = before {
+                self.turns.remove(&turn);
+            }
+            self.turns.extend(chat.turn());
+        }
         if chat.new.is_empty() && chat.in_flight == 0 && chat.due == [0; 2] {
             self.chats.remove(address);
         }

@@ -31,6 +31,15 @@ const FLAT_FACTOR: f64 = 1.5;
 /// Variation that the network and the scheduling of threads cause.
 const NOISE: Duration = Duration::from_millis(10);
 
+/// Limit that is enough for a receiver that responds within [`NOISE`], until events are late: at
+/// least 3,200 posts a second. Events come in bursts, which would use any limit, and hundreds of
+/// connections cost both sides more than a few.
+const ENOUGH_IF_QUICK: usize = 32;
+
+/// Age at which an event is late. The time of a receipt is rounded down to a second, and the feed
+/// is read at least once a second.
+const LATE: Duration = Duration::from_secs(2);
+
 #[derive(Debug)]
 pub(super) struct Concurrency {
     limit: usize,
@@ -49,6 +58,7 @@ struct Round {
     posts: [(u32, Duration); 2],
     /// Whether the limit was reached. Otherwise, the round does not show that the receiver bears it.
     was_limited: bool,
+    had_late_event: bool,
 }
 
 impl Concurrency {
@@ -67,7 +77,9 @@ impl Concurrency {
     }
 
     /// Returns the round of a post that begins. `is_last` means that the limit allows no other.
-    pub(super) const fn on_start(&mut self, is_last: bool) -> u64 {
+    /// `age` is that of its first event.
+    pub(super) fn on_start(&mut self, is_last: bool, age: Duration) -> u64 {
+        self.round.had_late_event |= age >= LATE;
         self.round.was_limited |= is_last;
         self.round.number
     }
@@ -98,9 +110,11 @@ impl Concurrency {
         let is_slower = self.compare_time(usize::from(refused > accepted));
         let refuses_more = self.compare_refusals(f64::from(accepted), f64::from(refused));
         let limit = self.limit;
+        let is_quick = self.round.posts[0].1 < NOISE * accepted;
+        let is_enough = is_quick && limit >= ENOUGH_IF_QUICK && !self.round.had_late_event;
         self.begin_round(if is_slower || refuses_more {
             (limit * 3 / 4).max(limit.min(LOW_LOAD))
-        } else if !self.round.was_limited {
+        } else if !self.round.was_limited || is_enough {
             limit
         } else if limit < LOW_LOAD {
             (limit * 2).min(LOW_LOAD)
@@ -152,7 +166,10 @@ mod tests {
         receiver: impl Fn(usize, usize) -> (bool, u64),
     ) -> Vec<usize> {
         let round = |_| {
-            let (limit, round) = (concurrency.limit(), concurrency.on_start(true));
+            let (limit, round) = (
+                concurrency.limit(),
+                concurrency.on_start(true, Duration::ZERO),
+            );
             for post in 0..limit.max(MIN_ROUND) {
                 let (response, millis) = match receiver(limit, post) {
                     (true, millis) => (ReceiverResponse::Delivered, millis),
@@ -213,10 +230,20 @@ mod tests {
         let mut concurrency = Concurrency::new(500);
         run(&mut concurrency, 30, |_, _| (true, 100));
 
-        let round = concurrency.on_start(true);
+        let round = concurrency.on_start(true, Duration::ZERO);
         (0..5).for_each(|_| concurrency.on_response(round, UNAVAILABLE, Duration::ZERO));
 
         assert_eq!(concurrency.limit(), 250);
+    }
+
+    #[test]
+    fn quick_receiver_gets_few_posts_until_events_are_late() {
+        let mut concurrency = Concurrency::new(500);
+        assert_eq!(run(&mut concurrency, 30, |_, _| (true, 9))[29], 33);
+
+        concurrency.on_start(true, LATE);
+
+        assert_eq!(run(&mut concurrency, 2, |_, _| (true, 9)), [41, 41]);
     }
 
     #[test]
@@ -224,7 +251,7 @@ mod tests {
         let mut concurrency = Concurrency::new(500);
 
         for _ in 0..1_000 {
-            let round = concurrency.on_start(false);
+            let round = concurrency.on_start(false, Duration::ZERO);
             concurrency.on_response(round, ReceiverResponse::Delivered, NOISE);
         }
 

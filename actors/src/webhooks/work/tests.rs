@@ -42,6 +42,7 @@ async fn endpoint(engine: &Engine, receiver: SocketAddr) -> EndpointWork {
         ports: context.ports.get().unwrap().clone(),
         receiver: Receiver::open(&record, &context.channels).unwrap(),
         slots: OwnSlots::default(),
+        attempts: Mutex::default(),
         record: Arc::new(record),
         myself: actor.unwrap(),
         context,
@@ -86,7 +87,7 @@ async fn recorded_delay(in_flight: usize) -> Duration {
         drop(posts);
     };
     tokio::join!(
-        work.deliver(&delivery, FeedCursor::default(), false),
+        work.deliver(&delivery, None, FeedCursor::default(), false),
         end_posts
     );
 
@@ -130,7 +131,7 @@ async fn actor_hears_of_a_task_that_panicked() {
         called.send(()).unwrap();
         EndpointMsg::Tick
     };
-    work.run(&CancellationToken::new(), fail(), failed);
+    Arc::new(work).run(&CancellationToken::new(), fail(), failed);
 
     assert_eq!(is_called.await, Ok(()));
 }

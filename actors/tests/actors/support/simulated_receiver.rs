@@ -1,7 +1,6 @@
 //! Receiver of webhooks without a network, for tests with a paused clock.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -26,7 +25,7 @@ pub(crate) struct SimulatedReceiver {
     refused: Mutex<Option<&'static str>>,
     /// Ids of the accepted events, with the time of their arrival.
     accepted: Mutex<Vec<(String, Instant)>>,
-    posts: AtomicUsize,
+    pub(crate) bodies: Mutex<Vec<Bytes>>,
 }
 
 impl SimulatedReceiver {
@@ -67,7 +66,7 @@ impl SimulatedReceiver {
     }
 
     pub(crate) fn posts(&self) -> usize {
-        self.posts.load(Ordering::Relaxed)
+        self.bodies.lock().len()
     }
 
     /// Waits for this many accepted events whose id contains a text, and returns them.
@@ -99,7 +98,7 @@ impl EndpointClient for SimulatedReceiver {
         body: Bytes,
         _limits: Limits,
     ) -> Result<PostResponse, EgressError> {
-        self.posts.fetch_add(1, Ordering::Relaxed);
+        self.bodies.lock().push(body.clone());
         let mut ids = headers["webhook-id"].to_str().unwrap();
         if ids.starts_with("events-") {
             ids = str::from_utf8(&body).unwrap();

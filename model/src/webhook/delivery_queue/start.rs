@@ -34,12 +34,13 @@ impl<E: FeedItem, C: FeedPosition> DeliveryQueue<E, C> {
         let is_last = self.in_flight.len() + 1 >= limit || self.retries_in_flight >= limit / 2;
         let id = DeliveryId(self.next_delivery);
         self.next_delivery += 1;
+        let age = self.now.since(events.first().map_or(self.now, E::at));
         let post = InFlight {
             sources,
             is_new,
             urgency,
             successes: self.health.successes(),
-            round: self.concurrency.on_start(is_last),
+            round: self.concurrency.on_start(is_last, age),
         };
         self.in_flight.insert(id, post);
         Delivery { id, events, is_new }

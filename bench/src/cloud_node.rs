@@ -1,12 +1,14 @@
 //! The program `zajil` as its own process, with an instance for each number of a simulated Graph
 //! API. It is driven through HTTP only, as by a customer.
 
+use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
 use http::Method;
 use serde_json::{Value, json};
+use zajil_model::batch::MAX_INSTANCES;
 use zajil_tests::http::RequestOptions;
 use zajil_tests::load::phone_number;
 use zajil_tests::node::NodeOptions;
@@ -59,6 +61,7 @@ impl CloudNode {
         let options = NodeOptions::new()
             .run_as(program)
             .with("node.first_run", "never")
+            .with("webhooks.allow_networks", "127.0.0.0/8")
             .with("cloud.base_url", format!("http://{}", graph.address));
         let node = Node::start(&folder.join("data"), options).await?;
         let operator = node.operator();
@@ -102,11 +105,31 @@ impl CloudNode {
 
     /// Creates a batch over all numbers, uploads a list with the column `name`, and starts it.
     /// Returns its path.
-    pub(crate) async fn start_batch(&self, mut batch: Value, messages: u32) -> Result<String> {
-        batch["instances"] = json!(self.instances);
+    pub(crate) async fn start_batch(&self, batch: Value, messages: u32) -> Result<String> {
+        self.start_part(batch, &self.instances, 0..messages).await
+    }
+
+    /// Like [`Self::start_batch`], for more numbers than one batch may have.
+    pub(crate) async fn start_batches(&self, batch: &Value, messages: u32) -> Result<()> {
+        let row = |number: usize| (number * messages as usize / self.instances.len()) as u32;
+        for (index, instances) in self.instances.chunks(MAX_INSTANCES).enumerate() {
+            let first = index * MAX_INSTANCES;
+            let rows = row(first)..row(first + instances.len());
+            self.start_part(batch.clone(), instances, rows).await?;
+        }
+        Ok(())
+    }
+
+    async fn start_part(
+        &self,
+        mut batch: Value,
+        instances: &[u64],
+        rows: Range<u32>,
+    ) -> Result<String> {
+        batch["instances"] = json!(instances);
         let created = self.customer.post("/batches", &batch).await;
         let path = format!("/batches/{}", created.expect_status(201).data()["id"]);
-        let rows: String = (0..messages)
+        let rows: String = rows
             .map(|n| format!("{},Guest {n}\n", phone_number(n)))
             .collect();
         let list =

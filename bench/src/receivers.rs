@@ -38,6 +38,12 @@ pub(crate) struct PostReport {
     pub(crate) requests: Vec<String>,
 }
 
+#[derive(Debug, Serialize, Deserialize)]
+enum Command {
+    Measure { seconds: f64 },
+    CountMessageEvents,
+}
+
 /// Running receivers. Dropping this value stops them.
 #[derive(Debug)]
 pub(crate) struct Receivers {
@@ -52,9 +58,14 @@ impl Receivers {
         Ok(Self { process, addresses })
     }
 
+    /// Returns the number of webhooks about messages since the start or the last measurement.
+    pub(crate) async fn message_events(&mut self) -> Result<u64> {
+        self.process.call(&Command::CountMessageEvents).await
+    }
+
     /// Waits for some seconds. Returns a report on the webhooks that arrived meanwhile.
     pub(crate) async fn measure(&mut self, seconds: f64) -> Result<PostReport> {
-        let report: PostReport = self.process.call(&seconds).await?;
+        let report: PostReport = self.process.call(&Command::Measure { seconds }).await?;
         ensure!(
             report.cpu_share <= MAX_CPU_SHARE,
             "the receivers are too slow for this load: they used {:.2} of a processor",

@@ -14,8 +14,8 @@ use tokio::task::JoinSet;
 use zajil_model::time::Clock;
 use zajil_node::clock::SystemClock;
 
-use super::ReceiversPlan;
 use super::arrivals::Arrivals;
+use super::{Command, ReceiversPlan};
 use crate::driver::http_message;
 use crate::measure;
 use crate::worker::next_command;
@@ -34,7 +34,7 @@ struct Receiver {
     clock: Arc<SystemClock>,
 }
 
-/// Runs the receivers in the child process. Each command is the length of a measurement in seconds.
+/// Runs the receivers in the child process.
 pub(crate) async fn run(plan: ReceiversPlan) -> Result<()> {
     let arrivals = Arc::new(Mutex::new(Arrivals::new()));
     let clock = Arc::new(SystemClock::new());
@@ -54,7 +54,11 @@ pub(crate) async fn run(plan: ReceiversPlan) -> Result<()> {
         serving.spawn(receiver.listen(listener));
     }
     println!("{}", serde_json::to_string(&addresses)?);
-    while let Some(seconds) = next_command::<f64>().await? {
+    while let Some(command) = next_command::<Command>().await? {
+        let Command::Measure { seconds } = command else {
+            println!("{}", arrivals.lock().message_events);
+            continue;
+        };
         *arrivals.lock() = Arrivals::new();
         let cpu = measure::cpu()?;
         tokio::time::sleep(Duration::from_secs_f64(seconds)).await;

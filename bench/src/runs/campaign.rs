@@ -1,5 +1,5 @@
-//! Benchmarks `campaign` and `campaign_many`: a template to each row of a list through the Cloud
-//! API, from the upload until every message is `read`, beside the least that any sender must do.
+//! Benchmarks of campaigns on one node: a template to each row of a list through the Cloud API,
+//! from the upload until every message is `read`, beside the least that any sender must do.
 
 use std::path::Path;
 use std::time::Duration;
@@ -12,7 +12,10 @@ use zajil_tests::wait::{await_with_progress, seconds};
 
 use crate::cloud_node::CloudNode;
 use crate::graph::{Counts, Graph};
-use crate::measure::{Measurement, bytes_written_by, cpu_of, cpu_of_children, each, median, now};
+use crate::measure::{
+    Measurement, bytes_written_by, cpu_of, cpu_of_children, each, median, now, peak_memory_of,
+};
+use crate::receivers::{Receivers, ReceiversPlan};
 use crate::result::{BenchResult, Goal};
 use crate::runs::{BenchOptions, print_result};
 
@@ -47,34 +50,112 @@ struct Sent {
     refused_callbacks: f64,
 }
 
-/// What a node wrote for each message in one round.
+/// What a node wrote for each message in one round, and its memory.
 #[derive(Clone, Copy, Debug, Serialize)]
 struct Written {
     /// Syncs of the log.
     syncs: f64,
     bytes: f64,
+    /// Highest resident memory before the campaign, in MiB.
+    idle_mib: f64,
 }
 
 pub(super) async fn one_number(run: BenchOptions) -> Result<()> {
-    measure("campaign", &run, 1, run.count(1_000, 100)).await
+    let campaign = Campaign::new(&run, 1, run.count(1_000, 100));
+    measure(
+        "campaign",
+        &run,
+        campaign,
+        &[
+            ("cpu", Goal::AtMost(1.4)),
+            ("idle_memory", Goal::AtMost(80.0)),
+        ],
+    )
+    .await
 }
 
 pub(super) async fn many_numbers(run: BenchOptions) -> Result<()> {
-    measure("campaign_many", &run, 40, run.count(80, 3)).await
+    let campaign = Campaign::new(&run, 40, run.count(80, 3));
+    measure(
+        "campaign_many",
+        &run,
+        campaign,
+        &[("cpu", Goal::AtMost(1.5))],
+    )
+    .await
 }
 
-/// Node and floor take turns, so that a change of the machine's speed affects both.
-async fn measure(bench: &'static str, run: &BenchOptions, numbers: usize, rate: u32) -> Result<()> {
-    let campaign = Campaign {
-        numbers,
-        rate,
-        messages: (numbers as f64 * f64::from(rate) * run.seconds(30.0, 2.0)) as u32,
+pub(super) async fn thousand_numbers(run: BenchOptions) -> Result<()> {
+    let campaign = Campaign::new(&run, run.count(1_000, 101), 2);
+    measure(
+        "campaign_thousand",
+        &run,
+        campaign,
+        &[("cpu", Goal::AtMost(1.8))],
+    )
+    .await
+}
+
+pub(super) async fn peak(run: BenchOptions) -> Result<()> {
+    let campaign = Campaign::new(&run, 8, run.count(1_000, 20));
+    measure(
+        "campaign_peak",
+        &run,
+        campaign,
+        &[("rate", Goal::AtLeast(0.85))],
+    )
+    .await
+}
+
+/// Compares a campaign that has a webhook with one that has none, and with the floor.
+pub(super) async fn webhook(run: BenchOptions) -> Result<()> {
+    let campaign = Campaign::new(&run, 1, run.count(1_000, 100));
+    let receiver = || Receivers::start(ReceiversPlan { count: 1, dead: 0 });
+    let (mut node, mut without, mut floor) = (Vec::new(), Vec::new(), Vec::new());
+    for _ in 0..run.count(3, 1) {
+        floor.push(floor::send(campaign, run.folder()?.path(), Some(receiver().await?)).await?);
+        node.push(
+            send(campaign, run.folder()?.path(), Some(receiver().await?))
+                .await?
+                .0,
+        );
+        without.push(send(campaign, run.folder()?.path(), None).await?.0);
+    }
+    let details = json!({ "campaign": campaign, "node": node, "without": without, "floor": floor });
+    let cpu = |rounds| median_of(rounds, |sent: &Sent| sent.cpu_us_per_message);
+    let figure = |name| {
+        BenchResult::new(
+            "campaign_webhook",
+            name,
+            cpu(&node),
+            "us/message",
+            details.clone(),
+        )
     };
+    print_result(
+        &figure("cpu")
+            .with_baseline("no webhook", cpu(&without))
+            .with_goal(Goal::AtMost(1.4)),
+    );
+    print_result(
+        &figure("cpu_of_floor").with_baseline("bare sender that posts events", cpu(&floor)),
+    );
+    Ok(())
+}
+
+/// Node and floor take turns, so that a change of the machine's speed affects both. `goals` are
+/// those of this workload alone, by the name of their figure.
+async fn measure(
+    bench: &'static str,
+    run: &BenchOptions,
+    campaign: Campaign,
+    goals: &[(&str, Goal)],
+) -> Result<()> {
     let (measurement, children) = (Measurement::begin()?, cpu_of_children()?);
     let (mut node, mut written, mut floor) = (Vec::new(), Vec::new(), Vec::new());
     for _ in 0..run.count(3, 1) {
-        floor.push(floor::send(campaign, run.folder()?.path()).await?);
-        let (sent, disk) = send(campaign, run.folder()?.path()).await?;
+        floor.push(floor::send(campaign, run.folder()?.path(), None).await?);
+        let (sent, disk) = send(campaign, run.folder()?.path(), None).await?;
         node.push(sent);
         written.push(disk);
     }
@@ -83,17 +164,28 @@ async fn measure(bench: &'static str, run: &BenchOptions, numbers: usize, rate: 
         "campaign": campaign, "node": node, "written": written, "floor": floor,
         "foreign_cpu": measurement.other_cpu_share(children)?,
     });
-    let figure = |name, value, unit| BenchResult::new(bench, name, value, unit, details.clone());
+    let figure = |name, value, unit| {
+        let result = BenchResult::new(bench, name, value, unit, details.clone());
+        match goals.iter().find(|(figure, _)| *figure == name) {
+            Some((_, goal)) => result.with_goal(*goal),
+            None => result,
+        }
+    };
     let cpu = |rounds| median_of(rounds, |sent: &Sent| sent.cpu_us_per_message);
     let time = |rounds| median_of(rounds, |sent: &Sent| sent.seconds);
+    let rate = |rounds| f64::from(campaign.messages) / time(rounds);
     let refused = median_of(&node, |sent| sent.refused_callbacks);
     let syncs = median_of(&written, |disk| disk.syncs);
     let bytes = median_of(&written, |disk| disk.bytes);
     for result in [
-        figure("cpu", cpu(&node), "us/message")
-            .with_baseline("bare sender", cpu(&floor))
-            .with_goal(Goal::AtMost(1.5)),
+        figure("cpu", cpu(&node), "us/message").with_baseline("bare sender", cpu(&floor)),
         figure("duration", time(&node), "s").with_baseline("bare sender", time(&floor)),
+        figure("rate", rate(&node), "messages/s").with_baseline("bare sender", rate(&floor)),
+        figure(
+            "idle_memory",
+            median_of(&written, |node| node.idle_mib),
+            "MiB",
+        ),
         figure("syncs", syncs, "1/message").with_goal(Goal::AtMost(0.1)),
         figure("written", bytes, "bytes/message").with_goal(Goal::AtMost(2_500.0)),
         figure("refused_callbacks", refused, "share").with_goal(Goal::AtMost(0.01)),
@@ -104,25 +196,43 @@ async fn measure(bench: &'static str, run: &BenchOptions, numbers: usize, rate: 
 }
 
 /// Sends the campaign through a new node with default settings.
-async fn send(campaign: Campaign, folder: &Path) -> Result<(Sent, Written)> {
+async fn send(
+    campaign: Campaign,
+    folder: &Path,
+    receiver: Option<Receivers>,
+) -> Result<(Sent, Written)> {
     let graph = Graph::start_like_meta(folder, campaign.numbers).await?;
     let node = CloudNode::start(folder, &graph, campaign.numbers, campaign.rate).await?;
-    send_by(&node, &graph, campaign).await
+    send_by(&node, &graph, campaign, receiver).await
 }
 
-async fn send_by(node: &CloudNode, graph: &Graph, campaign: Campaign) -> Result<(Sent, Written)> {
+async fn send_by(
+    node: &CloudNode,
+    graph: &Graph,
+    campaign: Campaign,
+    receiver: Option<Receivers>,
+) -> Result<(Sent, Written)> {
+    if let Some(receiver) = &receiver {
+        let webhook = json!({ "url": format!("http://{}/hook", receiver.addresses[0]) });
+        node.customer
+            .post("/webhooks", &webhook)
+            .await
+            .expect_status(201);
+    }
     let process = node.process()?;
     let (bytes, syncs) = (await_quiet(process).await?, node.syncs().await?);
+    let idle_mib = peak_memory_of(process)? as f64 / f64::from(1 << 20);
     let (began, cpu) = (now(), cpu_of(process)?);
     let template = json!({ "name": TEMPLATE, "parameters": { "1": "{{name}}", "2": "20 %" } });
     let batch = json!({ "name": "campaign", "channel_template": template });
-    node.start_batch(batch, campaign.messages).await?;
-    let counts = campaign.await_statuses(graph).await?;
+    node.start_batches(&batch, campaign.messages).await?;
+    let counts = campaign.await_statuses(graph, receiver).await?;
     let sent = campaign.sent(now() - began, cpu_of(process)? - cpu, counts);
     let messages = f64::from(campaign.messages);
     let written = Written {
         syncs: (node.syncs().await? - syncs) / messages,
         bytes: (bytes_written_by(process)? - bytes) as f64 / messages,
+        idle_mib,
     };
     let read = node.customer.count(Status::Read).await;
     ensure!(
@@ -144,10 +254,28 @@ async fn await_quiet(process: u32) -> Result<u64> {
 }
 
 impl Campaign {
-    /// Waits until the sender has confirmed every status. Asks the simulator, so that the waiting
+    fn new(run: &BenchOptions, numbers: usize, rate: u32) -> Self {
+        Self {
+            numbers,
+            rate,
+            messages: (numbers as f64 * f64::from(rate) * run.seconds(30.0, 2.0)) as u32,
+        }
+    }
+
+    /// Waits until the sender has confirmed every status, and posted it to the receiver. The waiting
     /// costs the sender nothing.
-    async fn await_statuses(self, graph: &Graph) -> Result<Counts> {
+    async fn await_statuses(self, graph: &Graph, receiver: Option<Receivers>) -> Result<Counts> {
         let all = STATUSES * u64::from(self.messages);
+        if let Some(mut receiver) = receiver {
+            await_with_progress("all events arrive", STALL_TIMEOUT, async || match receiver
+                .message_events()
+                .await
+            {
+                Ok(events) if events < all => Err(events),
+                events => Ok(events),
+            })
+            .await?;
+        }
         await_with_progress("all statuses arrive", STALL_TIMEOUT, async || {
             match graph.counts().await {
                 Ok(counts) if counts.events < all => Err(counts.events),

@@ -1,24 +1,30 @@
 //! The floor of a campaign: a sender that posts the templates, verifies and parses the callbacks,
-//! and stores nothing.
+//! and stores nothing. With a receiver, it also posts a signed event for each status.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use anyhow::{Result, ensure};
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use http::Method;
 use http::request::Parts;
+use http::{Method, Request};
+use http_body_util::Full;
 use ring::hmac;
 use serde::Deserialize;
+use tokio::sync::Semaphore;
 use tokio_util::task::TaskTracker;
 use zajil_graph_simulator::credentials::APP_SECRET;
+use zajil_model::send_window::MAX_IN_FLIGHT;
 use zajil_tests::load::phone_number;
 
 use super::{Campaign, Sent, TEMPLATE};
 use crate::bare::{Client, Server};
 use crate::graph::{self, Graph};
 use crate::measure::Measurement;
+use crate::receivers::Receivers;
 use crate::steady::send_at_rate;
 
 #[derive(Deserialize)]
@@ -44,26 +50,40 @@ struct Statuses {
 #[derive(Deserialize)]
 struct Status {
     status: String,
+    #[serde(default)]
+    biz_opaque_callback_data: String,
 }
 
 /// Sends the campaign from this process.
-pub(super) async fn send(campaign: Campaign, folder: &Path) -> Result<Sent> {
+pub(super) async fn send(
+    campaign: Campaign,
+    folder: &Path,
+    receiver: Option<Receivers>,
+) -> Result<Sent> {
     let graph = Graph::start_like_meta(folder, campaign.numbers).await?;
     let read = Arc::new(AtomicU32::new(0));
-    let server = receive(Arc::clone(&read)).await?;
+    let webhook = receiver
+        .as_ref()
+        .map(|receiver| Arc::new(Client::new(receiver.addresses[0])));
+    let server = receive(Arc::clone(&read), webhook).await?;
     graph.post_statuses_to(server.address).await?;
     let (client, tasks) = (Arc::new(Client::new(graph.address)), TaskTracker::new());
+    // As in a node. Above the highest rate, connections would otherwise pile up without end.
+    let slots = Arc::new(Semaphore::new(MAX_IN_FLIGHT * campaign.numbers));
     let measurement = Measurement::begin()?;
     let rate = campaign.numbers as f64 * f64::from(campaign.rate);
     let sending = send_at_rate(rate, |n| {
         if n < campaign.messages as usize {
             let path = format!("/v25.0/{}/messages", graph::number(n % campaign.numbers));
-            let client = Arc::clone(&client);
-            tasks.spawn(async move { client.call(Method::POST, &path, body(n as u32)).await });
+            let (client, slots) = (Arc::clone(&client), Arc::clone(&slots));
+            tasks.spawn(async move {
+                let _slot = slots.acquire().await?;
+                client.call(Method::POST, &path, body(n as u32)).await
+            });
         }
     });
     let counts = tokio::select! {
-        counts = campaign.await_statuses(&graph) => counts?,
+        counts = campaign.await_statuses(&graph, receiver) => counts?,
         never = sending => match never {},
     };
     let read = read.load(Ordering::Relaxed);
@@ -88,28 +108,56 @@ fn body(n: u32) -> Bytes {
 }
 
 /// Starts a receiver of callbacks that counts the statuses `read`.
-async fn receive(read: Arc<AtomicU32>) -> Result<Server> {
+async fn receive(read: Arc<AtomicU32>, webhook: Option<Arc<Client>>) -> Result<Server> {
+    let tasks = TaskTracker::new();
     let key = hmac::Key::new(hmac::HMAC_SHA256, APP_SECRET.as_bytes());
     Server::answering(move |head, body| {
         let mut query = head.uri.query().unwrap_or_default().split('&');
         if let Some(challenge) = query.find_map(|pair| pair.strip_prefix("hub.challenge=")) {
             return Bytes::from(challenge.to_owned());
         }
-        read.fetch_add(count_read(&key, head, body).unwrap_or(0), Ordering::Relaxed);
+        for status in statuses(&key, head, body).unwrap_or_default() {
+            read.fetch_add(u32::from(status.status == "read"), Ordering::Relaxed);
+            if let Some(webhook) = webhook.clone() {
+                let event = event(&key, &status);
+                tasks.spawn(async move { webhook.send(event?).await });
+            }
+        }
         Bytes::new()
     })
     .await
 }
 
 /// Returns `None` if the signature or the body is wrong.
-fn count_read(key: &hmac::Key, head: &Parts, body: &[u8]) -> Option<u32> {
+fn statuses(key: &hmac::Key, head: &Parts, body: &[u8]) -> Option<Vec<Status>> {
     let signature = head.headers.get("x-hub-signature-256")?.to_str().ok()?;
     let hex = signature.strip_prefix("sha256=")?;
     let byte = |at: usize| u8::from_str_radix(hex.get(at..at + 2)?, 16).ok();
     let tag: Option<Vec<u8>> = (0..hex.len()).step_by(2).map(byte).collect();
     hmac::verify(key, body, &tag?).ok()?;
     let callback: Callback = serde_json::from_slice(body).ok()?;
-    let changes = callback.entry.iter().flat_map(|entry| &entry.changes);
-    let statuses = changes.flat_map(|change| &change.value.statuses);
-    Some(statuses.filter(|one| one.status == "read").count() as u32)
+    let changes = callback.entry.into_iter().flat_map(|entry| entry.changes);
+    Some(changes.flat_map(|change| change.value.statuses).collect())
+}
+
+/// Returns a post with the headers and fields that Zajil sends.
+fn event(key: &hmac::Key, status: &Status) -> http::Result<Request<Full<Bytes>>> {
+    const AT: &str = "2027-01-15T08:00:00.000000Z";
+    const SECONDS: &str = "1800000000";
+    let (message, status) = (&status.biz_opaque_callback_data, &status.status);
+    let id = format!("message-{message}-{status}");
+    let body = format!(
+        r#"{{"type":"message.{status}","timestamp":"{AT}","data":{{"message_id":417295023104,"status":"{status}","recipient":"+966501234567","sent_at":"{AT}","delivered_at":"{AT}","read_at":null,"failed_at":null,"error":null,"message_key":{{"remoteJid":"966501234567@s.whatsapp.net","fromMe":true,"id":"{message}"}},"client_ref":null,"batch_id":417295023103,"seq":5,"cursor":"1f3a.1-p1f3a.0"}}}}"#
+    );
+    let signature = hmac::sign(key, format!("{id}.{SECONDS}.{body}").as_bytes());
+    Request::post("/hook")
+        .header("host", "localhost")
+        .header("content-type", "application/json")
+        .header("webhook-id", id)
+        .header("webhook-timestamp", SECONDS)
+        .header(
+            "webhook-signature",
+            format!("v1,{}", STANDARD.encode(signature)),
+        )
+        .body(Full::new(body.into()))
 }

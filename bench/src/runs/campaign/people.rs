@@ -108,7 +108,7 @@ async fn send(
     let graph = Graph::start_like_meta(folder.path(), 1).await?;
     let node =
         CloudNode::start_as(program, account, folder.path(), &graph, 1, campaign.rate).await?;
-    let (sent, written) = send_by(&node, &graph, campaign).await?;
+    let (sent, written) = send_by(&node, &graph, campaign, None).await?;
     Ok(Round {
         sent,
         written,

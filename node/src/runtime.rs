@@ -91,7 +91,7 @@ fn lower_priority(builder: &mut Builder) {
 #[cfg(not(target_os = "linux"))]
 fn lower_priority(_: &mut Builder) {}
 
-/// Disables transparent huge pages for this process and its children. The allocator requests them,
+/// Disables transparent huge pages for this process and its children. Some systems always use them,
 /// and the first access to each waits until the kernel has cleared 2 MiB. Without huge pages, the
 /// time to accept a message fell from 56 to 7 ms (99th percentile, at half the maximum rate).
 fn disable_huge_pages() {

@@ -167,7 +167,7 @@ pub struct InstanceState {
     /// Messages without an answer, each with the time until which the channel may still report its
     /// outcome. Earliest first. An entry stays until that time, which is minutes away at most.
     awaited_reports: VecDeque<(Timestamp, MessageId)>,
-    /// Whether transport events wait for the next turn, instead of causing one.
+    /// Whether transport events may wait for the next turn, instead of causing one.
     defers_events: bool,
     housekeeping: Housekeeping,
 }
@@ -225,9 +225,9 @@ impl Actor for InstanceActor {
             mono: context.node.clock.mono(),
             random: context.node.random(instance.id),
             totals: context.totals.of(instance.id),
+            events: Arc::new(ArrivedEvents::new(myself.clone(), &context)),
             context,
             handle: args.handle,
-            events: Arc::new(ArrivedEvents::new(myself.clone())),
             myself,
             instance,
             crashes: args.crashes,
@@ -282,6 +282,7 @@ impl Actor for InstanceActor {
         state.me.begin_turn();
         state.outcomes.begin_turn();
         state.queue_checks.on_message(&msg);
+        // Before anything is sent: a refusal or a hold may have waited for this turn.
         if state.defers_events {
             state.process_events();
         }
@@ -462,10 +463,12 @@ impl InstanceState {
         self.ask_for_places(now, mono);
         self.give_places_back(now, mono, can_send);
         self.wake_when_needed(now, mono, may_send, can_send);
-        self.defers_events = can_send && !is_braked && self.outbox.submits_at_next_tick(mono);
-        if self.defers_events {
+        if can_send && !is_braked && self.outbox.submits_at_next_tick(mono) {
             self.me.events.suspend_notifications();
         }
+        let next_group = self.outbox.next_group_at(mono).filter(|_| can_send);
+        self.defers_events = next_group.is_some();
+        self.me.events.set_paced_until(next_group);
         self.finish_links();
         self.finish_appends(mono, can_send);
         let is_stuck = !has_sent && !is_braked && self.is_stuck(may_send);

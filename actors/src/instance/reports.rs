@@ -10,7 +10,7 @@ use zajil_transport::TransportEvent;
 
 use super::Instances;
 use super::actor::handle::InstanceHandle;
-use super::actor::pending_reports::Report;
+use super::actor::pending_reports::{Report, ReportsDue};
 use crate::identity::recent::RecentLinks;
 use crate::runtime::EngineError;
 use crate::runtime::shard_router::CONFIRM_TIMEOUT;
@@ -38,9 +38,8 @@ impl Instances {
         let (stored, reply) = oneshot::channel();
         let report = Report { events, stored };
         if let Some(at) = guard.reports.add(report, || self.node.clock.mono()) {
-            self.context
-                .timer
-                .at(at, Arc::<InstanceHandle>::clone(&guard));
+            let due = ReportsDue(Arc::<InstanceHandle>::clone(&guard));
+            self.context.timer.at(at, Arc::new(due));
         }
         let stored = timeout(CONFIRM_TIMEOUT, reply).await;
         let stored = stored.ok().and_then(Result::ok);

@@ -101,6 +101,11 @@ impl Timer {
         }
     }
 
+    /// Returns the time of the next wake-up. Further targets at that time wake no thread.
+    pub(crate) fn next_at(&self) -> Option<Mono> {
+        self.deadlines.lock().first()
+    }
+
     pub fn waiting(&self) -> usize {
         self.deadlines.lock().targets.len()
     }

@@ -10,7 +10,7 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use ractor::ActorRef;
 use tokio::sync::oneshot;
-use zajil_model::id::{Epoch, MessageId, Shard};
+use zajil_model::id::{Epoch, MessageId};
 use zajil_model::lease::shard::Claim;
 use zajil_model::lifecycle::Outcome;
 use zajil_model::time::Mono;
@@ -18,6 +18,7 @@ use zajil_storage::{Append, Entry, RowWrite, StoreError};
 
 use crate::instance::actor::InstanceMsg;
 use crate::instance::actor::actor_context::ActorContext;
+use crate::instance::actor::handle::InstanceHandle;
 use crate::instance::actor::outbox::PreparedMessage;
 use crate::instance::actor::requests::answer;
 use crate::instance::context::InstanceContext;
@@ -62,7 +63,7 @@ pub(super) struct Appender {
     /// reference would then keep the context of the node in memory.
     context: Weak<InstanceContext>,
     myself: ActorRef<InstanceMsg>,
-    shard: Shard,
+    handle: Arc<InstanceHandle>,
     /// Epoch (ownership period of the shard) in which the actor started. The actor must not write
     /// in a later epoch.
     epoch: Epoch,
@@ -92,7 +93,7 @@ impl Appender {
         Self {
             context: Arc::downgrade(&me.context),
             myself: me.myself.clone(),
-            shard: me.handle.shard(),
+            handle: Arc::clone(&me.handle),
             epoch,
             delayed: Mutex::default(),
             results: Mutex::default(),
@@ -114,9 +115,9 @@ impl Appender {
         if !rows.is_empty() {
             entries.push(Entry::Rows(rows));
         }
-        let current = context.node.clocks.epoch(self.shard);
+        let current = context.node.clocks.epoch(self.handle.shard());
         let append = Append {
-            shard: self.shard,
+            shard: self.handle.shard(),
             epoch: current
                 .filter(|epoch| *epoch == self.epoch)
                 .unwrap_or_default(),
@@ -236,6 +237,8 @@ impl Wake for Appender {
         match due {
             None => {}
             Some(due) if due > now => self.request_wake(&mut delayed, due),
+            // That turn starts the append, so that the reports share it.
+            Some(_) if self.handle.wake_for_reports() => {}
             Some(_) => {
                 if let Some(content) = delayed.content.take() {
                     self.append(content, |_| {});

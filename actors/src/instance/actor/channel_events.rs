@@ -27,8 +27,11 @@ impl InstanceState {
     /// Processes events that the channel posted to the callback of Zajil. Replies when the outcomes
     /// that they report are durable, which takes at most one append.
     pub(super) fn process_reports(&mut self) {
+        let Some((reports, due)) = self.me.handle.reports.take() else {
+            return;
+        };
         let (now, generation) = (self.me.now(), self.session.generation());
-        for report in self.me.handle.reports.take() {
+        for report in reports {
             self.faults.on_report(&report.events);
             for event in report.events {
                 match event {
@@ -42,6 +45,7 @@ impl InstanceState {
             }
             self.outcomes.reply_when_durable(report.stored);
         }
+        self.outcomes.append_by(due, self.me.mono());
     }
 
     fn on_event(&mut self, generation: u32, event: TransportEvent, now: Timestamp) {

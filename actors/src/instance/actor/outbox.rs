@@ -128,6 +128,11 @@ impl Outbox {
         self.pace.set_grouped(is_grouped);
     }
 
+    /// Returns when the pacing allows the next group. `None` if submissions are not grouped.
+    pub(super) fn next_group_at(&self, mono: Mono) -> Option<Mono> {
+        self.pace.is_grouped().then(|| self.paced_at(mono))
+    }
+
     /// Whether a group of messages is due at the next tick.
     pub(super) fn submits_at_next_tick(&self, mono: Mono) -> bool {
         self.pace.is_grouped()

@@ -180,6 +180,13 @@ impl OutcomeBuffer {
         }
     }
 
+    /// Has the content appended at `latest` or before, unless it waits after a failure.
+    pub(super) fn append_by(&mut self, latest: Mono, mono: Mono) {
+        if let (Some(open), false) = (&mut self.open, self.failed) {
+            open.due = Some(latest.min(open.due.unwrap_or(align_append(mono + FLUSH_AFTER))));
+        }
+    }
+
     /// Whether there is anything to append.
     pub(super) const fn is_open(&self) -> bool {
         self.open.is_some()

@@ -4,7 +4,7 @@
 
 use axum::extract::{Path, Query, Request, State};
 use axum::response::{IntoResponse, Response};
-use http::StatusCode;
+use http::Method;
 use http::header::{CONTENT_TYPE, HeaderValue};
 use tokio::time::timeout;
 use zajil_actors::callbacks::{CallbackError, STORE_TIMEOUT};
@@ -40,28 +40,48 @@ pub(crate) async fn verify_callback(
     }
 }
 
-/// Stores the events of a channel. A 200 response means that they are stored durably.
+/// Returns channel and app if a request posts a callback to a path that needs no decoding. Each
+/// message causes three of these, so they bypass the router.
+pub(crate) fn address_of(request: &Request) -> Option<(TransportKind, String)> {
+    let (channel, app) = request
+        .uri()
+        .path()
+        .strip_prefix("/webhooks/")?
+        .split_once('/')?;
+    let is_plain = !app.is_empty() && !app.contains(['/', '%']);
+    let kind = channel.parse().ok()?;
+    (is_plain && request.method() == Method::POST).then(|| (kind, app.to_owned()))
+}
+
 pub(crate) async fn receive_callback(
     State(api): State<ApiState>,
     Path((channel, app)): Path<(String, String)>,
     request: Request,
 ) -> HandlerResult<()> {
-    let kind = parse_kind(&channel)?;
-    let (parts, stream) = request.into_parts();
-    let body = body::read_all(&parts.headers, stream, MAX_BODY, &api.bodies).await?;
+    store(&api, parse_kind(&channel)?, &app, request).await
+}
+
+/// Stores the events of a channel. A 200 response means that they are stored durably.
+pub(crate) async fn store(
+    api: &ApiState,
+    kind: TransportKind,
+    app: &str,
+    mut request: Request,
+) -> HandlerResult<()> {
+    // The request is freed piece by piece while it is in the caches, and not after the wait.
+    let headers = std::mem::take(request.headers_mut());
+    let body = body::read_all(&headers, request.into_body(), MAX_BODY, &api.bodies).await?;
     // Only a body that has arrived takes room: anybody can begin one and never finish it.
     let kib = u32::try_from(body.len() / 1_024 + 1).unwrap_or(u32::MAX);
     let room = api.callbacks.try_acquire_many(kib);
     let _room = room.map_err(|_| too_busy())?;
-    let header = |name| {
-        let value = parts.headers.get(name)?.to_str().ok()?;
+    let header = move |name| {
+        let value = headers.get(name)?.to_str().ok()?;
         Some(value.to_owned())
     };
-    let processed = api.engine.callbacks().process(kind, &app, header, &body);
+    let processed = api.engine.callbacks().process(kind, app, header, body);
     match timeout(STORE_TIMEOUT, processed).await {
-        Ok(Ok(())) => envelope::message_only("Events stored")
-            .status(StatusCode::OK)
-            .answer(),
+        Ok(Ok(())) => envelope::message_only("Events stored").answer(),
         Ok(Err(error)) => Err(error.into()),
         Err(_) => Err(CallbackError::NotStored.into()),
     }

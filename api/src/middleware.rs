@@ -23,6 +23,7 @@ use zajil_contract::words::ErrorCode;
 
 use crate::auth::trail::Trail;
 use crate::auth::{self, RouteAccess};
+use crate::callbacks;
 use crate::error::ApiError;
 use crate::limits::RequestSlot;
 use crate::state::ApiState;
@@ -87,16 +88,21 @@ impl Middleware {
         let method = request.method().clone();
         let (access, class) = path.access(&method);
         let limit = (class != RouteClass::NoTimeout).then_some(&state.request_timeout);
-        let response = match self.acquire_slot(access) {
-            Ok(slot) if access.is_audited => {
+        let response = match (self.acquire_slot(access), callbacks::address_of(&request)) {
+            (Ok(_slot), Some((kind, app))) => {
+                // Boxed, so that other requests do not carry its size.
+                let stored = Box::pin(callbacks::store(state, kind, &app, request));
+                run_with_timeout(stored.map(IntoResponse::into_response), &method, limit).await
+            }
+            (Ok(slot), None) if access.is_audited => {
                 let inner = self.run_audited(slot, access, request);
                 run_with_timeout(inner, &method, limit).await
             }
-            Ok(_slot) => {
+            (Ok(_slot), None) => {
                 let inner = auth::authenticate(state, access, request, router.clone());
                 run_with_timeout(inner, &method, limit).await
             }
-            Err(refusal) => refusal.into_response(),
+            (Err(refusal), _) => refusal.into_response(),
         };
         if is_overload(&response) {
             state.refusals.delay(state.engine.clock().as_ref()).await;

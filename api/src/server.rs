@@ -27,9 +27,11 @@ use tower::{Service, ServiceExt};
 use crate::config::ServerLimits;
 use crate::metrics::ConnectionMetrics;
 use crate::state::Peer;
+use repoll::repoll;
 use timeout_stream::{ConnectionState, TimeoutStream, TrackedBody};
 use unread::{UnreadBody, linger};
 
+mod repoll;
 mod timeout_stream;
 mod unread;
 
@@ -298,7 +300,7 @@ where
             sleep(LAST_REQUEST_TIME).await;
         };
         let result = tokio::select! {
-            result = &mut served => result,
+            result = repoll(&mut served) => result,
             () = ending => {
                 std::pin::Pin::new(&mut served).graceful_shutdown();
                 (&mut served).await

@@ -15,6 +15,7 @@ mod content;
 mod inbound;
 mod post;
 mod preference;
+mod single_status;
 mod status;
 mod user_id;
 mod warning;

@@ -3,16 +3,14 @@
 
 use std::error::Error;
 use std::fmt;
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use http::header::{AUTHORIZATION, CONTENT_TYPE};
 use http::{HeaderMap, HeaderValue, Method, Request, StatusCode, Uri};
 use http_body_util::{BodyExt, Full, Limited};
-use hyper::body::Body;
-use hyper_util::client::legacy::{self, Client};
-use hyper_util::rt::{TokioExecutor, TokioTimer};
-use tower_service::Service as _;
+use zajil_egress::{Body, Pool};
 pub(crate) use zajil_model::message::link::encoded_value as encoded;
 use zajil_transport::ManagementError;
 
@@ -23,33 +21,19 @@ use crate::config::{CloudConfig, ConfigError};
 use crate::outcome::refused;
 use crate::proof::Recorder;
 use connect::Connector;
-pub(crate) use transfer::{StreamedBody, TRANSFER_TIMEOUT, parts, unless_silent};
+pub(crate) use transfer::{StreamedBody, TRANSFER_TIMEOUT, unless_silent};
 
 /// Time limit of a request, including the connection setup. Meta responds within two seconds, and
 /// proxies give up after at most 20.
 pub(crate) const CALL_TIMEOUT: Duration = Duration::from_secs(25);
 
-/// Maximum idle time of a connection. Servers close idle connections after a minute or more, and a
-/// request sent at that moment has an unknown outcome.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Maximum number of idle connections: enough for an upgraded number with 1,000 messages per
-/// second.
-const MAX_IDLE: usize = zajil_model::send_window::MAX_IN_FLIGHT;
-
-/// While an upload has more unsent bytes than this, no further part of its file is read. The limit
-/// is smaller than a part, so that each upload has only one part in memory.
-const UPLOAD_BUFFER: usize = 64 << 10;
-
 /// Maximum size in bytes of the response to a message. Real ones have 200 to 1,000.
 pub(crate) const MAX_ANSWER: usize = 64 << 10;
 
 pub(crate) struct Graph {
-    client: Client<Connector, Full<Bytes>>,
-    /// Client for uploads. It has its own connections, because the bodies of its requests have
-    /// another type.
-    uploads: Client<Connector, StreamedBody>,
-    connector: Connector,
+    calls: Arc<Pool<Connector>>,
+    /// Files have connections of their own, because a connection keeps its grown buffers.
+    transfers: Arc<Pool<Connector>>,
     root: String,
     pub(crate) recorder: Recorder,
 }
@@ -80,18 +64,9 @@ impl Graph {
     pub(crate) fn new(config: &CloudConfig) -> Result<Self, ConfigError> {
         let root = config.root()?;
         let connector = Connector::new(config)?;
-        // Use no task tracker: a drain must not wait for idle connections.
-        let mut builder = Client::builder(TokioExecutor::new());
-        builder
-            .pool_timer(TokioTimer::new())
-            .pool_idle_timeout(IDLE_TIMEOUT)
-            .pool_max_idle_per_host(MAX_IDLE);
-        let client = builder.build(connector.clone());
-        builder.http1_max_buf_size(UPLOAD_BUFFER);
         Ok(Self {
-            client,
-            uploads: builder.build(connector.clone()),
-            connector,
+            calls: Arc::new(Pool::new(connector.clone())),
+            transfers: Arc::new(Pool::new(connector)),
             root,
             recorder: Recorder::default(),
         })
@@ -108,7 +83,12 @@ impl Graph {
         request: Request<Full<Bytes>>,
         max_body: usize,
     ) -> Result<Reply, NoReply> {
-        let call = exchange(&self.client, &self.recorder, request, max_body);
+        let call = exchange(
+            &self.calls,
+            &self.recorder,
+            request.map(Body::Left),
+            max_body,
+        );
         let in_time = tokio::time::timeout(CALL_TIMEOUT, call).await;
         in_time.unwrap_or(Err(NoReply::Lost))
     }
@@ -125,7 +105,7 @@ impl Graph {
 
     /// Tries to connect, and returns why that fails: such as an unknown certificate.
     pub(crate) async fn connection_error(&self) -> Option<String> {
-        let error = self.connector.clone().call(self.uri("")?).await.err()?;
+        let error = self.calls.connector.connect(self.uri("")?).await.err()?;
         let first: &dyn Error = &*error;
         let causes = std::iter::successors(Some(first), |error| (*error).source());
         let causes: Vec<String> = causes.map(ToString::to_string).collect();
@@ -143,19 +123,22 @@ impl Graph {
 }
 
 /// Sends a request and reads at most `max_body` bytes of the response.
-async fn exchange<B>(
-    client: &Client<Connector, B>,
+async fn exchange(
+    pool: &Arc<Pool<Connector>>,
     recorder: &Recorder,
-    request: Request<B>,
+    mut request: Request<Body>,
     max_body: usize,
-) -> Result<Reply, NoReply>
-where
-    B: Body<Data: Send, Error: Into<Box<dyn Error + Send + Sync>>> + Send + Unpin + 'static,
-{
+) -> Result<Reply, NoReply> {
     let tap = recorder.tap(&request);
-    let response = client.request(request).await;
-    let (head, body) = response.map_err(|error| no_reply(&error))?.into_parts();
-    let body = Limited::new(body, max_body).collect().await;
+    let uri = std::mem::take(request.uri_mut());
+    let (response, mut connection) = pool.send(&uri, request).await?;
+    let (head, body) = response.into_parts();
+    let body = connection
+        .drive(Limited::new(body, max_body).collect())
+        .await;
+    if body.is_ok() {
+        pool.keep(connection);
+    }
     let reply = Reply {
         status: head.status,
         headers: head.headers,
@@ -219,15 +202,4 @@ pub(crate) fn request(
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
     }
     request
-}
-
-fn no_reply(error: &legacy::Error) -> NoReply {
-    let source = error.source();
-    let hyper = source.and_then(|source| source.downcast_ref::<hyper::Error>());
-    // hyper reports a request as cancelled only if it was not written.
-    if error.is_connect() || hyper.is_some_and(hyper::Error::is_canceled) {
-        NoReply::NotSent
-    } else {
-        NoReply::Lost
-    }
 }

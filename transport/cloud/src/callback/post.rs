@@ -14,6 +14,7 @@ use zajil_transport::{Notice, SessionEvent, TransportEvent};
 use super::account::AccountChange;
 use super::inbound;
 use super::preference::PreferenceItem;
+use super::single_status;
 use super::status::Status;
 use super::user_id::UserIdUpdate;
 use super::warning;
@@ -66,7 +67,7 @@ struct NumberChange<'a> {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, bound = "'de: 'a")]
-struct Metadata<'a> {
+pub(super) struct Metadata<'a> {
     phone_number_id: Scalar<'a>,
 }
 
@@ -90,17 +91,30 @@ pub(super) fn read(
     now: Timestamp,
 ) -> Result<Vec<Notice>, String> {
     let text = std::str::from_utf8(body).map_err(|error| error.to_string())?;
-    let post: Post<'_> = serde_json::from_str(text).map_err(|error| error.to_string())?;
     let mut read = Read {
         notices: Vec::new(),
         now,
         holds: Vec::new(),
     };
-    for entry in &post.entry {
-        for change in &entry.changes {
-            match change.value {
-                Some(value) => read.change(entry, change.field.text(), value, unread),
-                None => Skipped::Malformed.count(),
+    if let Some((account, change)) = single_status::parse(text)
+        && let Some(number) = change.metadata.phone_number_id.get()
+    {
+        let events = read.statuses(
+            account.text(),
+            number,
+            change.statuses.iter(),
+            &change.contacts,
+            unread,
+        );
+        read.add(account.text(), Some(number), events);
+    } else {
+        let post: Post<'_> = serde_json::from_str(text).map_err(|error| error.to_string())?;
+        for entry in &post.entry {
+            for change in &entry.changes {
+                match change.value {
+                    Some(value) => read.change(entry, change.field.text(), value, unread),
+                    None => Skipped::Malformed.count(),
+                }
             }
         }
     }
@@ -170,15 +184,13 @@ impl Read {
         change: &NumberChange<'_>,
         unread: &UnreadNames,
     ) {
-        let mut events = Vec::new();
-        for status in change.statuses.items() {
-            events.extend(status.identified(&change.contacts));
-            status.read(self.now, unread, &mut events);
-            if let Some((scope, hold)) = status.hold(self.now) {
-                let number = (scope != HoldScope::Account).then_some(number);
-                self.hold(account, number, hold);
-            }
-        }
+        let mut events = self.statuses(
+            account,
+            number,
+            change.statuses.items(),
+            &change.contacts,
+            unread,
+        );
         let (messages, contacts) = (
             change.messages.0.as_deref().unwrap_or_default(),
             &change.contacts,
@@ -211,6 +223,26 @@ impl Read {
             update.read(self.now, &mut events);
         }
         self.add(account, Some(number), events);
+    }
+
+    fn statuses<'s, 'a: 's>(
+        &mut self,
+        account: &str,
+        number: &str,
+        statuses: impl Iterator<Item = &'s Status<'a>>,
+        contacts: &Items<Contact<'_>>,
+        unread: &UnreadNames,
+    ) -> Vec<TransportEvent> {
+        let mut events = Vec::new();
+        for status in statuses {
+            events.extend(status.identified(contacts));
+            status.read(self.now, unread, &mut events);
+            if let Some((scope, hold)) = status.hold(self.now) {
+                let number = (scope != HoldScope::Account).then_some(number);
+                self.hold(account, number, hold);
+            }
+        }
+        events
     }
 
     /// Keeps the restriction with the latest end for each scope.

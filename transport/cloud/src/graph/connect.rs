@@ -6,27 +6,26 @@
 
 use std::error::Error;
 use std::path::Path;
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use http::{HeaderValue, Uri};
-use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder, MaybeHttpsStream};
+use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::rt::TokioIo;
-use tokio::net::TcpStream;
 use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::CertificateDer;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::version::TLS13;
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
-use tower_service::Service;
+use tower_service::Service as _;
+use zajil_egress::{Connect, Connection};
 use zajil_model::message::link;
 
+use super::NoReply;
 use crate::config::{CloudConfig, ConfigError};
 
 /// Must be well below the time limit of a request.
@@ -65,26 +64,32 @@ impl Connector {
             }
         })
     }
+
+    pub(super) async fn connect(&self, uri: Uri) -> Result<Box<dyn Connection>, BoxError> {
+        let connecting = match self.clone() {
+            Self::Direct(mut connector) => connector.call(uri),
+            Self::Proxied(mut connector) => connector.call(uri),
+        };
+        let stream = tokio::time::timeout(CONNECT_TIMEOUT, connecting).await??;
+        Ok(Box::new(TokioIo::new(stream)))
+    }
 }
 
-impl Service<Uri> for Connector {
-    type Response = MaybeHttpsStream<TokioIo<TcpStream>>;
-    type Error = BoxError;
-    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, BoxError>> + Send>>;
+impl Connect for Connector {
+    /// Servers close idle connections after a minute or more.
+    const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
+    type Error = NoReply;
 
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), BoxError>> {
-        match self {
-            Self::Direct(connector) => connector.poll_ready(context),
-            Self::Proxied(connector) => connector.poll_ready(context),
-        }
+    async fn open(&self, uri: &Uri) -> Result<Box<dyn Connection>, NoReply> {
+        self.connect(uri.clone()).await.or(Err(NoReply::NotSent))
     }
 
-    fn call(&mut self, uri: Uri) -> Self::Future {
-        let connecting = match self {
-            Self::Direct(connector) => connector.call(uri),
-            Self::Proxied(connector) => connector.call(uri),
-        };
-        Box::pin(async move { tokio::time::timeout(CONNECT_TIMEOUT, connecting).await? })
+    fn broken(_: &Uri, may_have_arrived: bool) -> NoReply {
+        if may_have_arrived {
+            NoReply::Lost
+        } else {
+            NoReply::NotSent
+        }
     }
 }
 

@@ -3,18 +3,19 @@
 
 use std::io;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::stream::{self, Stream, StreamExt};
-use http::{Request, Response, Uri};
-use http_body_util::{BodyExt, Full};
-use hyper::body::{Body, Frame, Incoming, SizeHint};
+use futures_util::stream::{self, BoxStream, Stream, StreamExt};
+use http::{Request, StatusCode, Uri};
+use http_body_util::{BodyExt, Either, Full};
+use hyper::body::{Body, Frame, SizeHint};
 use tokio::time::{Instant, timeout, timeout_at};
 use zajil_transport::{ManagementError, MediaBytes};
 
-use super::{CALL_TIMEOUT, Graph, MAX_ANSWER, NoReply, answer, exchange, no_reply};
+use super::{CALL_TIMEOUT, Graph, MAX_ANSWER, NoReply, answer, exchange};
 
 /// Time limit of a transfer. Enough for 100 MB, the largest file that Meta accepts, at 1.4 Mbit/s.
 pub(crate) const TRANSFER_TIMEOUT: Duration = Duration::from_secs(600);
@@ -54,19 +55,31 @@ impl Graph {
         &self,
         request: Request<StreamedBody>,
     ) -> Result<Bytes, ManagementError> {
-        let upload = exchange(&self.uploads, &self.recorder, request, MAX_ANSWER);
+        let request = request.map(|body| Either::Right(body.boxed_unsync()));
+        let upload = exchange(&self.transfers, &self.recorder, request, MAX_ANSWER);
         let in_time = timeout(TRANSFER_TIMEOUT, upload).await;
         answer(in_time.unwrap_or(Err(NoReply::Lost)))
     }
 
-    /// Starts a download. The caller reads the body with [`parts`].
+    /// Starts a download. Returns the parts of its body as they arrive.
     pub(crate) async fn download(
         &self,
         request: Request<Full<Bytes>>,
-    ) -> Result<Response<Incoming>, NoReply> {
-        let response = timeout(CALL_TIMEOUT, self.client.request(request)).await;
-        let response = response.map_err(|_| NoReply::Lost)?;
-        response.map_err(|error| no_reply(&error))
+    ) -> Result<(StatusCode, BoxStream<'static, io::Result<Bytes>>), NoReply> {
+        let (uri, pool) = (request.uri().clone(), Arc::clone(&self.transfers));
+        let sent = timeout(CALL_TIMEOUT, pool.send(&uri, request.map(Either::Left))).await;
+        let (response, connection) = sent.unwrap_or(Err(NoReply::Lost))?;
+        let (status, deadline) = (response.status(), Instant::now() + TRANSFER_TIMEOUT);
+        let begin = (response.into_body().into_data_stream(), connection, pool);
+        let parts = stream::try_unfold(begin, move |(mut body, mut connection, pool)| async move {
+            let part = timeout_at(deadline, connection.drive(body.next())).await?;
+            let Some(part) = part.transpose().map_err(io::Error::other)? else {
+                pool.keep(connection);
+                return Ok::<_, io::Error>(None);
+            };
+            Ok(Some((part, (body, connection, pool))))
+        });
+        Ok((status, StreamExt::boxed(parts)))
     }
 }
 
@@ -77,15 +90,5 @@ pub(crate) fn unless_silent(
     stream::try_unfold(Box::pin(parts), |mut parts| async move {
         let part = timeout(MAX_SILENCE, parts.next()).await?;
         Ok::<_, io::Error>(part.transpose()?.map(|part| (part, parts)))
-    })
-}
-
-/// Returns the parts of a body as they arrive.
-pub(crate) fn parts(body: Incoming) -> impl Stream<Item = io::Result<Bytes>> + Send + 'static {
-    let deadline = Instant::now() + TRANSFER_TIMEOUT;
-    stream::try_unfold(body.into_data_stream(), move |mut body| async move {
-        let part = timeout_at(deadline, body.next()).await?;
-        let part = part.transpose().map_err(io::Error::other)?;
-        Ok::<_, io::Error>(part.map(|part| (part, body)))
     })
 }

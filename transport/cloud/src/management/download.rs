@@ -17,9 +17,7 @@ use zajil_transport::{ManagementError, MediaBytes};
 
 use super::get;
 use crate::fields::Access;
-use crate::graph::{
-    MAX_ANSWER, TRANSFER_TIMEOUT, encoded, parts, request, unexpected, unless_silent,
-};
+use crate::graph::{MAX_ANSWER, TRANSFER_TIMEOUT, encoded, request, unexpected, unless_silent};
 use crate::json::Scalar;
 use crate::shared::Shared;
 
@@ -70,10 +68,9 @@ async fn from_graph(
     let mut request = request(Method::GET, uri, access.authorization.clone(), Vec::new());
     let program = HeaderValue::from_static(PROGRAM);
     request.headers_mut().insert(USER_AGENT, program);
-    let response = shared.graph.download(request).await?;
-    check_status(response.status())?;
-    let parts = unless_silent(parts(response.into_body()));
-    Ok(MediaBytes::new(size, parts))
+    let (status, parts) = shared.graph.download(request).await?;
+    check_status(status)?;
+    Ok(MediaBytes::new(size, unless_silent(parts)))
 }
 
 async fn from_elsewhere(

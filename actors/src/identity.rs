@@ -10,7 +10,7 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
 use zajil_model::suppression::OptOutRequest;
-use zajil_model::time::{Clock, Day};
+use zajil_model::time::Clock;
 use zajil_storage::{RowStore, StoreError};
 
 use crate::rows::read_all;
@@ -30,7 +30,7 @@ pub struct Identity {
 }
 
 /// What leads from one address.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Links {
     pub(crate) lasting: Vec<AddressLink>,
     /// Without those that are also lasting.
@@ -50,7 +50,7 @@ impl Identity {
         account: AccountId,
         address: &Address,
     ) -> Result<Vec<Address>, StoreError> {
-        self.collect(account, address, &self.periods().await?).await
+        self.collect(account, address, true).await
     }
 
     /// Returns for each address the one that stands for its person among the rows of lists.
@@ -75,11 +75,10 @@ impl Identity {
         account: AccountId,
         addresses: &[Address],
     ) -> Result<Vec<Vec<Address>>, StoreError> {
-        let periods = self.periods().await?;
         read_all(
             addresses
                 .iter()
-                .map(|address| self.collect(account, address, &periods)),
+                .map(|address| self.collect(account, address, true)),
         )
         .await
     }
@@ -107,16 +106,58 @@ impl Identity {
         account: AccountId,
         addresses: &[Address],
     ) -> Result<Vec<Links>, StoreError> {
+        self.links_where(account, addresses, &|_| true).await
+    }
+
+    /// Like [`Self::links`], with passing links only for some addresses. A database needs one request
+    /// for each kind, also for dozens of addresses.
+    pub(crate) async fn links_where(
+        &self,
+        account: AccountId,
+        addresses: &[Address],
+        needs_passing: &(dyn Fn(&Address) -> bool + Sync),
+    ) -> Result<Vec<Links>, StoreError> {
         if addresses.is_empty() {
             return Ok(Vec::new());
         }
-        let periods = self.periods().await?;
-        read_all(
+        let named = Vec::from_iter(addresses.iter().filter(|address| needs_passing(address)));
+        let mut keys = Vec::from_iter(
             addresses
                 .iter()
-                .map(|address| self.read(account, address, &periods)),
-        )
-        .await
+                .flat_map(Address::notations)
+                .map(|notation| lasting::partition(account, notation)),
+        );
+        keys.extend((!named.is_empty()).then(passing::list_of_periods));
+        let mut lasting = self.store.rows_with_prefixes(keys, MAX_LINKS).await?;
+        let periods = lasting.pop_if(|_| !named.is_empty()).unwrap_or_default();
+        let periods = passing::periods(&periods, self.clock.now());
+        let passing = passing::read(&*self.store, account, &named, &periods).await?;
+        let (mut lasting, mut passing) = (lasting.into_iter(), passing.into_iter());
+        let links_of = |from: &Address| {
+            let mut links = Links::default();
+            for (notation, rows) in from.notations().iter().zip(&mut lasting) {
+                lasting::decode(notation, &rows, &mut links)?;
+            }
+            for to in passing
+                .by_ref()
+                .take(usize::from(needs_passing(from)))
+                .flatten()
+            {
+                if !links
+                    .lasting
+                    .iter()
+                    .any(|link| link.to == to && link.moved_at.is_none())
+                {
+                    links.passing.push(AddressLink {
+                        from: from.clone(),
+                        to,
+                        moved_at: None,
+                    });
+                }
+            }
+            Ok(links)
+        };
+        addresses.iter().map(links_of).collect()
     }
 
     /// Makes links lasting, in both directions.
@@ -153,20 +194,12 @@ impl Identity {
             return Ok(Vec::new());
         }
         let ranges = lasting::JoinedRanges::read(&*self.store, account).await?;
-        let has_users = addresses.iter().any(|address| address.phone().is_none());
-        let periods = if has_users {
-            self.periods().await?
-        } else {
-            Vec::new()
-        };
         let mut reads = Vec::new();
         for (index, address) in addresses.iter().enumerate() {
-            let periods = match address {
-                Address::User(_) => &periods[..],
-                Address::Phone(phone) if ranges.contain(*phone) => &[],
-                Address::Phone(_) => continue,
-            };
-            reads.push(async move { Ok((index, self.collect(account, address, periods).await?)) });
+            if address.phone().is_none_or(|phone| ranges.contain(phone)) {
+                let linked = self.collect(account, address, address.phone().is_none());
+                reads.push(async move { Ok((index, linked.await?)) });
+            }
         }
         read_all(reads).await
     }
@@ -175,7 +208,7 @@ impl Identity {
         &self,
         account: AccountId,
         address: &Address,
-        periods: &[Day],
+        with_passing: bool,
     ) -> Result<Vec<Address>, StoreError> {
         let (mut found, mut unread) = (vec![address.clone()], vec![address.clone()]);
         while found.len() <= MAX_LINKS
@@ -183,9 +216,11 @@ impl Identity {
         {
             // The other user ids of a number may be those of its former owner.
             let takes_users = next == *address || address.phone().is_some();
+            let needs_passing = with_passing && takes_users;
             let links = self
-                .read(account, &next, if takes_users { periods } else { &[] })
-                .await?;
+                .links_where(account, &[next], &|_| needs_passing)
+                .await?
+                .remove(0);
             for link in links.lasting.into_iter().chain(links.passing) {
                 let is_new = found
                     .iter()
@@ -197,29 +232,5 @@ impl Identity {
             }
         }
         Ok(found)
-    }
-
-    async fn read(
-        &self,
-        account: AccountId,
-        address: &Address,
-        periods: &[Day],
-    ) -> Result<Links, StoreError> {
-        let (lasting, opt_ins) = lasting::read(&*self.store, account, address).await?;
-        let mut passing = passing::read(&*self.store, account, address, periods).await?;
-        passing.retain(|link| {
-            !lasting
-                .iter()
-                .any(|other| other.to == link.to && other.moved_at.is_none())
-        });
-        Ok(Links {
-            lasting,
-            passing,
-            opt_ins,
-        })
-    }
-
-    async fn periods(&self) -> Result<Vec<Day>, StoreError> {
-        passing::periods(&*self.store, self.clock.now()).await
     }
 }

@@ -11,6 +11,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use tokio::sync::Semaphore;
 use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
@@ -25,8 +26,10 @@ mod announcer;
 pub(crate) mod apply;
 mod by_recipient;
 pub(crate) mod earlier;
+mod early;
 mod follow;
 mod list;
+mod load;
 mod pending;
 mod possible;
 mod record;
@@ -69,6 +72,7 @@ pub struct OptOuts {
     pub(crate) identity: Identity,
     senders: Arc<dyn Senders>,
     announcer: Arc<Announcer>,
+    early_replies: Arc<Semaphore>,
     feed: Feed,
 }
 
@@ -85,6 +89,7 @@ impl OptOuts {
             list,
             senders,
             announcer: Arc::default(),
+            early_replies: Arc::new(Semaphore::new(early::MAX_REPLIES)),
             feed,
         }
     }

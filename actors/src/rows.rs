@@ -89,6 +89,15 @@ impl<P: ToBytes, S: ToBytes, V> TypedTable<P, S, V> {
         Scan::new(self.table, partition, self.format)
     }
 
+    /// Returns the beginning that all keys of a partition have.
+    pub(crate) fn partition(&self, partition: P) -> RowKey {
+        RowKey::new(
+            self.table,
+            join(self.partition_prefix, partition),
+            Vec::new(),
+        )
+    }
+
     /// Decodes the value of a row, such as the one that a conflict has returned.
     pub(crate) fn decode(&self, bytes: &[u8]) -> Result<V, StoreError> {
         self.format.decode(bytes)

@@ -2,8 +2,10 @@
 //! again. Each pass is one incarnation.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::mpsc;
+use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use zajil_model::lease::holder::LeaseHolder;
 use zajil_model::lease::shard::ShardOwner;
@@ -15,6 +17,10 @@ use crate::lease::{
 use crate::lease_monitor;
 use crate::reconcile::{self, ActiveIncarnation, ShardOffer, drop_all};
 use crate::state::ClusterState;
+
+/// How long a node prepares before it tells the others that it takes no shards. Shorter than their
+/// wait for a preferred owner, so a node that is ready by then keeps its place.
+const QUICK_PREPARATION: Duration = Duration::from_millis(500);
 
 /// Runs one incarnation after the other, until the node leaves or has to stop.
 pub(crate) async fn run(
@@ -70,13 +76,36 @@ async fn run_incarnation(
     let (end, (), ()) = tokio::join!(
         lease,
         lease_monitor::watch(shared, &incarnation.ended),
-        reconcile::run(shared, &incarnation, offers),
+        prepare_and_reconcile(shared, &incarnation, offers),
     );
     let last = shared.holder.send_replace(None);
     if let (RenewalEnd::Left, Some(last)) = (end, last) {
         release_lease(shared, &last).await;
     }
     end
+}
+
+/// While the node prepares, it only learns the owners, so that it can pass requests on.
+async fn prepare_and_reconcile(
+    shared: &Arc<ClusterState>,
+    incarnation: &ActiveIncarnation,
+    offers: &mut mpsc::Receiver<ShardOffer>,
+) {
+    let mut preparing = shared.ports.shards.prepare();
+    let is_slow = timeout(QUICK_PREPARATION, &mut preparing).await.is_err();
+    shared.set_preparing(is_slow);
+    let rest = async {
+        if is_slow
+            && incarnation
+                .ended
+                .run_until_cancelled(preparing)
+                .await
+                .is_some()
+        {
+            shared.set_preparing(false);
+        }
+    };
+    tokio::join!(rest, reconcile::run(shared, incarnation, offers));
 }
 
 async fn keep_lease(shared: &Arc<ClusterState>, holder: LeaseHolder) -> RenewalEnd {

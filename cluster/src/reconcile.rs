@@ -274,7 +274,7 @@ impl<'a> Reconciler<'a> {
     /// Queues a shard that another node released to this one.
     fn on_offer(&mut self, offer: ShardOffer) {
         let shard = offer.shard;
-        if self.shared.is_leaving() {
+        if self.shared.is_leaving() || self.shared.is_preparing() {
             return offer.reply_whether_held(self.shared);
         }
         if self.tasks.busy.contains(&shard) {

@@ -15,6 +15,10 @@ pub trait ShardHost: Send + Sync + fmt::Debug {
     /// cached data, which may be outdated: other nodes notify this one of changes only from now on.
     fn on_joined(&self);
 
+    /// Reads what the node needs to serve any shard, after it has joined. It gets no shard until
+    /// this returns, so this must not wait for one. Dropped when the incarnation ends.
+    async fn prepare(&self) {}
+
     /// Starts to serve a shard that this node owns in the store under `epoch`: reads its state,
     /// seals the log of previous owners, and starts the actors that have work. `from` is the state
     /// that the previous owner handed over.

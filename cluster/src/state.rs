@@ -45,6 +45,8 @@ pub(crate) struct ClusterState {
     /// The difference between the clocks of this node and of the store is too large to acquire
     /// shards.
     pub(crate) clock_off: AtomicBool,
+    /// [`ShardHost::prepare`](crate::ShardHost::prepare) takes long, and has not returned yet.
+    preparing: AtomicBool,
     /// Ends the cluster tasks of this node.
     pub(crate) stop: CancellationToken,
     /// Result after the cluster tasks have ended.
@@ -66,6 +68,7 @@ impl ClusterState {
             renew: Notify::new(),
             leaving: AtomicBool::new(false),
             clock_off: AtomicBool::new(false),
+            preparing: AtomicBool::new(false),
             stop: CancellationToken::new(),
             end_result: watch::Sender::new(None),
             metrics: OwnershipMetrics::new(),
@@ -90,10 +93,21 @@ impl ClusterState {
         self.leaving.load(Ordering::Acquire)
     }
 
+    pub(crate) fn is_preparing(&self) -> bool {
+        self.preparing.load(Ordering::Acquire)
+    }
+
+    pub(crate) fn set_preparing(&self, is_preparing: bool) {
+        if self.preparing.swap(is_preparing, Ordering::AcqRel) != is_preparing {
+            self.renew.notify_one();
+            self.scan_now.notify_one();
+        }
+    }
+
     /// State for the lease row of this node. A node that may not acquire shards appears as
     /// draining, so that no other node hands shards over to it.
     pub(crate) fn state(&self) -> NodeState {
-        if self.is_leaving() || self.clock_off.load(Ordering::Acquire) {
+        if self.is_leaving() || self.is_preparing() || self.clock_off.load(Ordering::Acquire) {
             NodeState::Draining
         } else {
             NodeState::Alive

@@ -3,8 +3,7 @@
 //! A transport accepts only [`Cleared`] messages, and only [`Suppressions::clear`] creates them. So
 //! no code path can skip the check by mistake.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Bound;
+use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
@@ -15,11 +14,14 @@ use crate::time::Timestamp;
 
 mod consent;
 mod decision;
+mod packed;
+mod packed_map;
 mod request;
 mod undecided;
 
 pub use consent::{Consent, Wishes};
 pub use decision::Decision;
+use packed_map::PackedMap;
 pub use request::{CHANNEL, OptOutRequest, REPLY, Wish};
 use undecided::Undecided;
 
@@ -66,7 +68,7 @@ impl OptOutScope {
 #[derive(Clone, Debug, Default)]
 pub struct Suppressions {
     /// By [`Address::opt_out_key`], so that an entry applies to all notations of a number.
-    consents: BTreeMap<Address, Consent>,
+    consents: PackedMap,
     opted_out: usize,
     last_erasure: Option<Timestamp>,
     /// The keys of `consents` with a possible opt-out, so that listing them reads no others.
@@ -81,26 +83,27 @@ impl Suppressions {
     }
 
     pub fn consent(&self, recipient: &Address) -> Consent {
-        let consent = self.consents.get(&recipient.opt_out_key());
-        consent.copied().unwrap_or_default()
+        let consent = self.consents.get(&packed::key(&recipient.opt_out_key()));
+        consent.map(packed::consent).unwrap_or_default()
     }
 
     pub fn merge(&mut self, recipient: &Address, consent: Consent) {
         if consent == Consent::default() {
             return;
         }
-        let known = self.consents.entry(recipient.opt_out_key()).or_default();
-        self.opted_out -= usize::from(known.scope().is_some());
-        if known.undecided_since().is_some() {
-            self.undecided
-                .set(recipient.opt_out_key(), known.reply(), false);
-        }
-        *known = known.merged(consent);
+        let (address, mut old) = (recipient.opt_out_key(), Consent::default());
+        self.consents.update(&packed::key(&address), |value| {
+            old = packed::consent(value);
+            packed::value(old.merged(consent))
+        });
+        let new = old.merged(consent);
         self.last_erasure = self.last_erasure.max(consent.erased_at());
-        self.opted_out += usize::from(known.scope().is_some());
-        if known.undecided_since().is_some() {
-            self.undecided
-                .set(recipient.opt_out_key(), known.reply(), true);
+        self.opted_out -= usize::from(old.scope().is_some());
+        self.opted_out += usize::from(new.scope().is_some());
+        for (consent, waits) in [(old, false), (new, true)] {
+            if consent.undecided_since().is_some() {
+                self.undecided.set(address.clone(), consent.reply(), waits);
+            }
         }
     }
 
@@ -145,10 +148,19 @@ impl Suppressions {
     }
 
     /// Returns the addresses that are opted out: user ids, then phone numbers, both descending.
-    pub fn opted_out_below(&self, below: Option<&Address>) -> impl Iterator<Item = &Address> {
-        let end = below.cloned().map_or(Bound::Unbounded, Bound::Excluded);
-        let all = self.consents.range((Bound::Unbounded, end)).rev();
-        all.filter_map(|(address, consent)| consent.scope().map(|_| address))
+    pub fn opted_out_below(
+        &self,
+        below: Option<&Address>,
+        skip: usize,
+        limit: usize,
+    ) -> Vec<Address> {
+        let all = self
+            .consents
+            .below(below.map_or(vec![packed::END], packed::key));
+        let opted_out = all.filter(|(_, value)| packed::consent(value).scope().is_some());
+        let page = opted_out.skip(skip).take(limit);
+        page.filter_map(|(key, _)| packed::address(&key.concat()))
+            .collect()
     }
 
     /// Number of addresses that are opted out.

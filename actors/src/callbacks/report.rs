@@ -52,9 +52,9 @@ impl OwnerRequest for ReportEvents {
 
 /// The events of a report, by the way in which they are stored.
 #[derive(Default)]
-struct EventsByPath {
+pub(super) struct EventsByPath {
     /// What people sent, for the intake.
-    replies: Vec<Reply>,
+    pub(super) replies: Vec<Reply>,
     /// Statuses and news of the session, for the actor of the instance.
     for_actor: Vec<TransportEvent>,
 }
@@ -96,7 +96,8 @@ impl Callbacks {
         stored.and(templates)
     }
 
-    /// Has events stored by the owner of their instance, on any node.
+    /// Has events stored by the owner of their instance, on any node. Opt-outs among them hold
+    /// whatever the result is.
     ///
     /// # Errors
     /// Those of [`Self::store`], or the owner does not respond.
@@ -115,7 +116,11 @@ impl Callbacks {
             });
         }
         let (router, shard) = (&self.node.shard_router, request.instance.id.shard());
-        router.execute(shard, request, self).await?
+        let standby = self.stand_by(&request.instance, &request.events);
+        router
+            .execute(shard, request, self)
+            .await?
+            .map(|()| standby.end())
     }
 
     /// Starts the task that stores what linked devices receive. Each waits for its answer, which
@@ -128,14 +133,16 @@ impl Callbacks {
                 while let Some((instance, events, caller)) = received.recv().await {
                     let callbacks = shared.clone();
                     shared.node.tasks.spawn(async move {
+                        let standby = callbacks.stand_by(&instance, &events);
+                        let stored = callbacks.store(&instance, events).await;
                         // The caller may have stopped waiting.
-                        drop(caller.send(callbacks.store(&instance, events).await));
+                        drop(caller.send(stored.map(|()| standby.end())));
                     });
                 }
             }));
     }
 
-    fn split(&self, events: Vec<TransportEvent>) -> EventsByPath {
+    pub(super) fn split(&self, events: Vec<TransportEvent>) -> EventsByPath {
         let mut by_path = EventsByPath::default();
         for event in events {
             match event {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use tokio_util::task::AbortOnDropHandle;
 use zajil_cluster::{ClosedShard, Handover, ShardError, ShardHost, ShardLocation};
 use zajil_model::id::{Epoch, Shard};
 use zajil_model::lease::NodeId;
@@ -55,10 +56,16 @@ impl ShardHost for EngineShards {
     fn on_joined(&self) {
         self.0.directory().forget_all();
         self.0.opt_outs().list().forget_all();
-        let node = &self.0.0.node;
-        let loading = self.0.load_opt_outs();
-        node.tasks
+    }
+
+    async fn prepare(&self) {
+        let (node, opt_outs) = (&self.0.0.node, self.0.opt_outs().clone());
+        let loading = opt_outs.load_all(self.0.directory().clone());
+        let task = node
+            .tasks
             .spawn(node.stop.clone().run_until_cancelled_owned(loading));
+        // After a panic, each account is read when it is needed.
+        drop(AbortOnDropHandle::new(task).await);
     }
 
     async fn open(

@@ -6,11 +6,10 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
 use zajil_model::phone::Phone;
-use zajil_model::suppression::OptOutRequest;
 use zajil_model::time::Timestamp;
-use zajil_storage::{RowStore, RowWrite, StoreError, Table};
+use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 
-use super::{MAX_LINKS, earlier};
+use super::{Links, earlier};
 use crate::rows::{PersonKey, TypedTable};
 
 /// Leading digits that make a range of numbers: about a country and its carrier.
@@ -65,26 +64,27 @@ pub(super) async fn delete(
     Ok(())
 }
 
-/// Returns the links that lead from an address, and the opt-ins that format 2 stored with them.
-pub(super) async fn read(
-    store: &dyn RowStore,
-    account: AccountId,
-    address: &Address,
-) -> Result<(Vec<AddressLink>, Vec<OptOutRequest>), StoreError> {
-    let (mut links, mut opt_ins) = (Vec::new(), Vec::new());
-    for notation in address.notations() {
-        let mut scan = LINKS.scan((account, notation.clone()));
-        for row in scan.next(store, MAX_LINKS).await?.iter().flatten() {
-            if row.raw.key.sort.is_empty() {
-                let person = earlier::Person::decode(&row.raw.value)?;
-                links.extend(person.link(&notation));
-                opt_ins.extend(person.opt_ins(&notation));
-            } else {
-                links.push(row.value()?);
-            }
+/// Returns the partition with the links that lead from one notation of an address.
+pub(super) fn partition(account: AccountId, notation: Address) -> RowKey {
+    LINKS.partition((account, notation))
+}
+
+/// Adds the rows of a [`partition`] to `links`.
+pub(super) fn decode(
+    notation: &Address,
+    rows: &[Row],
+    links: &mut Links,
+) -> Result<(), StoreError> {
+    for row in rows {
+        if row.key.sort.is_empty() {
+            let person = earlier::Person::decode(&row.value)?;
+            links.lasting.extend(person.link(notation));
+            links.opt_ins.extend(person.opt_ins(notation));
+        } else {
+            links.lasting.push(LINKS.decode(&row.value)?);
         }
     }
-    Ok((links, opt_ins))
+    Ok(())
 }
 
 fn range_of(phone: Phone) -> u64 {

@@ -8,10 +8,10 @@ use zajil_model::address::Address;
 use zajil_model::id::AccountId;
 use zajil_model::identity::AddressLink;
 use zajil_model::time::{Day, Timestamp};
-use zajil_storage::{RowStore, StoreError, Table};
+use zajil_storage::{Row, RowKey, RowStore, RowWrite, StoreError, Table};
 
 use super::MAX_LINKS;
-use crate::rows::{ExpiringTable, PersonKey, RowGroup};
+use crate::rows::{ExpiringTable, FromBytes as _, PersonKey, RowGroup};
 
 /// Time for which a link is kept at least, unless the retention is shorter. Meta may hide the number
 /// of a person from 30 days after the last message.
@@ -39,37 +39,38 @@ pub(crate) async fn delete_expired(
         .await
 }
 
-/// Returns the periods that have links in force.
-pub(super) async fn periods(store: &dyn RowStore, now: Timestamp) -> Result<Vec<Day>, StoreError> {
-    let mut periods = LINKS.periods(store).await?;
-    periods.retain(|period| *period >= LINKS.period_of((now - KEPT).day()));
-    Ok(periods)
+pub(super) fn list_of_periods() -> RowKey {
+    LINKS.list_of_periods()
 }
 
+/// Returns those of the listed periods that have links in force.
+pub(super) fn periods(list: &[Row], now: Timestamp) -> Vec<Day> {
+    let periods = list.iter().filter_map(|row| Day::from_bytes(&row.key.sort));
+    periods
+        .filter(|period| *period >= LINKS.period_of((now - KEPT).day()))
+        .collect()
+}
+
+/// Returns the addresses that each of some is linked to.
 pub(super) async fn read(
     store: &dyn RowStore,
     account: AccountId,
-    from: &Address,
+    addresses: &[&Address],
     periods: &[Day],
-) -> Result<Vec<AddressLink>, StoreError> {
-    let mut found = BTreeSet::new();
-    for period in periods {
-        let (hash, first) = key(account, from);
-        let rows = LINKS
-            .scan(*period, hash)
-            .of_first(store, first, None, MAX_LINKS, |()| true);
-        found.extend(
-            rows.await?
-                .iter()
-                .filter_map(|(to, ())| Address::parse(to).ok()),
-        );
+) -> Result<Vec<BTreeSet<Address>>, StoreError> {
+    let keys = Vec::from_iter(
+        addresses
+            .iter()
+            .flat_map(|from| prefixes(account, from, periods)),
+    );
+    let found = store.rows_with_prefixes(keys.clone(), MAX_LINKS).await?;
+    let mut linked = vec![BTreeSet::new(); addresses.len()];
+    for (index, (key, rows)) in keys.iter().zip(found).enumerate() {
+        let to =
+            |row: Row| Address::parse(&String::from_bytes(&row.key.sort[key.sort.len()..])?).ok();
+        linked[index / periods.len()].extend(rows.into_iter().filter_map(to));
     }
-    let link = |to| AddressLink {
-        from: from.clone(),
-        to,
-        moved_at: None,
-    };
-    Ok(found.into_iter().map(link).collect())
+    Ok(linked)
 }
 
 pub(super) async fn delete(
@@ -77,14 +78,19 @@ pub(super) async fn delete(
     account: AccountId,
     from: &Address,
 ) -> Result<(), StoreError> {
-    for period in LINKS.periods(store).await? {
-        for link in read(store, account, from, &[period]).await? {
-            let (hash, first) = key(account, from);
-            let row = LINKS.row(period, hash, (first, link.to.to_string()));
-            store.write(vec![row.delete()]).await?;
-        }
+    let keys = prefixes(account, from, &LINKS.periods(store).await?);
+    for row in store.rows_with_prefixes(keys, MAX_LINKS).await?.concat() {
+        store.write(vec![RowWrite::delete(row.key)]).await?;
     }
     Ok(())
+}
+
+fn prefixes(account: AccountId, from: &Address, periods: &[Day]) -> Vec<RowKey> {
+    let prefix = |period: &Day| {
+        let (hash, first) = key(account, from);
+        LINKS.row(*period, hash, (first, String::new())).key
+    };
+    periods.iter().map(prefix).collect()
 }
 
 fn key(account: AccountId, from: &Address) -> (u64, (AccountId, PersonKey)) {

@@ -1,9 +1,9 @@
-//! Tells the other nodes of stored requests in the background, until all have them.
+//! Tells the other nodes of requests in the background, until all have them.
 //!
 //! Each node has a task of its own, so one that hangs delays no other. The leases are read only
 //! every few seconds, for all requests together: they tell when nobody is left to tell.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use zajil_storage::RowWrite;
 
 use super::unconfirmed::Unconfirmed;
 use super::{OptOuts, pending};
+use crate::rows::read_all;
 use crate::runtime::EngineError;
 
 /// Maximum number of requests in memory that some node has not confirmed: about 40 MiB. Further ones
@@ -38,6 +39,8 @@ pub(super) struct Announcement {
     pub(super) requests: Vec<OptOutRequest>,
     /// Key of the row that makes the next owner of a shard announce the requests again.
     pub(super) pending: Option<MessageId>,
+    /// The owner follows the links of [early](super::early) requests again.
+    pub(super) is_early: bool,
 }
 
 #[derive(Debug, Default)]
@@ -59,12 +62,13 @@ impl Announcement {
             account,
             requests,
             pending: None,
+            is_early: false,
         }
     }
 }
 
 impl OptOuts {
-    /// Begins to tell all nodes of requests that are stored, and applied on this node.
+    /// Begins to tell all nodes of requests that are applied on this node.
     pub(super) fn announce(&self, announcement: Announcement) {
         let was_confirming = {
             let mut state = self.announcer.0.lock();
@@ -83,7 +87,7 @@ impl OptOuts {
         }
     }
 
-    pub(super) fn spawn(&self, work: impl Future<Output = ()> + Send + 'static) {
+    pub(crate) fn spawn(&self, work: impl Future<Output: Send> + Send + 'static) {
         let until_stopped = self.node.stop.clone().run_until_cancelled_owned(work);
         self.node.tasks.spawn(until_stopped);
     }
@@ -160,23 +164,46 @@ impl OptOuts {
     /// Follows links that were stored while the requests were on their way, and deletes the pending
     /// rows of those that are complete.
     async fn finish(&self, confirmed: &[Arc<Announcement>]) -> Result<(), EngineError> {
-        let deletions = crate::rows::read_all(
-            confirmed
-                .iter()
-                .map(|announcement| self.finish_one(announcement)),
-        );
-        let deletions: Vec<_> = deletions.await?.into_iter().flatten().collect();
+        let (mut by_account, mut deletions) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+        for stored in confirmed
+            .iter()
+            .filter(|announcement| !announcement.is_early)
+        {
+            by_account.entry(stored.account).or_default().push(stored);
+        }
+        for (account, all) in by_account {
+            // Nearly always nothing follows, which takes few reads for all of them together.
+            let requests = Vec::from_iter(all.iter().flat_map(|one| one.requests.clone()));
+            if self.missed(account, &requests).await?.is_empty() {
+                deletions.extend(
+                    all.iter()
+                        .filter_map(|one| one.pending.map(pending::delete)),
+                );
+            } else {
+                let finished = read_all(all.into_iter().map(|one| self.finish_one(one)));
+                deletions.extend(finished.await?.into_iter().flatten());
+            }
+        }
         if !deletions.is_empty() {
             self.node.store.write(deletions).await?;
         }
         Ok(())
     }
 
-    async fn finish_one(&self, confirmed: &Announcement) -> Result<Option<RowWrite>, EngineError> {
-        let (account, requests) = (confirmed.account, &confirmed.requests);
+    async fn missed(
+        &self,
+        account: AccountId,
+        requests: &[OptOutRequest],
+    ) -> Result<Vec<OptOutRequest>, EngineError> {
         let mut further = self.follow(account, requests, &[]).await?;
         let set = self.list.suppressions(account).await?;
         further.retain(|request| !request.is_copy || set.is_changed_by(request));
+        Ok(further)
+    }
+
+    async fn finish_one(&self, confirmed: &Announcement) -> Result<Option<RowWrite>, EngineError> {
+        let (account, requests) = (confirmed.account, &confirmed.requests);
+        let mut further = self.missed(account, requests).await?;
         if further.is_empty() {
             return Ok(confirmed.pending.map(pending::delete));
         }

@@ -1,4 +1,4 @@
-//! Tells other nodes of stored requests, with or without a barrier.
+//! Tells other nodes of requests, with or without a barrier.
 
 use futures_util::future::join_all;
 use serde::{Deserialize, Serialize};
@@ -18,7 +18,7 @@ use crate::runtime::{Barrier, EngineError};
 /// Approximate size of an encoded entry of [`ApplyConsents`].
 const ENTRY_BYTES: usize = 100;
 
-/// Applies requests that are already durable. The called node reads nothing from the store.
+/// Applies requests. The called node reads nothing from the store.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct ApplyConsents {
     consents: Vec<(AccountId, Address, Consent)>,
@@ -35,9 +35,7 @@ impl OwnerRequest for ApplyConsents {
 
     async fn execute(self, opt_outs: &OptOuts) -> Self::Response {
         for (account, recipient, consent) in self.consents {
-            if let Some(set) = opt_outs.list.in_memory(account) {
-                set.merge(&recipient, consent);
-            }
+            opt_outs.list.set_of(account).merge(&recipient, consent);
         }
         match self.barrier {
             Some(account) => opt_outs.senders.confirm(account).await,

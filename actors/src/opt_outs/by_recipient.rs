@@ -28,27 +28,23 @@ impl OptOuts {
     /// Applies the stops among some requests on this node, before they are stored. If storing fails,
     /// the channel repeats them.
     pub(crate) fn hold_back(&self, account: AccountId, requests: &[OptOutRequest]) {
-        if let Some(set) = self.list.in_memory(account) {
-            let is_stop = |request: &&OptOutRequest| matches!(request.wish, Wish::Stop(_));
-            requests
-                .iter()
-                .filter(is_stop)
-                .for_each(|stop| set.add(stop));
+        for stop in requests
+            .iter()
+            .filter(|request| matches!(request.wish, Wish::Stop(_)))
+        {
+            self.list.set_of(account).add(stop);
         }
     }
 
-    /// Returns what the durable requests for an address say. The opt-outs in memory also have stops
-    /// that are not stored yet.
+    /// Returns what the durable requests for an address say, without early ones. The opt-outs in
+    /// memory also have stops whose replies are not stored yet.
     pub(crate) async fn stored_consent(
         &self,
         account: AccountId,
         address: &Address,
     ) -> Result<Consent, StoreError> {
-        let stored = requests::read(self.list.store(), account, address).await?;
-        Ok(stored
-            .iter()
-            .map(Consent::of)
-            .fold(Consent::default(), Consent::merged))
+        let (stored, _early) = requests::read(self.list.store(), account, address).await?;
+        Ok(Consent::of_all(&stored))
     }
 
     /// Adds the rows and events of requests and links to those of an append. `id` is an id that the
@@ -98,7 +94,7 @@ impl OptOuts {
             pending: Some(planned.id),
             ..Announcement::new(planned.account, planned.requests)
         };
-        self.on_appended(stored);
+        self.apply_and_announce(stored);
         Ok(())
     }
 

@@ -10,6 +10,7 @@ use zajil_model::id::AccountId;
 use zajil_model::suppression::OptOutRequest;
 use zajil_storage::{Room, RowStore, StoreError, Table};
 
+use super::load::Progress;
 use super::{OptOuts, Suppression, requests};
 use crate::rows::{SCAN_ROWS, TypedTable};
 use crate::runtime::shard_router::{OwnerRequest, RetryPolicy};
@@ -82,18 +83,14 @@ pub(super) async fn read(
 pub(super) async fn load(
     store: &dyn RowStore,
     account: AccountId,
+    progress: &Progress,
     add: &(dyn Fn(OptOutRequest) + Sync),
 ) -> Result<(), StoreError> {
     if CONVERTED.row(account, ()).get(store).await?.is_some() {
         return Ok(());
     }
-    let mut scan = OPT_OUTS.scan(account);
-    while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
-        for row in rows {
-            add(row.value()?.request());
-        }
-    }
-    Ok(())
+    let add = |value: &[u8]| OPT_OUTS.decode(value).map(|entry| add(entry.request()));
+    progress.read(store, OPT_OUTS.partition(account), add).await
 }
 
 #[cfg(test)]

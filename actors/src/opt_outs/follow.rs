@@ -31,41 +31,49 @@ impl OptOuts {
                 .push(link.clone());
         }
         let mut seen: BTreeSet<OptOutRequest> = requests.iter().cloned().collect();
-        let (mut found, mut read_keys) = (Vec::new(), BTreeSet::new());
-        let (mut unfollowed, mut passing, mut kept) =
-            (requests.to_vec(), BTreeSet::new(), Vec::new());
-        while !unfollowed.is_empty() {
-            unfollowed.retain(|request| !request.is_copy || request.recipient.phone().is_some());
-            let keys = unfollowed
-                .iter()
-                .map(|request| request.recipient.opt_out_key());
-            let keys: Vec<_> = keys.filter(|key| read_keys.insert(key.clone())).collect();
-            let (stored, mut next) = (self.identity.links(account, &keys).await?, Vec::new());
+        let (mut all, mut passing, mut kept) = (requests.to_vec(), BTreeSet::new(), Vec::new());
+        // By address, whether its passing links count. They carry no copies.
+        let mut read: BTreeMap<Address, bool> = BTreeMap::new();
+        loop {
+            // Follow the known links first, so that one read covers all addresses of a reply.
+            let (mut unread, mut next) = (BTreeMap::<Address, bool>::new(), 0);
+            while let Some(request) = all.get(next).cloned() {
+                next += 1;
+                let (key, is_original) = (request.recipient.opt_out_key(), !request.is_copy);
+                let of_address = links.get(&key).into_iter().flatten();
+                for link in of_address.filter(|link| is_original || link.joins_numbers()) {
+                    all.extend(link.carry(&request).filter(|new| seen.insert(new.clone())));
+                    if request.wish != Wish::Erase && !new_links.contains(link) {
+                        kept.extend(passing.take(link));
+                    }
+                }
+                if (is_original || key.phone().is_some()) && read.get(&key) < Some(&is_original) {
+                    *unread.entry(key).or_default() |= is_original;
+                }
+            }
+            if unread.is_empty() {
+                self.identity.keep(account, kept).await?;
+                return Ok(all.split_off(requests.len()));
+            }
+            let keys = Vec::from_iter(unread.keys().cloned());
+            let stored = self
+                .identity
+                .links_where(account, &keys, &|key| unread[key])
+                .await?;
             for (key, stored) in keys.into_iter().zip(stored) {
                 passing.extend(stored.passing.iter().cloned());
                 links
                     .entry(key)
                     .or_default()
                     .extend(stored.lasting.into_iter().chain(stored.passing));
-                next.extend(stored.opt_ins);
+                all.extend(
+                    stored
+                        .opt_ins
+                        .into_iter()
+                        .filter(|new| seen.insert(new.clone())),
+                );
             }
-            for request in &unfollowed {
-                let of_address = links
-                    .get(&request.recipient.opt_out_key())
-                    .into_iter()
-                    .flatten();
-                for link in of_address.filter(|link| !request.is_copy || link.joins_numbers()) {
-                    next.extend(link.carry(request));
-                    if request.wish != Wish::Erase && !new_links.contains(link) {
-                        kept.extend(passing.take(link));
-                    }
-                }
-            }
-            next.retain(|request| seen.insert(request.clone()));
-            found.extend(next.iter().cloned());
-            unfollowed = next;
+            read.append(&mut unread);
         }
-        self.identity.keep(account, kept).await?;
-        Ok(found)
     }
 }

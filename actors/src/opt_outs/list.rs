@@ -1,9 +1,8 @@
 //! Opt-outs of all accounts: stored as requests, and kept in memory as one set for each account.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 
-use futures_util::stream::{self, StreamExt as _};
 use parking_lot::Mutex;
 use rustc_hash::FxHashMap;
 use tokio::sync::OnceCell;
@@ -12,6 +11,7 @@ use zajil_model::id::AccountId;
 use zajil_model::suppression::{Consent, OptOutRequest};
 use zajil_storage::{RowStore, StoreError};
 
+use super::load::Progress;
 use super::{Suppression, SuppressionSet, earlier, requests};
 use crate::directory::{PageRequest, sends_while_undecided};
 use crate::rows::read_all;
@@ -22,23 +22,20 @@ const KEPT_ACCOUNTS: usize = 10_000;
 /// Size up to which a set is read again in a few milliseconds.
 const SMALL_SET: usize = 100;
 
-/// Number of accounts that are read at a time after a start, so that a large one delays no other.
-const LOADED_AT_ONCE: usize = 8;
-
 /// A change here reaches only this node: use [`OptOuts`](super::OptOuts) to apply it everywhere.
 #[derive(Clone, Debug)]
 pub struct OptOutList {
     store: Arc<dyn RowStore>,
     slots: Arc<Mutex<FxHashMap<AccountId, Arc<Slot>>>>,
-    /// Number of running calls of [`Self::load_ahead`].
-    loading: Arc<AtomicUsize>,
+    pub(super) loading: Arc<AtomicBool>,
 }
 
 /// Changes are merged into the set even while it is read, so none falls between the two.
 #[derive(Debug, Default)]
-struct Slot {
+pub(super) struct Slot {
     set: Arc<SuppressionSet>,
     loaded: OnceCell<()>,
+    pub(super) progress: Progress,
 }
 
 #[derive(Debug)]
@@ -78,8 +75,9 @@ impl OptOutList {
             Box::pin(async {
                 let stored = sends_while_undecided(self.store(), account).await?;
                 slot.set.change_choice(|newer| newer.unwrap_or(stored));
-                self.visit_stored(account, &|request| slot.set.add(&request))
+                self.visit_rest(account, &slot.progress, &|request| slot.set.add(&request))
                     .await
+                    .map(|()| slot.progress.clear())
             })
         };
         slot.loaded.get_or_try_init(load).await?;
@@ -92,9 +90,18 @@ impl OptOutList {
         account: AccountId,
         visit: &(dyn Fn(OptOutRequest) + Sync),
     ) -> Result<(), StoreError> {
+        self.visit_rest(account, &Progress::default(), visit).await
+    }
+
+    async fn visit_rest(
+        &self,
+        account: AccountId,
+        progress: &Progress,
+        visit: &(dyn Fn(OptOutRequest) + Sync),
+    ) -> Result<(), StoreError> {
         // Read format 2 first: it counts as converted only after its requests are stored.
-        earlier::load(self.store(), account, visit).await?;
-        requests::load(self.store(), account, visit).await
+        earlier::load(self.store(), account, progress, visit).await?;
+        requests::load(self.store(), account, progress, visit).await
     }
 
     /// Returns all requests about an address, also those that later ones have replaced.
@@ -106,25 +113,9 @@ impl OptOutList {
         Ok(self.read(account, address).await?.1)
     }
 
-    /// Reads the sets of accounts before they are needed, because a large one takes seconds.
-    /// [`Self::is_loading`] is true from this call on.
-    pub(crate) fn load_ahead<A: Future<Output = Vec<AccountId>>>(
-        &self,
-        accounts: A,
-    ) -> impl Future<Output = ()> + use<A> {
-        let list = self.clone();
-        list.loading.fetch_add(1, Ordering::AcqRel);
-        async move {
-            let load = |account| list.load_or_warn(account);
-            let accounts = stream::iter(accounts.await);
-            accounts.for_each_concurrent(LOADED_AT_ONCE, load).await;
-            list.loading.fetch_sub(1, Ordering::AcqRel);
-        }
-    }
-
     /// Whether this node is still reading the opt-outs after its start.
     pub fn is_loading(&self) -> bool {
-        self.loading.load(Ordering::Acquire) > 0
+        self.loading.load(Ordering::Acquire)
     }
 
     /// Stores requests, which apply to every later check on this node.
@@ -185,7 +176,9 @@ impl OptOutList {
         recipient: &Address,
     ) -> Result<(Consent, Vec<OptOutRequest>), StoreError> {
         let set = self.suppressions(account).await?;
-        let mut found = requests::read(self.store(), account, recipient).await?;
+        let (stored, mut found) = requests::read(self.store(), account, recipient).await?;
+        found.extend(stored);
+        found.sort_by_key(|request| std::cmp::Reverse(request.at));
         let stored = Consent::of_all(&found);
         set.merge(recipient, stored);
         let consent = set.consent(recipient);
@@ -196,13 +189,16 @@ impl OptOutList {
     }
 
     pub(super) fn add(&self, account: AccountId, requests: &[OptOutRequest]) {
-        if let Some(set) = self.in_memory(account) {
-            requests.iter().for_each(|request| set.add(request));
-        }
+        let set = self.set_of(account);
+        requests.iter().for_each(|request| set.add(request));
     }
 
-    /// Returns the set of an account, even if it is still being read. Without one, a change that is
-    /// durable needs no update: whoever needs the set reads it.
+    /// Returns the set of an account for a change, even if nothing of it is read yet.
+    pub(super) fn set_of(&self, account: AccountId) -> Arc<SuppressionSet> {
+        Arc::clone(&self.slot(account).set)
+    }
+
+    /// Returns what this node has of the set of an account, without a read.
     pub(crate) fn in_memory(&self, account: AccountId) -> Option<Arc<SuppressionSet>> {
         let slots = self.slots.lock();
         slots.get(&account).map(|slot| Arc::clone(&slot.set))
@@ -217,13 +213,7 @@ impl OptOutList {
         &*self.store
     }
 
-    async fn load_or_warn(&self, account: AccountId) {
-        if let Err(error) = self.suppressions(account).await {
-            tracing::warn!(%account, %error, "cannot read the opt-outs of an account yet");
-        }
-    }
-
-    fn slot(&self, account: AccountId) -> Arc<Slot> {
+    pub(super) fn slot(&self, account: AccountId) -> Arc<Slot> {
         let mut slots = self.slots.lock();
         if slots.len() > KEPT_ACCOUNTS && !slots.contains_key(&account) {
             // A set that is in use must stay. Otherwise its account would get a second one, and

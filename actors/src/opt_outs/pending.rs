@@ -60,7 +60,7 @@ impl OptOuts {
                 };
                 let pending = row.sort();
                 let announcement = Announcement::new(account, requests);
-                self.on_appended(Announcement {
+                self.apply_and_announce(Announcement {
                     pending,
                     ..announcement
                 });
@@ -90,10 +90,10 @@ impl OptOuts {
         }
     }
 
-    /// Applies requests that are durable in a log, and begins to tell the other nodes.
-    pub(super) fn on_appended(&self, stored: Announcement) {
-        self.list.add(stored.account, &stored.requests);
-        self.announce(stored);
+    /// Applies requests on this node, and begins to tell the other nodes.
+    pub(super) fn apply_and_announce(&self, new: Announcement) {
+        self.list.add(new.account, &new.requests);
+        self.announce(new);
     }
 }
 

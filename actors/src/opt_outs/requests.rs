@@ -8,13 +8,18 @@ use zajil_model::suppression::{OptOutRequest, OptOutScope, Wish};
 use zajil_model::time::Timestamp;
 use zajil_storage::{RowStore, RowWrite, StoreError, Table};
 
-use crate::rows::{PersonKey, SCAN_ROWS, TypedTable, bucket_of, read_all};
+use super::load::Progress;
+use crate::rows::{PersonKey, TypedTable, bucket_of, run_all};
 
-/// Number of partitions of an account. If all of 10 million people opt out, each has 80,000 rows.
+/// Number of partitions of an account. With 10 million requests, each has 39,000 rows. ScyllaDB
+/// warns from 100,000.
 const BUCKETS: u16 = 256;
 
 /// Maximum number of requests that are read for one address, newest first.
 const MAX_READ: usize = 1_000;
+
+/// Marks the kind of an [early](super::early) request, so that its row is not that of the owner.
+const EARLY: u16 = 1 << 8;
 
 /// Person, time and [`kind_of`].
 type SortKey = (PersonKey, (Timestamp, u16));
@@ -27,11 +32,19 @@ const USED_BUCKETS: TypedTable<AccountId, u16, ()> =
     TypedTable::plain(Table::People, "bucket of opt-outs").prefixed("buckets");
 
 pub(super) fn rows_of(account: AccountId, requests: &[OptOutRequest]) -> Vec<RowWrite> {
+    marked_rows(account, requests, 0)
+}
+
+pub(super) fn early_rows_of(account: AccountId, requests: &[OptOutRequest]) -> Vec<RowWrite> {
+    marked_rows(account, requests, EARLY)
+}
+
+fn marked_rows(account: AccountId, requests: &[OptOutRequest], mark: u16) -> Vec<RowWrite> {
     let (mut rows, mut buckets) = (Vec::with_capacity(requests.len()), BTreeSet::new());
     for request in requests {
         let person = PersonKey::of(&request.recipient);
         let bucket = bucket_of(person.hash(), BUCKETS);
-        let sort = (person, (request.at, kind_of(request)));
+        let sort = (person, (request.at, kind_of(request) | mark));
         rows.push(REQUESTS.row((account, bucket), sort).put(request));
         buckets.insert(bucket);
     }
@@ -39,46 +52,45 @@ pub(super) fn rows_of(account: AccountId, requests: &[OptOutRequest]) -> Vec<Row
     buckets.into_iter().map(put).chain(rows).collect()
 }
 
-/// Returns the requests about an address in all its notations, newest first.
+/// Returns the requests about an address in all its notations, newest first. Those that are only
+/// stored as early ones come apart.
 pub(super) async fn read(
     store: &dyn RowStore,
     account: AccountId,
     address: &Address,
-) -> Result<Vec<OptOutRequest>, StoreError> {
+) -> Result<(Vec<OptOutRequest>, Vec<OptOutRequest>), StoreError> {
     let person = PersonKey::of(address);
     let scan = REQUESTS.scan((account, bucket_of(person.hash(), BUCKETS)));
     let found = scan
         .reversed()
         .of_first(store, person, None, MAX_READ, |_| true);
-    Ok(found
-        .await?
-        .into_iter()
-        .map(|(_, request)| request)
-        .collect())
+    let (found, mut stored, mut early) = (found.await?, Vec::new(), Vec::new());
+    let keys: BTreeSet<_> = found.iter().map(|(key, _)| *key).collect();
+    for ((at, kind), request) in found {
+        if kind & EARLY == 0 {
+            stored.push(request);
+        } else if !keys.contains(&(at, kind ^ EARLY)) {
+            early.push(request);
+        }
+    }
+    Ok((stored, early))
 }
 
 /// Passes all requests of an account to `add`.
 pub(super) async fn load(
     store: &dyn RowStore,
     account: AccountId,
+    progress: &Progress,
     add: &(dyn Fn(OptOutRequest) + Sync),
 ) -> Result<(), StoreError> {
-    let load_bucket = |(bucket, ()): (u16, ())| async move {
-        let mut scan = REQUESTS.scan((account, bucket));
-        while let Some(rows) = scan.next(store, SCAN_ROWS).await? {
-            for row in &rows {
-                add(row.value()?);
-            }
-            if rows.len() < SCAN_ROWS {
-                break;
-            }
-        }
-        Ok(())
-    };
-    let buckets = USED_BUCKETS.scan(account).entries(store).await?;
-    read_all(buckets.into_iter().map(load_bucket))
-        .await
-        .map(drop)
+    let mut reads = Vec::new();
+    for (bucket, ()) in USED_BUCKETS.scan(account).entries(store).await? {
+        let partition = REQUESTS.partition((account, bucket));
+        reads.push(progress.read(store, partition, move |value| {
+            REQUESTS.decode(value).map(add)
+        }));
+    }
+    run_all(reads).await.into_iter().collect()
 }
 
 /// Tells apart the requests that one address can have at one time.
@@ -101,6 +113,19 @@ mod tests {
     use crate::rows::testing::{ONE, THREE, assert_key, id};
 
     #[test]
+    fn requests_of_five_million_people_fit_their_partitions() {
+        // A hundredth of them, so that the warning would begin at 1,000 rows.
+        let mut rows = [0; BUCKETS as usize];
+        for n in 0..50_000 {
+            for address in [format!("+9665{n:06}00"), format!("SA.{n:020}")] {
+                let hash = PersonKey::of(&address.parse().unwrap()).hash();
+                rows[usize::from(bucket_of(hash, BUCKETS))] += 1;
+            }
+        }
+        assert!(rows.iter().all(|count| *count < 500), "{rows:?}");
+    }
+
+    #[test]
     fn stored_keys_stay_the_same() {
         let request = OptOutRequest {
             recipient: "+966501234567".parse().unwrap(),
@@ -111,6 +136,8 @@ mod tests {
             is_copy: true,
         };
 
+        let early = early_rows_of(id(1), std::slice::from_ref(&request));
+        assert!(early[1].key.sort.ends_with(&[1, 13]));
         let (rows, bucket) = (rows_of(id(1), &[request]), [0, 36]);
 
         assert_key(&rows[0].key, Table::People, &[b"buckets", ONE], &[&bucket]);

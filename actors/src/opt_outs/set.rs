@@ -132,8 +132,6 @@ impl SuppressionSet {
 
     /// Returns opted-out addresses in descending order.
     pub(super) fn page(&self, below: Option<&Address>, skip: usize, limit: usize) -> Vec<Address> {
-        let all = self.0.read();
-        let page = all.opted_out_below(below).skip(skip).take(limit);
-        page.cloned().collect()
+        self.0.read().opted_out_below(below, skip, limit)
     }
 }

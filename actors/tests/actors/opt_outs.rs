@@ -17,6 +17,8 @@ use zajil_transport::TransportEvent;
 mod account_rules;
 mod cluster;
 mod earlier;
+mod loading;
+mod standby;
 
 const ANNA: &str = "+966501234567";
 

@@ -20,7 +20,7 @@ pub struct Consent {
     /// The latest possible opt-out, or its dismissal.
     #[serde(default)]
     possible: Latest,
-    /// The id of its reply, or 0. An `Option` would double these bytes for every opt-out.
+    /// The id of its reply, or 0.
     #[serde(default)]
     reply: u64,
 }
@@ -84,6 +84,25 @@ impl Consent {
         let is_open =
             self.possible.is_stop() && is_latest && self.scope() != Some(OptOutScope::All);
         is_open.then(|| self.possible.at())
+    }
+
+    pub(super) const fn fields(&mut self) -> [&mut u64; 7] {
+        let Self {
+            person,
+            account,
+            erased,
+            possible,
+            reply,
+        } = self;
+        [
+            &mut person.all.0,
+            &mut person.marketing.0,
+            &mut account.all.0,
+            &mut account.marketing.0,
+            &mut erased.0,
+            &mut possible.0,
+            reply,
+        ]
     }
 
     pub(super) fn reply(self) -> Option<u64> {

@@ -86,7 +86,7 @@ proptest! {
             let scope = shuffled.consent(&person).scope();
             prop_assert_eq!(scope, expected_scope(&requests, &person));
         }
-        prop_assert_eq!(shuffled.len(), shuffled.opted_out_below(None).count());
+        prop_assert_eq!(shuffled.len(), shuffled.opted_out_below(None, 0, usize::MAX).len());
     }
 }
 

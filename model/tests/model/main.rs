@@ -9,6 +9,7 @@ mod consent;
 mod day_cap;
 mod lifecycle;
 mod limits;
+mod opt_out_memory;
 mod pace;
 mod quota;
 mod replies;

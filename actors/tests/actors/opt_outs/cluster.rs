@@ -17,16 +17,19 @@ use crate::support::test_cluster::TestCluster;
 use crate::support::{opt_out, per_second, text};
 
 /// Three nodes that have the opt-outs of an account in memory, and an instance.
-struct Fixture {
-    cluster: TestCluster,
-    instance: Arc<Instance>,
+pub(super) struct Fixture {
+    pub(super) cluster: TestCluster,
+    pub(super) instance: Arc<Instance>,
     /// The owner of the instance first.
-    nodes: [u64; 3],
+    pub(super) nodes: [u64; 3],
 }
 
 impl Fixture {
-    async fn new() -> Self {
-        let cluster = TestCluster::new(3).await;
+    pub(super) async fn new() -> Self {
+        Self::on(TestCluster::new(3).await).await
+    }
+
+    pub(super) async fn on(cluster: TestCluster) -> Self {
         let account = cluster.account().await;
         let instance = cluster.instance(account, "shop", per_second(0.05)).await;
         let mut nodes = [1, 2, 3];
@@ -46,7 +49,7 @@ impl Fixture {
         report(owner, &self.instance, [message]).await.unwrap();
     }
 
-    async fn stopped_on(&self, nodes: &[u64]) -> Vec<bool> {
+    pub(super) async fn stopped_on(&self, nodes: &[u64]) -> Vec<bool> {
         let mut stopped = Vec::new();
         for node in nodes {
             let engine = self.cluster.engine(*node);

@@ -116,7 +116,11 @@ async fn requests(
         let requests = Mutex::new(Vec::new());
         list.visit_stored(*account, &|request| requests.lock().push(request))
             .await?;
-        for some in requests.into_inner().chunks(REQUESTS_AT_ONCE) {
+        // An early request also has the row of its owner.
+        let mut requests = requests.into_inner();
+        requests.sort();
+        requests.dedup();
+        for some in requests.chunks(REQUESTS_AT_ONCE) {
             let counts = send(client, *account, |body| body.requests = some.to_vec()).await?;
             total.opt_outs += counts.opt_outs;
             total.opt_ins += counts.opt_ins;

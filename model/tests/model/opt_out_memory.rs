@@ -1,0 +1,139 @@
+//! The packed form of opt-outs: it answers like a plain map, and needs at most 32 bytes an address.
+
+use std::collections::BTreeMap;
+use std::process::Command;
+
+use proptest::prelude::*;
+use zajil_model::address::Address;
+use zajil_model::id::MessageId;
+use zajil_model::suppression::OptOutScope::{All, Marketing};
+use zajil_model::suppression::{Consent, OptOutRequest, REPLY, Suppressions, Wish};
+use zajil_model::time::Timestamp;
+
+/// Set in the process that measures, in which no other test allocates memory.
+const MEASURING: &str = "ZAJIL_TEST_MEASURING";
+
+fn consent(recipient: &Address, wish: Wish, source: &str, micros: i64) -> Consent {
+    Consent::of(&OptOutRequest {
+        recipient: recipient.clone(),
+        wish,
+        at: Timestamp::from_micros(micros),
+        source: source.to_owned(),
+        reason: None,
+        is_copy: false,
+    })
+}
+
+fn any_address() -> impl Strategy<Value = Address> {
+    let forms = r"\+96650000[0-9]{2}|\+[1-9][0-9]{6,14}|SA\.[019Az]{1,5}|US\.ENT\.[0-9a-zA-Z]{120,128}|[09]{1,3}(@lid|-[09]@g\.us)";
+    let texts = prop::string::string_regex(forms).unwrap();
+    texts.prop_map(|text| Address::parse(&text).unwrap())
+}
+
+fn any_entry() -> impl Strategy<Value = (Address, Consent)> {
+    let possible = Wish::PossibleStop(MessageId::new(1 << 52));
+    let wishes = prop::sample::select(vec![
+        Wish::Stop(All),
+        Wish::Stop(Marketing),
+        Wish::Start(All),
+        Wish::Erase,
+        possible,
+    ]);
+    let times = prop_oneof![0..3_i64, 0..i64::MAX];
+    (
+        any_address(),
+        wishes,
+        prop::sample::select(vec![REPLY, "api"]),
+        times,
+    )
+        .prop_map(|(to, wish, source, at)| (to.clone(), consent(&to, wish, source, at)))
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig::with_cases(4))]
+
+    #[test]
+    fn packed_set_answers_like_a_plain_map(
+        entries in prop::collection::vec(any_entry(), 0..1_500),
+        others in prop::collection::vec(any_address(), 50),
+    ) {
+        let (mut set, mut plain) = (Suppressions::new(), BTreeMap::<Address, Consent>::new());
+        for (address, consent) in &entries {
+            set.merge(address, *consent);
+            let known = plain.entry(address.opt_out_key()).or_default();
+            *known = known.merged(*consent);
+        }
+        let stopped = |(address, consent): (&Address, &Consent)| consent.scope().map(|_| address.clone());
+        prop_assert_eq!(set.opted_out_below(None, 0, usize::MAX), Vec::from_iter(plain.iter().rev().filter_map(stopped)));
+        for address in entries.iter().map(|(address, _)| address).chain(&others) {
+            prop_assert_eq!(set.consent(address), plain.get(&address.opt_out_key()).copied().unwrap_or_default());
+            let below = plain.range(..address.clone()).rev().filter_map(stopped);
+            prop_assert_eq!(set.opted_out_below(Some(address), 1, 2), Vec::from_iter(below.skip(1).take(2)));
+        }
+    }
+}
+
+fn bytes_of(field: &str) -> u64 {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap();
+    let mut words = status.split_whitespace().skip_while(|word| *word != field);
+    words.nth(1).unwrap().parse::<u64>().unwrap() * 1_024
+}
+
+/// Each person has a number and a user id. One in four is also imported, or has written START before.
+fn add_person(set: &mut Suppressions, n: u64) {
+    let random = n.wrapping_mul(0x9E37_79B9_7F4A_7C15);
+    let at = (1_800_000_000 + (random >> 38) as i64) * 1_000_000;
+    for text in [
+        format!("+91{}", 6_000_000_000 + n * 2_654_435_761 % 4_000_000_000),
+        format!("IN.{random:020}"),
+    ] {
+        let to = &Address::parse(&text).unwrap();
+        set.merge(to, consent(to, Wish::Stop(All), REPLY, at));
+        match n % 8 {
+            0 => set.merge(
+                to,
+                consent(to, Wish::Stop(All), "api", 1_790_000_000_654_321),
+            ),
+            1 => set.merge(
+                to,
+                consent(to, Wish::Start(All), REPLY, 1_790_000_000_000_000),
+            ),
+            _ => {}
+        }
+    }
+}
+
+#[test]
+fn growing_set_never_needs_over_32_bytes_an_address() {
+    if std::env::var_os(MEASURING).is_none() {
+        let mut alone = Command::new(std::env::current_exe().unwrap());
+        let output = alone
+            .args(["never_needs_over_32_bytes", "--nocapture"])
+            .env(MEASURING, "1")
+            .output()
+            .unwrap();
+        let printed = String::from_utf8_lossy(&output.stdout);
+        println!("{printed}");
+        assert!(printed.contains("ok. 1 passed"), "{output:?}");
+        return;
+    }
+    let step = if std::env::var_os("ZAJIL_TEST_LONG").is_some() {
+        500_000
+    } else {
+        4_000
+    };
+    // Loads the code, which counts as memory too.
+    let mut other = Suppressions::new();
+    (0..500).for_each(|n| add_person(&mut other, n));
+    let (mut set, before) = (Suppressions::new(), bytes_of("VmRSS:"));
+    for people in 1..=10 * step {
+        add_person(&mut set, people);
+        // The kernel counts in steps, which a small set would not outweigh.
+        if people % step == 0 && people >= 32_000 {
+            let each = bytes_of("VmHWM:").saturating_sub(before) as f64 / set.len() as f64;
+            println!("{} addresses: {each:.1} bytes each at the peak", set.len());
+            assert!(each <= 32.0);
+        }
+    }
+    assert_eq!(set.len() as u64, 20 * step);
+}

@@ -1,0 +1,144 @@
+//! Reads the few rows that each of many keys has, with one request for several partitions.
+//!
+//! A request has one range of sort keys for all its partitions, so it also finds rows that lie
+//! between the wanted ones. If these fill its page, it is divided.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+use futures_util::stream::{self, StreamExt as _};
+
+use super::listing::MAX_SORT_KEY;
+use crate::cql::db::CqlDatabase;
+use crate::{Row, RowKey, StoreError};
+
+/// Number of keys in a request. ScyllaDB refuses more than 100 partitions by default.
+const MAX_KEYS: usize = 48;
+
+/// Number of keys in the parts of a divided request. Each finds a sixteenth of its rows.
+const PART_KEYS: usize = MAX_KEYS / 4;
+
+/// Number of rows at which a request for several keys is given up: about 20 kB.
+const PAGE_ROWS: usize = 256;
+
+/// Number of requests of one call at a time. Each makes a server ask the replicas of all its keys.
+const CONCURRENT_REQUESTS: usize = 8;
+
+pub(in crate::cql) async fn rows_with_prefixes(
+    db: &CqlDatabase,
+    prefixes: &[RowKey],
+    limit: usize,
+) -> Result<Vec<Vec<Row>>, StoreError> {
+    let mut keys = prefixes.to_vec();
+    keys.sort_by(|one, other| (one.table, &one.sort).cmp(&(other.table, &other.sort)));
+    let mut reads = Vec::new();
+    for of_table in keys.chunk_by(|one, other| one.table == other.table) {
+        reads.extend(
+            of_table
+                .chunks(MAX_KEYS)
+                .map(|some| read_in_parts(db, some, limit)),
+        );
+    }
+    let (mut reads, mut found) = (
+        stream::iter(reads).buffer_unordered(CONCURRENT_REQUESTS),
+        BTreeMap::new(),
+    );
+    while let Some(read) = reads.next().await {
+        found.extend(read?);
+    }
+    Ok(prefixes.iter().map(|key| found[key].clone()).collect())
+}
+
+async fn read_in_parts(
+    db: &CqlDatabase,
+    keys: &[RowKey],
+    limit: usize,
+) -> Result<Vec<(RowKey, Vec<Row>)>, StoreError> {
+    let (mut parts, mut found) = (vec![keys], Vec::new());
+    while let Some(keys) = parts.pop() {
+        let rows = read(db, keys, if keys.len() == 1 { limit } else { PAGE_ROWS }).await?;
+        if keys.len() == 1 || rows.len() < PAGE_ROWS {
+            for key in keys {
+                let is_wanted = |row: &&Row| {
+                    row.key.partition == key.partition && row.key.sort.starts_with(&key.sort)
+                };
+                found.push((
+                    key.clone(),
+                    rows.iter().filter(is_wanted).take(limit).cloned().collect(),
+                ));
+            }
+        } else if keys.len() > PART_KEYS {
+            parts.extend(keys.chunks(PART_KEYS));
+        } else if keys.iter().any(|key| key.sort != keys[0].sort) {
+            parts.extend(keys.chunk_by(|one, other| one.sort == other.sort));
+        } else {
+            parts.extend(keys.chunks(1));
+        }
+    }
+    Ok(found)
+}
+
+async fn read(db: &CqlDatabase, keys: &[RowKey], limit: usize) -> Result<Vec<Row>, StoreError> {
+    let (table, mut rows) = (keys[0].table, Vec::new());
+    let partitions: BTreeSet<_> = keys.iter().map(|key| &key.partition).collect();
+    let end = keys
+        .iter()
+        .map(|key| [&key.sort[..], &[u8::MAX; MAX_SORT_KEY]].concat())
+        .max();
+    let values = (table as i8, Vec::from_iter(partitions), &keys[0].sort, end);
+    let visit = |(partition, sort, value): (Vec<u8>, Vec<u8>, Option<Vec<u8>>)| {
+        let key = RowKey::new(table, partition, sort);
+        rows.extend(value.map(|value| Row { key, value }));
+        if rows.len() < limit {
+            ControlFlow::Continue(())
+        } else {
+            ControlFlow::Break(())
+        }
+    };
+    let read = db.scan(&db.statements.row_reads.range_of_many, limit, values, visit);
+    read.await.map_err(|failed| failed.of("read rows"))?;
+    Ok(rows)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cql::{intents, testing};
+    use crate::{RowWrite, Table};
+
+    #[test]
+    fn many_keys_share_requests_and_get_only_their_rows() {
+        testing::TestKeyspace::with(async |keyspace| {
+            let db = &keyspace.db;
+            let key = |partition: u8, sort: &[u8]| RowKey::new(Table::People, [partition], sort);
+            let sparse = (0..96).map(|n| key(n, &[]));
+            let dense = (100..102)
+                .flat_map(|n| (0..900_u16).map(move |i| key(n, &[(i / 9) as u8, (i % 9) as u8])));
+            let stored = Vec::from_iter(sparse.clone().step_by(2).chain(dense));
+            let put = |key: &RowKey| RowWrite::put(key.clone(), vec![1]);
+            intents::write(db, stored.iter().map(put).collect())
+                .await
+                .unwrap();
+            let sent = || db.requests().iter().map(|(_, count)| count).sum::<u64>();
+
+            for (keys, requests) in [
+                (Vec::from_iter(sparse), 2),
+                (vec![key(100, &[7]), key(101, &[7]), key(100, &[7])], 1),
+                (vec![key(100, &[90]), key(101, &[2]), key(100, &[2])], 3),
+                ((0..48).map(|n| key(100, &[2 * n])).collect(), 5),
+                (vec![key(100, &[]), key(101, &[])], 3),
+            ] {
+                let before = sent();
+                let found = rows_with_prefixes(db, &keys, 5).await.unwrap();
+
+                assert_eq!(sent() - before, requests);
+                for (key, rows) in keys.iter().zip(found) {
+                    let own = stored.iter().filter(|row| {
+                        row.partition == key.partition && row.sort.starts_with(&key.sort)
+                    });
+                    assert!(rows.iter().map(|row| &row.key).eq(own.take(5)), "{key:?}");
+                }
+            }
+        });
+    }
+}

@@ -244,6 +244,9 @@ async fn page_without_one_instance_does_not_read_each_other() {
         sleep(Duration::from_millis(10)).await;
     }
     world.report_all(world.texts_of(40..47, "Hidden")).await;
+    let all = Vec::from_iter(shown.iter().chain([&world.instance]));
+    let start = faults.read_cost();
+    inbound_page(&world.engine, &all, 3).await;
     let before = faults.read_cost();
 
     let (count, page) = inbound_page(&world.engine, &Vec::from_iter(&shown), 3).await;
@@ -253,8 +256,8 @@ async fn page_without_one_instance_does_not_read_each_other() {
         (count, senders),
         (40, [39, 38, 37].map(nth_person).to_vec())
     );
-    let cost = faults.read_cost() - before;
-    assert!(cost < 4 * 40, "{cost}");
+    let (of_all, cost) = (before - start, faults.read_cost() - before);
+    assert!(cost < of_all + 40, "{cost} against {of_all}");
 }
 
 #[tokio::test(start_paused = true)]
